@@ -4,7 +4,7 @@ import Testing
 
 /// Three members of the control plane as real processes, under attack.
 @Suite struct ClusterAttackTests {
-    /// `APUS_ATTACK_SECONDS` and `APUS_ATTACK_SEED` choose another attack.
+    /// `APUS_ATTACK_SECONDS` and `APUS_SEED` (or `APUS_ATTACK_SEED`) choose another attack.
     @Test(.timeLimit(.minutes(15)))
     func `a cluster under attack stays strictly serializable, and loses nothing`() throws {
         let environment = ProcessInfo.processInfo.environment
@@ -14,7 +14,7 @@ import Testing
         let seconds = environment["APUS_ATTACK_SECONDS"] ?? "\(Search.count(60, of: 300))"
         process.arguments = [
             "--program", "\(try BuiltProgram.url("apus").path) server", "--folder", folder.file("members"),
-            "--seconds", seconds, "--seed", environment["APUS_ATTACK_SEED"] ?? "1",
+            "--seconds", seconds, "--seed", environment["APUS_ATTACK_SEED"] ?? "\(Search.seed(1))",
         ]
         let output = Pipe()
         process.standardOutput = output

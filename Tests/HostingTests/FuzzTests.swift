@@ -5,7 +5,7 @@ import Testing
 
 @testable import ApusHosting
 
-@Suite struct FuzzTests {
+@Suite(.serialized) struct FuzzTests {
     private struct Item: ResponseCodable {
         let name: String
         let count: Int
@@ -15,7 +15,8 @@ import Testing
 
     /// Thousands of damaged requests, many at once: no answer is an accidental 5xx, nothing crashes, and connections and
     /// memory come back. The second round costs no memory that the first did not.
-    @Test func `bad requests never hurt`() async throws {
+    @Test(arguments: Search.seeds(1, of: 20_261_121...20_261_130))
+    func `bad requests never hurt`(seed: UInt64) async throws {
         try await HostBench.run(
             changing: {
                 $0.maxBodyBytes = 16 * 1024
@@ -33,7 +34,7 @@ import Testing
                 }
             }
         ) { bench in
-            var seeds = SeededRandom(seed: 20_261_121)
+            var seeds = SeededRandom(seed: seed)
             let answered = try await Self.round(bench, &seeds)
             let (memory, files) = (try Resources.residentBytes(), try Resources.openFiles())
             let more = try await Self.round(bench, &seeds)

@@ -16,6 +16,17 @@ public enum Search {
         chosen.map { [$0] } ?? (isWhole ? Array(all) : Array(all.prefix(slice)))
     }
 
+    /// As `seeds(_:of:)`, for seeds that are not consecutive.
+    public static func seeds(_ slice: Int, among all: [UInt64]) -> [UInt64] {
+        if let chosen { return [chosen] }
+        return isWhole ? all : Array(all.prefix(slice))
+    }
+
+    /// As `seeds(_:of:)`, with new seeds at each run.
+    public static func randomSeeds(_ slice: Int, of all: Int) -> [UInt64] {
+        seeds(slice, among: (0..<all).map { _ in UInt64.random(in: 0...UInt64.max) })
+    }
+
     /// How many, of what has no seed of its own.
     public static func count(_ slice: Int, of all: Int) -> Int { isWhole ? all : slice }
 }

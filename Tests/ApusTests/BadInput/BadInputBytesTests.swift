@@ -19,7 +19,7 @@ import Testing
         [0xFF, 0xFF, 0xFF, 0xFF, 0, 0, 0, 0], [4, 0, 0, 0, 1, 2, 3, 4, 1, 2, 3, 4], frameOfPeers,
     ]
 
-    @Test("Random bytes at every port", arguments: [UInt64.random(in: 0 ... .max)])
+    @Test("Random bytes at every port", arguments: Search.randomSeeds(1, of: 10))
     func randomBytes(seed: UInt64) async throws {
         print("seed \(seed)")
         try await AttackedServer.with("random bytes", growthMebibytes: 96) { attacked in

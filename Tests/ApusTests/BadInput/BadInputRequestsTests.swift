@@ -103,7 +103,7 @@ import Testing
         }
     }
 
-    @Test("Malformed protobuf at every method", arguments: [UInt64.random(in: 0 ... .max)])
+    @Test("Malformed protobuf at every method", arguments: Search.randomSeeds(1, of: 10))
     func malformed(seed: UInt64) async throws {
         print("seed \(seed)")
         #expect(Self.methods.count >= 38)

@@ -8,7 +8,9 @@ import Testing
 /// More than a million frames from seeds: honest traffic with a fault in it, floods in honest traffic, and garbage. Each
 /// connection ends as it must, with one GOAWAY of the right code, and what it holds is bounded.
 struct HTTP2FuzzTests {
-    static let parts = Search.count(2, of: 8)
+    /// Each part counts up from its first seed, so `APUS_SEED` replays a failed connection first.
+    static let firstSeeds: [UInt64] = Search.seeds(
+        2, among: (0..<8).map { (part: UInt64) -> UInt64 in (part << 32) + 1 })
 
     private static func patient() -> HTTP2Configuration {
         var configuration = HTTP2Configuration()
@@ -24,11 +26,11 @@ struct HTTP2FuzzTests {
     }
 
     /// 8 × 60,000 frames.
-    @Test(arguments: 0..<parts) func honestTrafficWithAFaultInIt(_ part: Int) throws {
+    @Test(arguments: firstSeeds) func honestTrafficWithAFaultInIt(_ first: UInt64) throws {
         let cases = HTTP2SpecTests.all.filter { !$0.isFirst }
-        var (frames, seed, faults) = (0, UInt64(part) << 32, 0)
+        var (frames, seed, faults) = (0, first &- 1, 0)
         while frames < 60_000 {
-            seed += 1
+            seed &+= 1
             let traffic = GeneratedTraffic(seed: seed, Self.patient())
             while !traffic.hasEnded {
                 for _ in 0..<traffic.random.below(20) { traffic.sendHonestFrames(20) }
@@ -55,10 +57,10 @@ struct HTTP2FuzzTests {
     }
 
     /// 8 × 40,000 frames.
-    @Test(arguments: 0..<parts) func floodsInHonestTraffic(_ part: Int) throws {
-        var (frames, seed) = (0, UInt64(part) << 32)
+    @Test(arguments: firstSeeds) func floodsInHonestTraffic(_ first: UInt64) throws {
+        var (frames, seed) = (0, first &- 1)
         while frames < 40_000 {
-            seed += 1
+            seed &+= 1
             let traffic = GeneratedTraffic(seed: seed, HTTP2Configuration())
             let flood = HTTP2FloodTests.floods[traffic.random.below(HTTP2FloodTests.floods.count)]
             let bound = HTTP2Limits()[keyPath: flood.limit]
@@ -82,10 +84,10 @@ struct HTTP2FuzzTests {
     }
 
     /// 8 × 30,000 frames.
-    @Test(arguments: 0..<parts) func garbage(_ part: Int) throws {
-        var (frames, seed, ended) = (0, UInt64(part) << 32, 0)
+    @Test(arguments: firstSeeds) func garbage(_ first: UInt64) throws {
+        var (frames, seed, ended) = (0, first &- 1, 0)
         while frames < 30_000 {
-            seed += 1
+            seed &+= 1
             let traffic = GeneratedTraffic(seed: seed, HTTP2Configuration())
             while !traffic.hasEnded, traffic.frames < 2_000 {
                 if traffic.random.chance(70) {
