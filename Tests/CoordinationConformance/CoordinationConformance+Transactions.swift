@@ -13,7 +13,7 @@ extension CoordinationConformance {
             let first = try await subject.store.txn(request)
             try expect(first.succeeded && first.revision == before.next, "\(first)")
             guard case .range(let read)? = first.responses.last else {
-                throw Violation(description: "\(first.responses) are no answers to two puts and a range")
+                throw Violation(description: "\(first.responses) are not the responses to two puts and a range")
             }
             try expectEqual(read.kvs.first?.modRevision, first.revision)
             try await subject.put("a", "2")

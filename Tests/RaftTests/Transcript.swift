@@ -198,7 +198,7 @@ struct Transcript {
     // MARK: Words
 
     private func number(_ word: String) throws -> UInt64 {
-        guard let number = UInt64(word) else { throw Mistake(text: "\(word) is no number") }
+        guard let number = UInt64(word) else { throw Mistake(text: "\(word) is not a number") }
         return number
     }
 
@@ -211,7 +211,7 @@ struct Transcript {
 
     private mutating func set(_ word: String) throws {
         let parts = word.split(separator: "=").map(String.init)
-        guard parts.count == 2 else { throw Mistake(text: "\(word) is no option") }
+        guard parts.count == 2 else { throw Mistake(text: "\(word) is not an option") }
         let value = parts[1] == "on" ? 1 : parts[1] == "off" ? 0 : Int(try number(parts[1]))
         switch parts[0] {
         case "preVote": options.preVote = value != 0

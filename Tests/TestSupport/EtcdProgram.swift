@@ -45,7 +45,7 @@ public struct EtcdProgram: Sendable, CustomStringConvertible {
         let environment = ProcessInfo.processInfo.environment
         if let path = environment[variable] {
             guard FileManager.default.isExecutableFile(atPath: path) else {
-                throw Missing(description: "\(variable) is \(path), which is no program")
+                throw Missing(description: "\(variable) is \(path), which is not an executable")
             }
             return URL(filePath: path)
         }

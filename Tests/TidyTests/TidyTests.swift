@@ -64,7 +64,7 @@ import Testing
     @Test(arguments: [
         ("| module | what it is |\n", ["1: map: no row for KV"]),
         (PlantedTree.row("KV") + PlantedTree.row("KV"), ["2: map: a second row for KV"]),
-        (PlantedTree.row("KV") + PlantedTree.row("Gone"), ["2: map: Gone is no module"]),
+        (PlantedTree.row("KV") + PlantedTree.row("Gone"), ["2: map: Gone is not a module"]),
     ])
     func theMapHasOneRowForEachModule(map: String, breaches: [String]) throws {
         let tree = try PlantedTree()

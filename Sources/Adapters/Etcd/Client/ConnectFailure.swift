@@ -19,7 +19,7 @@ extension GRPCError {
         default: break
         }
         let text = "\(first)"
-        if text.contains("CERTIFICATE_VERIFY_FAILED") { return "the certificate of the member is not one to trust" }
+        if text.contains("CERTIFICATE_VERIFY_FAILED") { return "the certificate of the member is not trusted" }
         if text.contains("CERTIFICATE_REQUIRED") { return "the member wants a certificate of the client" }
         if text.contains("WRONG_VERSION_NUMBER") { return "the member does not speak TLS" }
         if text.contains("BAD_CERTIFICATE") || text.contains("UNKNOWN_CA") {

@@ -87,7 +87,7 @@ public final class EtcdStore: CoordinationStore, Service {
         do {
             return try TxnResponse(response)
         } catch {
-            throw CoordinationError(.unavailable, "an answer that is none: \(error)", mayHaveHappened: true)
+            throw CoordinationError(.unavailable, "invalid response: \(error)", mayHaveHappened: true)
         }
     }
 

@@ -11,7 +11,7 @@ extension ShopPart {
         case .payment: try await PaymentHost.make(platform)
         case .order: try await OrderHost.make(platform)
         case .dashboard: try DashboardHost.make(platform)
-        case .gateway: preconditionFailure("the gateway is no service")
+        case .gateway: preconditionFailure("the gateway is not a service")
         }
     }
 }

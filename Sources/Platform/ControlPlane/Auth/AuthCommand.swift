@@ -124,7 +124,7 @@ extension ByteWriter {
 extension ByteReader {
     mutating func readBool() throws -> Bool {
         let byte = try read(UInt8.self)
-        guard byte <= 1 else { throw AuthState.Malformed("\(byte) is no yes or no") }
+        guard byte <= 1 else { throw AuthState.Malformed("\(byte) is not a Boolean") }
         return byte == 1
     }
 

@@ -33,9 +33,9 @@ enum MessageCoding: @unchecked Sendable {
         } catch let error as DecodingError {
             throw Problem(error)
         } catch is BinaryDecodingError {
-            throw Problem.unprocessable("The body is no message of this type.")
+            throw Problem.unprocessable("The body is not a valid message of this type.")
         } catch is SwiftProtobufError {
-            throw Problem.unprocessable("The body is no message of this type.")
+            throw Problem.unprocessable("The body is not a valid message of this type.")
         }
     }
 }

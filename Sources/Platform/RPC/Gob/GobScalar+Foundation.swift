@@ -15,7 +15,7 @@ extension Date: GobScalar {
         guard case .opaque = try reader.types.type(id) else { throw DecodingError.misfit(Self.self) }
         let bytes = try reader.cursor.counted()
         guard bytes.count >= 15, bytes[0] == 1 && bytes.count == 15 || bytes[0] == 2 && bytes.count == 16 else {
-            throw DecodingError.invalid("the bytes are no time.")
+            throw DecodingError.invalid("the bytes are not a valid time.")
         }
         let seconds = Int64(bigEndian: bytes.loadUnaligned(fromByteOffset: 1, as: Int64.self))
         let nanoseconds = Int32(bigEndian: bytes.loadUnaligned(fromByteOffset: 9, as: Int32.self))

@@ -77,7 +77,7 @@ struct GobScanner {
     /// The zero before a value that is no structure.
     static func begin(_ id: Int, _ cursor: inout GobCursor, _ types: GobTypes) throws(GobMalformed) {
         if case .structure = try types.type(id) { return }
-        guard try cursor.uint() == 0 else { throw GobMalformed("no zero before a value that is no structure") }
+        guard try cursor.uint() == 0 else { throw GobMalformed("missing zero before a non-struct value") }
     }
 
     private mutating func value(_ type: GobType, _ cursor: inout GobCursor) throws(GobMalformed) {

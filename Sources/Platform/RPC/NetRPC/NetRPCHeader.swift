@@ -76,7 +76,7 @@ extension GobValue {
     /// The texts and unsigned numbers among the named fields of a structure; without `Decodable`, since every call has a header.
     func fields(_ names: [String]) throws(GobMalformed) -> [GobPlainField?] {
         guard case .structure(let structure) = try types.type(id) else {
-            throw GobMalformed("a header that is no structure")
+            throw GobMalformed("the header is not a struct")
         }
         let result = bytes.withCursor { (cursor) throws(GobMalformed) in
             var found = [GobPlainField?](repeating: nil, count: names.count)

@@ -64,7 +64,7 @@ func urlsOf(w *world, id uint64) []string {
 			return member.ClientURLs
 		}
 	}
-	panic(failure{"the leader is no member"})
+	panic(failure{"the leader is not a member"})
 }
 
 func snapshotCase(w *world) {

@@ -29,7 +29,7 @@ extension ServerFlag {
             section: .member,
             help: """
                 Size of the data above which writes are rejected with NOSPACE, until storage is freed and the alarm is \
-                disarmed. 0 is 2 GiB; a negative number is no quota.
+                disarmed. 0 is 2 GiB; a negative number means no quota.
                 """),
         ServerFlag(
             name: "max-txn-ops", kind: .number(1...1_000_000, unit: "operations"), standard: "128", section: .member,
