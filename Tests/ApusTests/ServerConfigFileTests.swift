@@ -10,7 +10,7 @@ import Testing
         try ServerConfigFile.parse(text, path: "e.yml")
     }
 
-    /// The keys of the sample that comes with etcd, as it has them.
+    /// The keys of the sample that comes with etcd, with values filled in.
     @Test func `a file as etcd's is read`() throws {
         let given = try parse(
             """
@@ -89,6 +89,67 @@ import Testing
         #expect(options.log.level == "debug")
         #expect(options.log.outputs == ["stderr", "/tmp/log"])
         #expect(options.autoCompaction == .periodic(.seconds(3_600)))
+    }
+
+    /// The settings of etcd's `etcd.conf.yml.sample`, unchanged.
+    @Test func `what the sample of etcd leaves empty gets its default`() throws {
+        let text = """
+            name: 'default'
+            data-dir:
+            wal-dir:
+            snapshot-count: 10000
+            heartbeat-interval: 100
+            election-timeout: 1000
+            quota-backend-bytes: 0
+            listen-peer-urls: http://localhost:2380
+            listen-client-urls: http://localhost:2379
+            max-wals: 5
+            cors:
+            initial-advertise-peer-urls: http://localhost:2380
+            advertise-client-urls: http://localhost:2379
+            discovery:
+            discovery-fallback: 'proxy'
+            discovery-proxy:
+            discovery-srv:
+            initial-cluster:
+            initial-cluster-token: 'etcd-cluster'
+            initial-cluster-state: 'new'
+            strict-reconfig-check: false
+            enable-pprof: true
+            client-transport-security:
+              cert-file:
+              key-file:
+              client-cert-auth: false
+              trusted-ca-file:
+              auto-tls: false
+            peer-transport-security:
+              cert-file:
+              key-file:
+              client-cert-auth: false
+              trusted-ca-file:
+              auto-tls: false
+              allowed-cn:
+              allowed-hostname:
+            self-signed-cert-validity: 1
+            log-level: debug
+            logger: zap
+            log-outputs: [stderr]
+            force-new-cluster: false
+            auto-compaction-mode: periodic
+            auto-compaction-retention: "1"
+            cipher-suites: [
+              TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
+              TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384
+            ]
+            tls-min-version: 'TLS1.2'
+            tls-max-version: 'TLS1.3'
+            """
+        let options = try ServerOptions(parse(text))
+        #expect(options.name == "default")
+        #expect(options.dataFolder == "default.etcd")
+        #expect(options.initialCluster == [.init(name: "default", peerURL: "http://localhost:2380")])
+        #expect(options.clusterToken == "etcd-cluster")
+        #expect(options.listenClientURLs.map(\.port) == [2379])
     }
 
     /// Keys that later releases renamed or dropped, and two that never did anything where they stand.
