@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// What attackers and slow readers can make a server hold, as the system counts it: the resident memory of this process, which runs
-/// this suite alone (`ALONE` of the Makefile). Without the bounds each of these would take hundreds of megabytes.
+/// this suite alone (`HEAVY` in `scripts/test`). Without the bounds each of these would take hundreds of megabytes.
 @Suite(.serialized) struct MemoryTests {
     private static let mebibyte = 1 << 20
 

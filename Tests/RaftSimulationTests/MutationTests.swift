@@ -4,7 +4,7 @@ import Testing
 
 /// The proof that the simulator finds bugs: `Tests/RaftSimulationTests/Mutations` has them, `scripts/mutants` plants and hunts them.
 ///
-/// It builds a program and fills the cores: the Makefile runs it by itself.
+/// It builds a program and fills the cores: it has a process of its own (`HEAVY` in `scripts/test`).
 @Suite(.timeLimit(.minutes(10))) struct MutationTests {
     /// A planted bug that no longer fits the core is no proof of anything.
     @Test func everySnippetIsInTheCoreOnce() async throws {

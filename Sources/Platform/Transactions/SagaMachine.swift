@@ -173,6 +173,7 @@ struct SagaMachine: Sendable {
             }
             return end(.succeeded, at: now)
         }
+        // Compensations run in reverse order: a later step may depend on an earlier one.
         if let index = record.steps.lastIndex(where: \.needsCompensation) {
             return begin(index, isCompensation: true, at: now)
         }

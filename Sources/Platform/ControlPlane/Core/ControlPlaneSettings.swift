@@ -70,8 +70,8 @@ public struct ControlPlaneSettings: Sendable {
     public var quotaBytes: Int64 = 2 << 30
     /// Maximum number of operations in a transaction, at least 1.
     public var maxTxnOperations = 128
-    /// Maximum size of a request, in bytes.
-    public var maxRequestBytes = 3 << 19
+    /// Maximum size of a request, in bytes: 1.5 MiB by default.
+    public var maxRequestBytes = 1_536 * 1_024
     /// A snapshot is taken once this many bytes of changes, and a quarter of the last snapshot's size, were applied since that one.
     public var snapshotBytes = 64 << 20
     public var autoCompaction = AutoCompaction.off
