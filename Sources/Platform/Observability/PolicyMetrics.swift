@@ -18,6 +18,8 @@ public struct PolicyMetrics: Sendable {
     private let logger: Logger?
     private let calls: [PolicyEvent.Ending: Counter]
     private let durations: [PolicyEvent.Ending: Timer]
+    /// Of those two, without a look-up.
+    private let succeeded: (calls: Counter?, durations: Timer?)
     private let rejections: [ResiliencePolicy.Part: Counter]
     private let abandoned: Counter
     private let waits: Timer
@@ -50,6 +52,7 @@ public struct PolicyMetrics: Sendable {
         }
         calls = Self.each(PolicyEvent.Ending.allCases) { counter("calls", [("outcome", $0.rawValue)]) }
         durations = Self.each(PolicyEvent.Ending.allCases) { timer("call", [("outcome", $0.rawValue)]) }
+        succeeded = (calls[.succeeded], durations[.succeeded])
         rejections = Self.each(ResiliencePolicy.Part.allCases) { counter("rejections", [("part", $0.rawValue)]) }
         abandoned = counter("abandoned")
         waits = timer("wait")
@@ -93,10 +96,13 @@ public struct PolicyMetrics: Sendable {
         case .degraded(let error):
             degraded.increment()
             log(.debug, "fallback used") { ["error": "\(error)"] }
+        case .ended(.succeeded, _, let took):
+            succeeded.calls?.increment()
+            succeeded.durations?.recordNanoseconds(took.nanoseconds)
+            full.increment()
         case .ended(let ending, _, let took):
             calls[ending]?.increment()
             durations[ending]?.recordNanoseconds(took.nanoseconds)
-            if ending == .succeeded { full.increment() }
         case .reconfigured:
             reconfigurations.increment()
             log(.info, "policy reconfigured") { [:] }

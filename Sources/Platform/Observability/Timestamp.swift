@@ -2,7 +2,7 @@ import ApusPrimitives
 import Foundation
 
 /// The wall clock as RFC 3339 text.
-enum Timestamp {
+package enum Timestamp {
     static func now() -> String {
         var time = timespec()
         clock_gettime(CLOCK_REALTIME, &time)
@@ -10,17 +10,22 @@ enum Timestamp {
     }
 
     /// UTC, three decimals, for the years 1970 to 9999.
-    static func text(unixMilliseconds: Int64) -> String {
+    package static func text(unixMilliseconds: Int64) -> String {
         let seconds = unixMilliseconds / 1000
         let (days, second) = (seconds / 86_400, seconds % 86_400)
         let date = CivilDate(daysSince1970: days)
-        return "\(padded(date.year, 4))-\(padded(date.month, 2))-\(padded(date.day, 2))"
-            + "T\(padded(second / 3600, 2)):\(padded(second / 60 % 60, 2)):\(padded(second % 60, 2))"
-            + ".\(padded(unixMilliseconds % 1000, 3))Z"
-    }
-
-    private static func padded(_ value: Int64, _ width: Int) -> String {
-        let digits = String(value)
-        return String(repeating: "0", count: max(0, width - digits.count)) + digits
+        var text = Array("0000-00-00T00:00:00.000Z".utf8)
+        func write(_ number: Int64, at places: Range<Int>) {
+            var rest = number.magnitude
+            for place in places.reversed() { (text[place], rest) = (UInt8(48 + rest % 10), rest / 10) }
+        }
+        write(date.year, at: 0..<4)
+        write(date.month, at: 5..<7)
+        write(date.day, at: 8..<10)
+        write(second / 3600, at: 11..<13)
+        write(second / 60 % 60, at: 14..<16)
+        write(second % 60, at: 17..<19)
+        write(unixMilliseconds % 1000, at: 20..<23)
+        return String(decoding: text, as: UTF8.self)
     }
 }

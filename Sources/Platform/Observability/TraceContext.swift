@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 /// Where in a distributed trace the current work belongs: W3C Trace Context, level 2 (w3.org/TR/trace-context-2).
 ///
 /// A value stands for one span. Whoever receives a request continues it with `received`, whoever calls another service
@@ -68,7 +70,7 @@ public struct TraceContext: Hashable, Sendable {
 
     /// The first span of a new trace.
     public static func root() -> TraceContext {
-        var random = SystemRandomNumberGenerator()
+        var random = SpanRandom()
         return root(using: &random)
     }
 
@@ -81,7 +83,7 @@ public struct TraceContext: Hashable, Sendable {
 
     /// A new span under this one, in the same trace.
     public func child() -> TraceContext {
-        var random = SystemRandomNumberGenerator()
+        var random = SpanRandom()
         return child(using: &random)
     }
 
@@ -100,4 +102,11 @@ extension TraceContext.SpanID {
     static func random(using random: inout some RandomNumberGenerator) -> Self {
         Self(random.next(upperBound: UInt64.max) + 1)!
     }
+}
+
+/// Identifiers must differ, and need not be secret: the system's generator would cost a system call for each.
+private struct SpanRandom: RandomNumberGenerator {
+    private static let shared = Locked(SeededRandom(seed: .random(in: 0 ... .max)))
+
+    func next() -> UInt64 { Self.shared.withLock { $0.next() } }
 }
