@@ -174,7 +174,7 @@ house.platform(
     "GRPC", on: ["Primitives", "Resilience", "Placement", "Observability", "CZlib"],
     using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL, .nioTLS, .protobuf])
 house.platform("EtcdAPI", on: ["Primitives", "KV", "GRPC"], using: [.protobuf])
-house.platform("SQL", on: ["Primitives", "Resilience"], using: [.grdb, .sqlite])
+house.platform("SQL", on: ["Primitives", "Resilience"], using: [.deque, .grdb, .sqlite])
 house.platform("Storage", on: ["Primitives"])
 house.platform("Bolt", on: ["Primitives"])
 house.platform(
@@ -194,8 +194,8 @@ house.platform(
         .nioTLS, .protobuf,
     ])
 house.platform(
-    "RPC", on: ["Primitives", "Resilience", "Placement", "Text", "Observability", "GRPC", "Coordination"],
-    using: [.asyncHTTPClient, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .protobuf])
+    "RPC", on: ["Primitives", "Channels", "Resilience", "Placement", "Text", "Observability", "GRPC", "Coordination"],
+    using: [.asyncHTTPClient, .deque, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .protobuf])
 house.platform(
     "Hosting", on: ["Primitives", "Channels", "Resilience", "Observability", "GRPC", "Coordination", "RPC"],
     using: [.configuration, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix])

@@ -7,8 +7,10 @@
 /// Whatever is interpolated is bound as a parameter. Only `\(raw:)`, for the name of a table or column, enters the
 /// text, and refuses anything but a plain identifier. One query is one statement.
 public struct SQLQuery: Sendable {
-    /// The text between the placeholders: always one more than there are bindings.
-    private var fragments: [String]
+    /// The text with `?` for each binding.
+    public private(set) var sql: String
+    /// Where those are in it, in bytes.
+    private var placeholders: [Int] = []
     public private(set) var bindings: [SQLValue]
     /// Why this query cannot run; thrown when it is.
     private(set) var failure: SQLError?
@@ -19,29 +21,26 @@ public struct SQLQuery: Sendable {
     ///
     /// - Parameter sql: with one `?` for each binding, and no other question mark.
     public init(unchecked sql: String, bindings: [SQLValue] = []) {
-        let parts = sql.split(separator: "?", omittingEmptySubsequences: false).map(String.init)
-        if parts.count == bindings.count + 1 {
-            fragments = parts
-            failure = nil
+        self.sql = sql
+        let found = sql.utf8.enumerated().filter { $0.element == UInt8(ascii: "?") }.map(\.offset)
+        if found.count == bindings.count {
+            placeholders = found
         } else {
-            fragments = [sql]
-            failure = SQLError(
-                .misuse, "\(parts.count - 1) placeholders for \(bindings.count) bindings", sql: sql)
+            failure = SQLError(.misuse, "\(found.count) placeholders for \(bindings.count) bindings", sql: sql)
         }
         self.bindings = bindings
         isReusable = false
     }
 
-    /// The text with `?` for each binding.
-    public var sql: String { fragments.joined(separator: "?") }
-
     /// The text with placeholders as an engine writes them; `placeholder` is given their number, from 1.
     public func sql(placeholder: (Int) -> String) -> String {
-        var text = fragments[0]
-        for index in fragments.indices.dropFirst() {
-            text += placeholder(index) + fragments[index]
+        let bytes = Array(sql.utf8)
+        var (text, start) = ("", 0)
+        for (place, number) in zip(placeholders, 1...) {
+            text += String(decoding: bytes[start..<place], as: UTF8.self) + placeholder(number)
+            start = place + 1
         }
-        return text
+        return text + String(decoding: bytes[start...], as: UTF8.self)
     }
 
     /// - Throws: what made the query invalid: a value that cannot be stored, or a `\(raw:)` that is no identifier.
@@ -60,7 +59,7 @@ public struct SQLQuery: Sendable {
 
 extension SQLQuery: ExpressibleByStringInterpolation {
     public init(stringLiteral text: String) {
-        fragments = [text]
+        sql = text
         bindings = []
         isReusable = true
     }
@@ -74,11 +73,12 @@ extension SQLQuery: ExpressibleByStringInterpolation {
 
         public init(literalCapacity: Int, interpolationCount: Int) {
             query.bindings.reserveCapacity(interpolationCount)
-            query.fragments.reserveCapacity(interpolationCount + 1)
+            query.placeholders.reserveCapacity(interpolationCount)
+            query.sql.reserveCapacity(literalCapacity + interpolationCount)
         }
 
         public mutating func appendLiteral(_ literal: String) {
-            query.fragments[query.fragments.count - 1] += literal
+            query.sql += literal
         }
 
         /// Binds `value`, or NULL. (With this overload the compiler does not warn of optionals in a text.)
@@ -94,7 +94,8 @@ extension SQLQuery: ExpressibleByStringInterpolation {
                 query.bindings.append(.null)
                 query.failure = query.failure ?? error
             }
-            query.fragments.append("")
+            query.placeholders.append(query.sql.utf8.count)
+            appendLiteral("?")
         }
 
         /// Binds each value, separated by commas: `id IN (\(list: ids))`. An empty list matches nothing.
@@ -118,8 +119,9 @@ extension SQLQuery: ExpressibleByStringInterpolation {
 
         /// Another query as a part of this one, with its bindings.
         public mutating func appendInterpolation(_ part: SQLQuery) {
-            appendLiteral(part.fragments[0])
-            query.fragments.append(contentsOf: part.fragments.dropFirst())
+            let start = query.sql.utf8.count
+            query.placeholders += part.placeholders.map { start + $0 }
+            appendLiteral(part.sql)
             query.bindings.append(contentsOf: part.bindings)
             query.failure = query.failure ?? part.failure
             query.isReusable = false

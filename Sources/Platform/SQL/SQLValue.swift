@@ -1,3 +1,5 @@
+import Foundation
+
 /// One value of a row or of a parameter.
 public enum SQLValue: Hashable, Sendable {
     case null
@@ -23,7 +25,7 @@ public enum SQLValue: Hashable, Sendable {
         switch self {
         case .real(let number) where number.isNaN:
             throw SQLError(.invalidValue, "NaN cannot be stored")
-        case .text(let text) where text.utf8.contains(0):
+        case .text(let text) where text.withCString(strlen) != text.utf8.count:
             throw SQLError(.invalidValue, "text with the character U+0000 cannot be stored; use a blob")
         default:
             break

@@ -1,4 +1,4 @@
-import Foundation
+import ApusPrimitives
 import GRDB
 
 /// The connection handed to one body; useless once the body ended.
@@ -7,7 +7,10 @@ final class SQLiteConnection: SQLConnection {
     /// What the first failed statement threw: a body that swallowed it is rolled back all the same.
     private(set) var failure: SQLError?
 
-    init(_ database: Database) {
+    private let texts: SQLiteKeptTexts
+
+    init(_ database: Database, texts: SQLiteKeptTexts) {
+        self.texts = texts
         self.database = database
     }
 
@@ -16,44 +19,33 @@ final class SQLiteConnection: SQLConnection {
     }
 
     func query(_ query: SQLQuery) throws -> [SQLRow] {
-        try run(query) { statement, arguments, _ in
-            let columns = statement.columnNames
-            var rows: [SQLRow] = []
-            let cursor = try Row.fetchCursor(statement, arguments: arguments)
-            while let row = try cursor.next() {
-                let values = columns.indices.map { SQLValue(row[$0] as DatabaseValue) }
-                rows.append(SQLRow(columns: columns, values: values))
-            }
-            return rows
-        }
+        try run(query) { statement, _, _ in try statement.rows(query.bindings) }
     }
 
     func execute(_ query: SQLQuery) throws -> Int {
-        try run(query) { statement, arguments, database in
-            try statement.execute(arguments: arguments)
+        try run(query) { statement, word, database in
+            try statement.run(query.bindings)
             // SQLite leaves the count of the statement before it when nothing can have changed.
-            if statement.isReadonly || query.firstWord.isSchemaChange { return 0 }
-            return database.changesCount
+            return statement.isReadonly || word.isSchemaChange ? 0 : database.changesCount
         }
     }
 
-    private func run<T>(_ query: SQLQuery, _ body: (Statement, StatementArguments, Database) throws -> T) throws -> T {
+    private func run<T>(_ query: SQLQuery, _ body: (Statement, FirstWord, Database) throws -> T) throws -> T {
         guard let database else { throw SQLError(.misuse, "the connection was used after its transaction ended") }
         guard failure == nil else {
             throw SQLError(.transactionFailed, "an earlier statement of this transaction failed", sql: query.sql)
         }
         try query.validate()
-        if query.firstWord.isTransactionControl {
+        let sql = query.sql
+        let word = FirstWord(of: sql)
+        if word.isTransactionControl {
             throw SQLError(
                 .misuse, "transaction control statements are not allowed; use transaction(_:)", sql: query.sql)
         }
         do {
-            // Only texts written down in the program are kept prepared, so their number is bounded.
-            let statement =
-                try query.isReusable
-                ? database.cachedStatement(sql: query.sql) : database.makeStatement(sql: query.sql)
-            let arguments = StatementArguments(query.bindings.map(\.databaseValue))
-            return try body(statement, arguments, database)
+            let isKept = query.isReusable || texts.admits(sql)
+            return try body(
+                isKept ? database.cachedStatement(sql: sql) : database.makeStatement(sql: sql), word, database)
         } catch let error as DatabaseError {
             let error = SQLError(sqlite: error, sql: query.sql)
             failure = error
@@ -62,30 +54,24 @@ final class SQLiteConnection: SQLConnection {
     }
 }
 
-extension SQLValue {
-    init(_ value: DatabaseValue) {
-        switch value.storage {
-        case .null: self = .null
-        case .int64(let number): self = .integer(number)
-        case .double(let number): self = .real(number)
-        case .string(let text): self = .text(text)
-        case .blob(let data): self = .blob([UInt8](data))
-        }
-    }
+/// Which statements stay prepared although they were put together at run time. Those written down in the program always do.
+struct SQLiteKeptTexts: Sendable {
+    static let maxCount = 256
+    static let maxBytes = 1024
 
-    var databaseValue: DatabaseValue {
-        switch self {
-        case .null: .null
-        case .integer(let number): number.databaseValue
-        case .real(let number): number.databaseValue
-        case .text(let text): text.databaseValue
-        case .blob(let bytes): Data(bytes).databaseValue
-        }
+    private let texts = Locked<Set<String>>([])
+
+    func admits(_ sql: String) -> Bool {
+        // Beyond ASCII, texts can be equal as strings and differ for SQLite.
+        guard sql.utf8.count <= Self.maxBytes, sql.utf8.allSatisfy({ $0 < 0x80 }) else { return false }
+        return texts.withLock { $0.contains(sql) || $0.count < Self.maxCount && $0.insert(sql).inserted }
     }
 }
 
 /// The keyword that a statement begins with.
 private struct FirstWord {
+    private static let usual = ["SELECT", "UPDATE", "INSERT", "DELETE"]
+
     let word: String
 
     /// These would take the transaction away from whoever commits it.
@@ -97,10 +83,13 @@ private struct FirstWord {
     }
 
     var isSchemaChange: Bool { word == "CREATE" || word == "DROP" || word == "ALTER" }
-}
 
-extension SQLQuery {
-    fileprivate var firstWord: FirstWord {
+    init(of sql: String) {
+        // The usual statements need no look at characters, which costs as much as running them.
+        if let usual = Self.usual.first(where: { sql.utf8.starts(with: $0.utf8) }) {
+            word = usual
+            return
+        }
         var rest = sql[...]
         while true {
             rest = rest.drop { $0.isWhitespace || $0 == ";" }
@@ -113,6 +102,6 @@ extension SQLQuery {
                 break
             }
         }
-        return FirstWord(word: rest.prefix { $0.isLetter }.uppercased())
+        word = rest.prefix { $0.isLetter }.uppercased()
     }
 }

@@ -24,14 +24,9 @@ public final class SQLiteDatabase: SQLDatabase {
     public let path: String?
 
     private let engine: any DatabaseWriter
-    private let settings: Settings
     private let writes: SQLiteWriteQueue
-    private let reads = Locked(Reads())
-
-    private struct Reads {
-        var count = 0
-        var isClosed = false
-    }
+    private let reads: SQLiteReadQueue
+    private let texts = SQLiteKeptTexts()
 
     /// Opens the file at `path`, or creates it; its folder must exist.
     ///
@@ -67,7 +62,7 @@ public final class SQLiteDatabase: SQLDatabase {
     ) {
         self.engine = engine
         self.path = path
-        self.settings = settings
+        reads = SQLiteReadQueue(engine, maxWaiting: settings.maxWaiting, maxReaders: settings.maxReaders)
         writes = SQLiteWriteQueue(maxWaiting: settings.maxWaiting, turn: turn, log: log)
     }
 
@@ -78,8 +73,8 @@ public final class SQLiteDatabase: SQLDatabase {
             let value = Locked<T?>(nil)
             let write = SQLiteWrite(
                 begin: { waiter.begin() },
-                attempt: { database in
-                    Self.run(body, on: database) { result in value.withLock { $0 = result } }
+                attempt: { [texts] database in
+                    Self.run(body, on: database, texts) { result in value.withLock { $0 = result } }
                 },
                 answer: { error in
                     if let error { return waiter.answer(.failure(error)) }
@@ -87,7 +82,7 @@ public final class SQLiteDatabase: SQLDatabase {
                 })
             do throws(SQLError) {
                 guard try writes.enqueue(write) else { return }
-                engine.asyncWriteWithoutTransaction { [writes] in writes.drain($0) }
+                SQLiteThread.run { [engine, writes] in engine.writeWithoutTransaction(writes.drain) }
             } catch {
                 waiter.answer(.failure(error))
             }
@@ -97,39 +92,26 @@ public final class SQLiteDatabase: SQLDatabase {
     public func read<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
         try await Waiter<T>.wait { waiter in
             do throws(SQLError) {
-                try admitRead()
-            } catch {
-                return waiter.answer(.failure(error))
-            }
-            // A cancelled call leaves the engine's queue only when its turn comes, and counts until then.
-            engine.asyncRead { [reads] result in
-                defer { reads.withLock { $0.count -= 1 } }
-                guard waiter.begin() else { return }
-                do {
-                    let database = try result.get()
-                    var value: T?
-                    if let error = Self.run(body, on: database, keep: { value = $0 }) { throw error }
-                    if let value { waiter.answer(.success(value)) }
-                } catch {
-                    waiter.answer(.failure(SQLError.mapped(error)))
+                // A cancelled call leaves the queue only when its turn comes, and counts until then.
+                try reads.enqueue { [texts] result in
+                    guard waiter.begin() else { return }
+                    do {
+                        var value: T?
+                        if let error = Self.run(body, on: try result.get(), texts, keep: { value = $0 }) { throw error }
+                        if let value { waiter.answer(.success(value)) }
+                    } catch {
+                        waiter.answer(.failure(SQLError.mapped(error)))
+                    }
                 }
+            } catch {
+                waiter.answer(.failure(error))
             }
-        }
-    }
-
-    private func admitRead() throws(SQLError) {
-        try reads.withLock { reads throws(SQLError) in
-            if reads.isClosed { throw SQLError(.closed, "the database is closed") }
-            guard reads.count < settings.maxWaiting else {
-                throw SQLError(.overloaded, "\(settings.maxWaiting) reads are already waiting or running")
-            }
-            reads.count += 1
         }
     }
 
     /// Ends all use: waits for what runs, refuses what waits (`closed`), writes the log back into the file. Blocks.
     public func close() {
-        reads.withLock { $0.isClosed = true }
+        reads.close()
         writes.close()
         // Fails only when it is closed already, or with statements in use, which no body can keep.
         try? engine.close()
@@ -137,9 +119,9 @@ public final class SQLiteDatabase: SQLDatabase {
     }
 
     private static func run<T>(
-        _ body: (any SQLConnection) throws -> T, on database: Database, keep: (T) -> Void
+        _ body: (any SQLConnection) throws -> T, on database: Database, _ texts: SQLiteKeptTexts, keep: (T) -> Void
     ) -> (any Error)? {
-        let connection = SQLiteConnection(database)
+        let connection = SQLiteConnection(database, texts: texts)
         defer { connection.end() }
         do {
             keep(try body(connection))

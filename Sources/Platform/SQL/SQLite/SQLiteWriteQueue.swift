@@ -103,23 +103,23 @@ final class SQLiteWriteQueue: Sendable {
     }
 
     private func begin(_ database: Database) throws {
-        try turn.take { try database.beginTransaction(.immediate) }
+        try turn.take { try database.cachedStatement(sql: "BEGIN IMMEDIATE").run() }
     }
 
     private func commit(_ database: Database) throws {
         log?.watch(database)
-        try database.commit()
+        try database.cachedStatement(sql: "COMMIT").run()
     }
 
     /// - Returns: what the body threw.
     /// - Throws: when the transaction as a whole is lost.
     private func runInSavepoint(_ write: SQLiteWrite, on database: Database) throws -> (any Error)? {
-        try database.cachedStatement(sql: "SAVEPOINT apus").execute()
+        try database.cachedStatement(sql: "SAVEPOINT apus").run()
         let error = write.attempt(database)
         // A full disk or a failed read makes SQLite roll back everything by itself.
         guard database.isInsideTransaction else { throw error ?? SQLError(.unknown, "the transaction was lost") }
-        if error != nil { try database.cachedStatement(sql: "ROLLBACK TO apus").execute() }
-        try database.cachedStatement(sql: "RELEASE apus").execute()
+        if error != nil { try database.cachedStatement(sql: "ROLLBACK TO apus").run() }
+        try database.cachedStatement(sql: "RELEASE apus").run()
         return error
     }
 

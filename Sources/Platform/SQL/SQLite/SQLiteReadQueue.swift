@@ -1,0 +1,103 @@
+import ApusPrimitives
+import DequeModule
+import GRDB
+
+/// The reads that wait. A thread that has a connection serves one after the other, so that a busy database wakes few threads.
+///
+/// Another thread is on its way whenever a read waits and a connection is free, so a slow read holds up no other.
+final class SQLiteReadQueue: Sendable {
+    /// Gets the connection inside a snapshot, or why there is none.
+    typealias Read = @Sendable (Result<Database, any Error>) -> Void
+
+    private struct State {
+        var waiting: Deque<Read> = []
+        var running = 0
+        var threads = 0
+        /// One of `threads` has not looked for work yet.
+        var isStarting = false
+        var isClosed = false
+
+        mutating func startsThread(of most: Int) -> Bool {
+            guard !waiting.isEmpty, !isStarting, threads < most else { return false }
+            (threads, isStarting) = (threads + 1, true)
+            return true
+        }
+    }
+
+    private let engine: any DatabaseWriter
+    private let maxWaiting: Int
+    private let maxReaders: Int
+    private let state = Locked(State())
+
+    init(_ engine: any DatabaseWriter, maxWaiting: Int, maxReaders: Int) {
+        (self.engine, self.maxWaiting, self.maxReaders) = (engine, maxWaiting, max(1, maxReaders))
+    }
+
+    func enqueue(_ read: @escaping Read) throws(SQLError) {
+        let starts = try state.withLock { state throws(SQLError) in
+            if state.isClosed { throw SQLError(.closed, "the database is closed") }
+            guard state.waiting.count + state.running < maxWaiting else {
+                throw SQLError(.overloaded, "\(maxWaiting) reads are already waiting or running")
+            }
+            state.waiting.append(read)
+            return state.startsThread(of: maxReaders)
+        }
+        if starts { startThread() }
+    }
+
+    /// Refuses everything that waits, and whatever comes later.
+    func close() {
+        let refused = state.withLock { state in
+            state.isClosed = true
+            return exchange(&state.waiting, with: [])
+        }
+        for read in refused { read(.failure(SQLError(.closed, "the database was closed"))) }
+    }
+
+    private func startThread() {
+        SQLiteThread.run { [self] in
+            var read = next(isFirst: true)
+            while read != nil {
+                do {
+                    try serve(&read)
+                } catch {
+                    read?(.failure(error))
+                    read = next()
+                }
+            }
+        }
+    }
+
+    /// Serves `read` and puts the next in its place, as long as it can keep its connection.
+    private func serve(_ read: inout Read?) throws {
+        guard let pool = engine as? DatabasePool else {
+            // In memory, the one connection is also the writer's.
+            try engine.read { read?(.success($0)) }
+            read = next()
+            return
+        }
+        try pool.unsafeRead { database in
+            let (begin, end) = (
+                try database.cachedStatement(sql: "BEGIN"), try database.cachedStatement(sql: "ROLLBACK")
+            )
+            while let current = read {
+                try begin.run()
+                current(.success(database))
+                if database.isInsideTransaction { try end.run() }
+                read = next()
+            }
+        }
+    }
+
+    /// Nil ends the thread.
+    private func next(isFirst: Bool = false) -> Read? {
+        let (read, starts) = state.withLock { state in
+            if isFirst { state.isStarting = false } else { state.running -= 1 }
+            let read = state.waiting.popFirst()
+            if read == nil { state.threads -= 1 } else { state.running += 1 }
+            return (read, state.startsThread(of: maxReaders))
+        }
+        if starts { startThread() }
+        return read
+    }
+}

@@ -1,0 +1,72 @@
+import GRDB
+import GRDBSQLite
+
+/// Runs a prepared statement by SQLite's own functions: GRDB's rows and arguments would convert every value twice.
+extension Statement {
+    /// - Throws: `DatabaseError`.
+    func run(_ bindings: [SQLValue] = [], onRow: () -> Void = {}) throws {
+        let handle = sqliteStatement
+        guard sqlite3_bind_parameter_count(handle) == bindings.count else {
+            throw DatabaseError(
+                resultCode: .SQLITE_MISUSE, message: "wrong number of statement arguments: \(bindings.count)")
+        }
+        defer {
+            sqlite3_reset(handle)
+            sqlite3_clear_bindings(handle)
+        }
+        for (value, place) in zip(bindings, Int32(1)...) {
+            let code = bind(value, at: place)
+            guard code == SQLITE_OK else { throw error(code) }
+        }
+        while case let code = sqlite3_step(handle), code != SQLITE_DONE {
+            guard code == SQLITE_ROW else { throw error(code) }
+            onRow()
+        }
+    }
+
+    /// - Throws: `DatabaseError`.
+    func rows(_ bindings: [SQLValue]) throws -> [SQLRow] {
+        var rows: [SQLRow] = []
+        try run(bindings) {
+            // Not before the first step, which prepares the statement anew when the schema has changed.
+            let places = 0..<sqlite3_column_count(sqliteStatement)
+            let columns =
+                rows.first?.columns ?? places.map { String(cString: sqlite3_column_name(sqliteStatement, $0)) }
+            rows.append(SQLRow(columns: columns, values: places.map(value)))
+        }
+        return rows
+    }
+
+    private func bind(_ value: SQLValue, at place: Int32) -> Int32 {
+        // SQLITE_TRANSIENT: SQLite makes its own copy.
+        let (handle, copied) = (sqliteStatement, unsafeBitCast(-1, to: sqlite3_destructor_type.self))
+        return switch value {
+        case .null: sqlite3_bind_null(handle, place)
+        case .integer(let number): sqlite3_bind_int64(handle, place, number)
+        case .real(let number): sqlite3_bind_double(handle, place, number)
+        case .text(let text): text.withCString { sqlite3_bind_text(handle, place, $0, -1, copied) }
+        case .blob([]): sqlite3_bind_zeroblob(handle, place, 0)
+        case .blob(let bytes): sqlite3_bind_blob64(handle, place, bytes, UInt64(bytes.count), copied)
+        }
+    }
+
+    private func value(at place: Int32) -> SQLValue {
+        let handle = sqliteStatement
+        func bytes(_ start: UnsafeRawPointer?) -> UnsafeRawBufferPointer {
+            UnsafeRawBufferPointer(start: start, count: Int(sqlite3_column_bytes(handle, place)))
+        }
+        return switch sqlite3_column_type(handle, place) {
+        case SQLITE_INTEGER: .integer(sqlite3_column_int64(handle, place))
+        case SQLITE_FLOAT: .real(sqlite3_column_double(handle, place))
+        case SQLITE_TEXT: .text(String(decoding: bytes(sqlite3_column_text(handle, place)), as: UTF8.self))
+        case SQLITE_BLOB: .blob(Array(bytes(sqlite3_column_blob(handle, place))))
+        default: .null
+        }
+    }
+
+    private func error(_ code: Int32) -> DatabaseError {
+        DatabaseError(
+            resultCode: ResultCode(rawValue: code),
+            message: String(cString: sqlite3_errmsg(sqlite3_db_handle(sqliteStatement))))
+    }
+}
