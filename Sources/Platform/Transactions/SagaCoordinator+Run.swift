@@ -60,12 +60,16 @@ extension SagaCoordinator {
     private func startDue(in group: inout ThrowingDiscardingTaskGroup<any Error>) async -> MonotonicTime {
         let now = wallClock()
         let later = time.now() + settings.pollInterval
-        let ids = active.withLock { $0.ids }
+        let ids = active.withLock { active in
+            active.needsRoom = true
+            return active.ids
+        }
         let room = settings.maxConcurrent - ids.count
         guard room > 0 else { return later }
         do {
             let found = try await store.claim(
                 names, limit: room, excluding: ids, at: now, until: now + claimMilliseconds)
+            active.withLock { $0.needsRoom = found.sagas.count == room || found.nextDue == now }
             for saga in found.sagas {
                 metrics.counted(
                     active: active.withLock { active in
@@ -86,15 +90,15 @@ extension SagaCoordinator {
 
     private func execute(_ saga: ClaimedSaga) async {
         let definition = definitions.withLock { $0[saga.record.name] }
-        if let definition {
-            await SagaExecution(saga, definition: definition, coordinator: self).run()
+        var hasEnded = false
+        if let definition { hasEnded = await SagaExecution(saga, definition: definition, coordinator: self).run() }
+        let (count, isAwaited) = active.withLock { active in
+            active.ids.remove(saga.record.id)
+            return (active.ids.count, active.needsRoom || active.isStopping)
         }
-        metrics.counted(
-            active: active.withLock { active in
-                active.ids.remove(saga.record.id)
-                return active.ids.count
-            })
-        announceNews()
+        metrics.counted(active: count)
+        // An end makes nothing due, and looking costs a transaction.
+        if !hasEnded || isAwaited { announceNews() }
     }
 
     func announceNews() {

@@ -56,6 +56,8 @@ public final class SagaCoordinator: Service {
     struct Active {
         var ids: Set<String> = []
         var isStopping = false
+        /// More sagas may be due than there was room for.
+        var needsRoom = false
     }
 
     /// - Parameters:

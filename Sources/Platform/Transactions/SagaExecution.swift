@@ -20,7 +20,9 @@ struct SagaExecution {
     }
 
     /// Returns when the saga ended, waits, is lost, or the task is cancelled, which counts as a crash.
-    func run() async {
+    ///
+    /// - Returns: whether the saga ended.
+    func run() async -> Bool {
         var machine = SagaMachine(record: saga.record, plans: definition.plans)
         var random = SystemRandomNumberGenerator()
         var actions = machine.step(beginning(machine), at: coordinator.wallClock(), using: &random)
@@ -33,7 +35,8 @@ struct SagaExecution {
                 case .run(let work):
                     event = .finished(ticket: work.ticket, try await attempt(work, of: machine.record))
                 case .leave(let departure):
-                    return left(departure, machine.record)
+                    left(departure, machine.record)
+                    return machine.record.phase.isFinal
                 }
                 let now = coordinator.wallClock()
                 if coordinator.isStopping { _ = machine.step(.stopRequested, at: now, using: &random) }
@@ -42,6 +45,7 @@ struct SagaExecution {
         } catch {
             logger.debug("stopped in the middle of the saga", metadata: ["reason": "\(error)"])
         }
+        return false
     }
 
     /// Whether the attempt that the saga waits for may be made now.

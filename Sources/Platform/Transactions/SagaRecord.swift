@@ -42,3 +42,34 @@ struct SagaStepRecord: Hashable, Sendable, Codable {
         }
     }
 }
+
+extension [SagaStepRecord] {
+    /// The JSON that decodes to these. Written by hand, because `JSONEncoder` would cost more than the rest of saving a saga.
+    func json() throws -> String {
+        func quoted(_ text: String) throws -> String {
+            let isPlain = text.utf8.allSatisfy { $0 >= 0x20 && $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\") }
+            return isPlain ? "\"" + text + "\"" : SagaStore.text(try SagaState.encode(text))
+        }
+        var json = "["
+        json.reserveCapacity(256 * count)
+        func add(_ start: String, _ value: String?) {
+            guard let value else { return }
+            json += start
+            json += value
+        }
+        for (index, step) in enumerated() {
+            add(index == 0 ? #"{"name":"# : #",{"name":"#, try quoted(step.name))
+            add(#","hasCompensation":"#, step.hasCompensation.description)
+            add(#","phase":"#, try quoted(step.phase.rawValue))
+            add(#","attempts":"#, step.attempts.description)
+            add(#","compensationAttempts":"#, step.compensationAttempts.description)
+            add(#","isUncertain":"#, step.isUncertain.description)
+            add(#","error":"#, try step.error.map(quoted))
+            add(#","startedAt":"#, step.startedAt?.description)
+            add(#","endedAt":"#, step.endedAt?.description)
+            add(#","retryAt":"#, step.retryAt?.description)
+            json += "}"
+        }
+        return json + "]"
+    }
+}

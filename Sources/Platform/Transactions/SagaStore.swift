@@ -42,7 +42,7 @@ struct SagaStore: Sendable {
             """
             INSERT INTO apus_sagas (id, name, phase, state, steps, token, due_at_ms, created_at_ms)
             VALUES (\(record.id), \(record.name), \(record.phase.rawValue), \(Self.text(record.state)),
-                \(Self.text(SagaState.encode(record.steps))), 0, \(record.createdAt), \(record.createdAt))
+                \(record.steps.json()), 0, \(record.createdAt), \(record.createdAt))
             """)
     }
 
@@ -99,25 +99,26 @@ struct SagaStore: Sendable {
     func save(
         _ record: SagaRecord, token: Int64, claim: SagaMachine.Claim, keptUntil expiry: Int64
     ) async throws -> Bool {
-        let owner: String?
-        let run: String?
-        let due: SQLQuery
+        let (state, steps) = (Self.text(record.state), try record.steps.json())
+        let query: SQLQuery
         switch claim {
         case .kept:
-            (owner, run) = (self.owner, self.run)
-            // This write may have waited while the claims were renewed: it must not take that back.
-            due = "CASE WHEN due_at_ms > \(expiry) THEN due_at_ms ELSE \(expiry) END"
-        case .released(let time):
-            (owner, run) = (nil, nil)
-            due = "\(time)"
+            // It sets no more than changes on the way, since each column costs its index. It may have waited while the claims were
+            // renewed, and must not take that back.
+            query = """
+                UPDATE apus_sagas SET phase = \(record.phase.rawValue), state = \(state), steps = \(steps),
+                    error = \(record.error),
+                    due_at_ms = CASE WHEN due_at_ms > \(expiry) THEN due_at_ms ELSE \(expiry) END
+                WHERE id = \(record.id) AND token = \(token) AND run = \(run)
+                """
+        case .released(let due):
+            query = """
+                UPDATE apus_sagas SET phase = \(record.phase.rawValue), stuck_phase = \(record.stuckPhase?.rawValue),
+                    state = \(state), steps = \(steps), error = \(record.error), ended_at_ms = \(record.endedAt),
+                    owner = NULL, run = NULL, due_at_ms = \(due)
+                WHERE id = \(record.id) AND token = \(token) AND run = \(run)
+                """
         }
-        let query: SQLQuery = try """
-        UPDATE apus_sagas SET phase = \(record.phase.rawValue), stuck_phase = \(record.stuckPhase?.rawValue),
-            state = \(Self.text(record.state)), steps = \(Self.text(SagaState.encode(record.steps))),
-            error = \(record.error), ended_at_ms = \(record.endedAt),
-            owner = \(owner), run = \(run), due_at_ms = \(due)
-        WHERE id = \(record.id) AND token = \(token) AND run = \(self.run)
-        """
         return try await database.transaction { try $0.execute(query) == 1 }
     }
 
