@@ -1,5 +1,6 @@
 import ApusObservability
 import ApusRPC
+import ApusResilience
 import NIOCore
 import NIOHTTP1
 
@@ -24,6 +25,8 @@ final class RequestGate: ChannelDuplexHandler {
         let lingerTimeout = TimeAmount.seconds(2)
         /// How long an answer may still take when the client has ended its direction.
         let halfCloseGrace = TimeAmount.seconds(1)
+        /// The same for a caller that passes on a deadline: another service, which closes only when it gives up.
+        let serviceCloseGrace = TimeAmount.milliseconds(20)
 
         /// The gate's own bounds come first; these hold for what it does not see, such as trailers.
         var ofDecoder: NIOHTTPDecoderLimitConfiguration {
@@ -67,6 +70,7 @@ final class RequestGate: ChannelDuplexHandler {
     var answerHasBegun = false
     /// Whether the answer that is being written has a body on the wire.
     var hasBody = true
+    var isFromService = false
     var inputEnded = false
     var isReadWanted = false
     var isFinishing = false
@@ -133,6 +137,7 @@ final class RequestGate: ChannelDuplexHandler {
         bodyBytes = 0
         if let problem = HeadCheck.problem(of: head, limits: limits) { return refuse(problem, context) }
         reading = .body
+        isFromService = head.headers.contains(name: Deadline.headerName)
         isLastForDecoder = LastingDecoder.isLast(head)
         unanswered.append(Exchange(head))
         if head.version == .http1_1, head.headers.contains(name: "expect") {
@@ -176,7 +181,8 @@ final class RequestGate: ChannelDuplexHandler {
         } else if !unanswered.isEmpty {
             // It may have ended only its own direction, so a quick answer still goes out; but most that end have gone.
             let control = control
-            context.eventLoop.scheduleTask(in: limits.halfCloseGrace) { control.clientWentAway() }
+            let grace = isFromService ? limits.serviceCloseGrace : limits.halfCloseGrace
+            context.eventLoop.scheduleTask(in: grace) { control.clientWentAway() }
         }
         if unanswered.isEmpty { context.close(mode: .all, promise: nil) }
     }
