@@ -11,7 +11,9 @@ import Testing
     // MARK: In simulated time
 
     /// How many of 400 requests, one after the other, each instance gets.
-    private func simulate(_ configuration: EndpointTable.Configuration, weightOfOne: Int = 100) -> [String: Int] {
+    private func simulate(_ configuration: EndpointTable.Configuration, weightOfOne: Int = 100, slowHangs: Bool = false)
+        -> [String: Int]
+    {
         let latency: [String: Int64] = ["one": 5, "two": 5, "slow": 200, "far": 20, "dead": 1]
         let instances = latency.keys.sorted().enumerated().map { index, id in
             ServiceInstance(
@@ -27,7 +29,7 @@ import Testing
                 let id = placed.endpoint.instance.id
                 now = now + .milliseconds(latency[id] ?? 0)
                 _ = set.record(placed, id == "dead" ? .unreachable : .success, at: now)
-                set.finish(placed, at: now)
+                if !slowHangs || id != "slow" { set.finish(placed, at: now) }
                 counts[id, default: 0] += 1
                 if id != "dead" { break }
                 tried.append(placed.lease.id)
@@ -46,6 +48,10 @@ import Testing
         let counts = simulate(.init(balancing: .weighted), weightOfOne: 300)
         #expect(abs(counts["one", default: 0] - 200) < 20)
         for id in ["two", "slow", "far"] { #expect(abs(counts[id, default: 0] - 67) < 15, "\(id)") }
+    }
+
+    @Test func `least request spares who is busy`() {
+        #expect(simulate(.init(balancing: .leastRequest), slowHangs: true)["slow"] == 1)
     }
 
     @Test func `lowest latency leaves the slow one`() {

@@ -56,6 +56,24 @@ import Testing
         for id in ["two", "slow", "far"] { #expect(abs(counts[id]! - 40) < 8, "\(id)") }
     }
 
+    @Test func `least request spares who is busy`() async throws {
+        let slow = try await StubServer.start("slow") { _ in .silence }
+        var quick: [StubServer] = []
+        for id in ["one", "two", "far"] { quick.append(try await StubServer.start(id) { _ in .json("{}") }) }
+        let answered = Locked(0)
+        try await ClientBench.run(quick + [slow], others: [StubServer.refusing("dead")], time: ManualTime().source) {
+            bench in
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                for number in 1...100 {
+                    group.addTask { if try await bench.send("GET").status == 200 { answered.withLock { $0 += 1 } } }
+                    try await eventually { answered.withLock { $0 } + slow.calls.count == number }
+                }
+                group.cancelAll()
+            }
+        }
+        #expect(slow.calls.count <= 1)
+    }
+
     @Test func `lowest latency leaves the slow one`() async throws {
         let counts = try await counts(400, .lowestLatency)
         // One in ten: when the other one drawn is the dead one, which fails too seldom to be ejected.

@@ -1,4 +1,5 @@
 import ApusObservability
+import ApusPlacement
 import ApusPrimitives
 import ApusResilience
 import Logging
@@ -12,7 +13,7 @@ import Testing
     @Test func `a service has a policy of its own, and those beyond the bound share one`() {
         var policies = ClientPolicies(ServiceClientSettings().policy)
         func name(_ service: String) -> String {
-            policies.policy(of: service, on: ManualTime().source, Logger(label: "test")).name
+            policies.callee(service, on: ManualTime().source, Logger(label: "test")).policy.name
         }
         for number in 0..<ClientPolicies.maxServices { #expect(name("s\(number)") == "s\(number) client") }
         #expect(name("one too many") == "other clients" && name("s0") == "s0 client")
@@ -97,6 +98,40 @@ import Testing
         let good = try await StubServer.start("good") { _ in .json("{}") }
         let full = try await StubServer.start("full") { _ in .problem(503, headers: [("retry-after", wait)]) }
         try await ClientBench.run([full, good]) { bench in
+            for _ in 0..<10 {
+                let answer = try await bench.send("GET")
+                #expect(answer.status == 200)
+            }
+        }
+    }
+
+    @Test(arguments: [
+        (500, "x-none", true), (404, "x-none", false), (503, ServiceResponse.failedServiceHeader, false),
+        (503, ServiceResponse.unprocessedHeader, false), (429, ServiceResponse.unprocessedHeader, false),
+    ])
+    func `the breaker of a service counts its own faults, and says who refused`(
+        status: Int, header: String, opens: Bool
+    ) async throws {
+        let server = try await StubServer.start("one") { _ in .problem(status, headers: [(header, "other")]) }
+        try await ClientBench.run([server], time: ManualTime().source) { bench in
+            bench.client.update(.init(breaker: .init(minimumCalls: 3)), of: "api")
+            bench.client.update(.off)
+            for _ in 0..<3 {
+                let answer = try await bench.send("GET")
+                #expect(answer.status == status)
+            }
+            let problem = await #expect(throws: Problem.self) { try await bench.get() }
+            #expect(problem?.extensions["policy"] == (opens ? "api calls breaker" : nil))
+            #expect(server.calls.count == (opens ? 3 : 4))
+        }
+    }
+
+    @Test func `a dead instance does not open the breaker of its service`() async throws {
+        let server = try await StubServer.start("one") { _ in .json("{}") }
+        try await ClientBench.run(
+            [server], others: [StubServer.refusing("dead")], changing: { $0.balancing = .roundRobin }
+        ) { bench in
+            bench.client.update(.init(retry: RetryPolicy(), breaker: .init(minimumCalls: 1)), of: "api")
             for _ in 0..<10 {
                 let answer = try await bench.send("GET")
                 #expect(answer.status == 200)

@@ -98,6 +98,9 @@ struct EndpointChoice: Sendable {
         return true
     }
 
+    /// The first on the way from the key round the ring.
+    func home(of key: Bytes) -> Int? { ring.node(for: key).flatMap { positionOnRing[$0] } }
+
     /// The first on the way from the key round the ring that can take the call.
     private func owner(of key: Bytes) -> Int? {
         func isLeft(_ node: String) -> Int? {

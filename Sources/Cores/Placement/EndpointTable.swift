@@ -94,6 +94,13 @@ public struct EndpointTable: Sendable {
         return nil
     }
 
+    /// The endpoint that `key` belongs to on the hash ring, whatever its health: the same for everybody who has the same list.
+    ///
+    /// - Returns: nil without an endpoint of some weight, or with another balancer than `Balancing.consistentHash`.
+    public func owner(of key: Bytes) -> (id: ID, position: Int)? {
+        choice.home(of: key).map { (entries[$0].id, $0) }
+    }
+
     /// Leave for a call to an endpoint that was chosen before, whatever became of it since.
     ///
     /// - Returns: nil when it is not listed any more.

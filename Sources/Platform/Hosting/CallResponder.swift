@@ -8,24 +8,42 @@ import Logging
 
 /// What surrounds every call of the port for RPC, as `ServiceResponder` surrounds requests: trace, deadline, admission, one error
 /// format, metrics and log.
-struct CallResponder: RPCMiddleware {
-    /// "grpc", "net-rpc" or "json-rpc", for the metrics.
-    let wire: String
-    let settings: HostSettings
-    let policy: ResiliencePolicy
-    let metrics: RequestMetrics
-    let logger: Logger
+final class CallResponder: RPCMiddleware {
+    /// The `wire` of function calls.
+    static let inProcess = "local"
+
+    /// "frames", "grpc" and so on, for the metrics.
+    private let wire: String
+    private let settings: HostSettings
+    private let policy: ResiliencePolicy
+    private let metrics: RequestMetrics
+    private let logger: Logger
+    /// Made with the first answer, so that a wire which nobody uses has no series.
+    private let answered = Locked<Timer?>(nil)
+
+    /// For one method.
+    init(wire: String, settings: HostSettings, policy: ResiliencePolicy, metrics: RequestMetrics, logger: Logger) {
+        (self.wire, self.settings, self.policy, self.metrics, self.logger) = (wire, settings, policy, metrics, logger)
+    }
+
+    private func timer(of method: RPCSignature, status: Int) -> Timer {
+        if status == 200, let timer = answered.withLock({ $0 }) { return timer }
+        let timer = metrics.timer(call: method.name, wire: wire, status: status)
+        if status == 200 { answered.withLock { $0 = timer } }
+        return timer
+    }
 
     func run<Answer: Sendable>(
         _ method: RPCSignature, _ call: @escaping @Sendable () async throws -> Answer
     ) async throws -> Answer {
         let start = TimeSource.continuous.now()
-        // Only gRPC passes one on.
-        return try await TraceContext.$current.withValue(TraceContext.current ?? .root()) {
+        // A wire that passes a trace on has begun the call's span; a function call is still in that of its caller.
+        let span = wire == Self.inProcess ? TraceContext.current?.child() : TraceContext.current
+        return try await TraceContext.$current.withValue(span ?? .root()) {
             var status = 200
             defer {
                 let took = TimeSource.continuous.now() - start
-                metrics.record(call: method.name, wire: wire, status: status, took: took)
+                timer(of: method, status: status).recordNanoseconds(took.nanoseconds)
             }
             do {
                 return try await admitted(method, at: start, call)
@@ -42,8 +60,8 @@ struct CallResponder: RPCMiddleware {
                         "method": "\(method.name)", "wire": "\(wire)", "status": .stringConvertible(status),
                         "detail": "\(problem.detail ?? "")",
                     ])
-                // A status of gRPC may say more than a problem.
-                throw error is GRPCError ? error : problem
+                // A status of gRPC may say more than a problem; but that another host did not begin is not true of this one.
+                throw error is GRPCError && !problem.isBeforeWork ? error : problem
             }
         }
     }
@@ -79,7 +97,7 @@ struct CallResponder: RPCMiddleware {
         if let refusal = error as? ResilienceError, let problem = Problem(refusal: refusal, of: policy) {
             return problem
         }
-        if let error = error as? GRPCError { return Problem(error) }
+        if let error = error as? GRPCError { return Problem(error).received }
         return ServiceHost.problem(of: error, thrownBy: method, logger)
     }
 }

@@ -7,9 +7,12 @@ public struct HostSettings: Sendable {
     public var host = "127.0.0.1"
     /// 0 takes any free port.
     public var port = 0
-    /// A second port, for declared services alone: gRPC, net/rpc, and JSON-RPC over TCP. 0 takes any free port; nil: none.
+    /// A second port, for declared services alone: frames, gRPC, net/rpc, and JSON-RPC over TCP. 0 takes any free port; nil: none.
     /// Middleware of the routes, such as a check of who calls, does not apply there.
     public var rpcPort: Int?
+    /// Whether calls of that port begin on the event loop of their connection. That saves two hops between threads, but a handler that
+    /// computes for long holds up other connections.
+    public var callsOnEventLoop = false
     /// The host that callers connect to; nil for `host`.
     public var advertisedHost: String?
     /// The data centre or rack, for the registration.

@@ -17,7 +17,7 @@ public struct JSONRPCServer: Service {
     private let connections = OpenConnections()
 
     /// - Parameter settings: `host`, `port`, `maxBodyBytes` (of one text), `maxConnections` (further ones are closed), `requestTimeout` (of each
-    ///   call), `idleTimeout` and `drainTimeout`.
+    ///   call), `callsOnEventLoop`, `idleTimeout` and `drainTimeout`.
     public init(
         _ services: [RPCService], settings: HostSettings = HostSettings(),
         logger: Logger = Logger(label: "apus.jsonrpc")
@@ -61,18 +61,12 @@ public struct JSONRPCServer: Service {
     private var bootstrap: ServerBootstrap {
         ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
-            .childChannelOption(.socketOption(.tcp_nodelay), value: 1)
-            .childChannelOption(.allowRemoteHalfClosure, value: true)
+            .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             .childChannelInitializer { [connections, settings, responder, logger] channel in
                 channel.eventLoop.makeCompletedFuture {
                     guard connections.count < settings.maxConnections else { throw ChannelError.ioOnClosedChannel }
                     connections.add(channel)
-                    let pipeline = channel.pipeline.syncOperations
-                    try pipeline.addHandler(IdleStateHandler(allTimeout: TimeAmount(settings.idleTimeout)))
-                    try pipeline.addHandler(
-                        JSONRPCConnection(
-                            responder, maxBytes: settings.maxBodyBytes, timeout: settings.requestTimeout
-                        ) { error, method in ServiceHost.problem(of: error, thrownBy: method, logger) })
+                    try ServiceHost.serve(responder, on: channel, settings, logger)
                 }
             }
     }

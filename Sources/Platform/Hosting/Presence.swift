@@ -9,6 +9,7 @@ import ServiceLifecycle
 /// Makes a host known while it can be called: registers it when it listens, and at a graceful stop takes it out first.
 struct Presence: Service {
     let host: ServiceHost
+    let local: LocalEndpoint?
     let registry: ServiceRegistry
     let logger: Logger
 
@@ -38,6 +39,7 @@ struct Presence: Service {
         if !host.rpc.isEmpty {
             let rpcPort = try await host.boundRPCAddress?.port
             metadata.merge(RPCWire.metadata(port: address.port, rpcPort: rpcPort)) { own, _ in own }
+            metadata[LocalEndpoint.metadataKey] = local?.token
         }
         let instance = ServiceInstance(
             service: host.name, id: host.id, host: host.settings.advertisedHost ?? reachable(address),

@@ -32,12 +32,11 @@ struct RequestMetrics: Sendable {
     }
 
     /// - Parameter call: the name of a declared method.
-    func record(call: String, wire: String, status: Int, took: Duration) {
+    func timer(call: String, wire: String, status: Int) -> Timer {
         Timer(
             label: Self.callDuration,
             dimensions: [("service", service), ("method", call), ("wire", wire), ("status", String(status))],
-            factory: registry
-        ).recordNanoseconds(took.nanoseconds)
+            factory: registry)
     }
 
     /// A request that was refused before it was one: malformed, too large, too slow.

@@ -3,6 +3,7 @@ import ApusGRPC
 import ApusObservability
 import ApusPrimitives
 import ApusRPC
+import ApusResilience
 import Logging
 import NIOCore
 import NIOPosix
@@ -13,9 +14,12 @@ extension ServiceHost {
     func rpcServer(metrics: PrometheusRegistry, logger: Logger) throws -> RPCPort {
         let requestMetrics = RequestMetrics(service: name, registry: metrics)
         func services(by wire: String) -> [RPCService] {
-            let responder = CallResponder(
-                wire: wire, settings: settings, policy: policy, metrics: requestMetrics, logger: logger)
-            return rpc.map { $0.within(responder) }
+            rpc.map { service in
+                service.withinEach {
+                    CallResponder(
+                        wire: wire, settings: settings, policy: policy, metrics: requestMetrics, logger: logger)
+                }
+            }
         }
 
         var server = GRPCServerSettings(host: settings.host, port: settings.rpcPort ?? 0)
@@ -23,6 +27,7 @@ extension ServiceHost {
         server.maxReceiveBytes = settings.maxBodyBytes
         server.maxConnections = settings.maxConnections
         server.drainTimeout = settings.drainTimeout
+        if settings.callsOnEventLoop { server.handlers = .eventLoop }
         // Clients of net/rpc connect first and call later.
         server.handshakeTimeout = settings.idleTimeout
 
@@ -31,8 +36,15 @@ extension ServiceHost {
         // A client with one connection is read more slowly then, where it would be refused otherwise.
         limits.maxCalls = max(1, settings.minConcurrentRequests * 3 / 4)
         limits.stalledOutputTimeout = settings.readTimeout
+        limits.handlersOnEventLoop = settings.callsOnEventLoop
         let netRPC = NetRPCServer(services(by: "net-rpc"), settings: limits, logger: logger)
         let jsonRPC = JSONRPCResponder(services(by: "json-rpc"))
+        var frameLimits = FrameSettings()
+        frameLimits.maxMessageBytes = settings.maxBodyBytes
+        frameLimits.stalledOutputTimeout = settings.readTimeout
+        frameLimits.idleTimeout = settings.idleTimeout
+        frameLimits.handlersOnEventLoop = settings.callsOnEventLoop
+        let frames = FrameServer(services(by: "frames"), settings: frameLimits, logger: logger)
 
         return RPCPort(
             server: GRPCServer(
@@ -40,12 +52,14 @@ extension ServiceHost {
                 otherwise: { [settings] channel in
                     let chooser = PlainWireChooser(maxBytes: settings.maxBodyBytes) { wire, channel in
                         switch wire {
+                        case .frames: try frames.serve(channel)
                         case .netRPC: try netRPC.serve(channel)
                         case .jsonRPC: try Self.serve(jsonRPC, on: channel, settings, logger)
                         }
                     }
                     try channel.pipeline.syncOperations.addHandler(chooser)
                 }, logger: logger),
+            local: LocalEndpoint(services(by: CallResponder.inProcess)), drainTimeout: settings.drainTimeout,
             wanted: ServiceAddress(host: settings.host, port: server.port), address: rpcAddress)
     }
 
@@ -70,14 +84,17 @@ extension ServiceHost {
         return all + reflection.services
     }
 
-    private static func serve(
+    static func serve(
         _ responder: JSONRPCResponder, on channel: any NIOCore.Channel, _ settings: HostSettings, _ logger: Logger
     ) throws {
         // `nc` says with this that it has sent everything, and still reads.
         try channel.syncOptions?.setOption(.allowRemoteHalfClosure, value: true)
         try channel.pipeline.syncOperations.addHandlers(
             IdleStateHandler(allTimeout: TimeAmount(settings.idleTimeout)),
-            JSONRPCConnection(responder, maxBytes: settings.maxBodyBytes, timeout: settings.requestTimeout) {
+            JSONRPCConnection(
+                responder, maxBytes: settings.maxBodyBytes, timeout: settings.requestTimeout,
+                onEventLoop: settings.callsOnEventLoop
+            ) {
                 error, method in
                 problem(of: error, thrownBy: method, logger)
             })
@@ -87,6 +104,8 @@ extension ServiceHost {
 /// Runs the server of the port for RPC, and says where it listens.
 struct RPCPort: Service {
     let server: GRPCServer
+    let local: LocalEndpoint
+    let drainTimeout: Duration
     let wanted: ServiceAddress
     let address: Signal<ServiceAddress>
 
@@ -97,12 +116,18 @@ struct RPCPort: Service {
                 guard let bound = try? await server.boundAddress else { return }
                 address.send(ServiceAddress(host: bound.ipAddress ?? wanted.host, port: bound.port ?? 0))
             }
+            group.addTask {
+                try? await gracefulShutdown()
+                local.close()
+                try? await Deadline(after: drainTimeout, from: TimeSource.continuous.now()).run {
+                    try await local.waitUntilDrained()
+                }
+            }
             do {
                 try await server.run()
             } catch let error where error is IOError || error is SocketAddressError {
                 throw HostError(error, listeningOn: wanted)
             }
-            group.cancelAll()
         }
     }
 }

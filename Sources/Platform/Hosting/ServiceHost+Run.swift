@@ -28,16 +28,18 @@ extension ServiceHost {
         let metrics = metrics.registry
         let registry = ServiceRegistry(store: store, leaseTTLSeconds: settings.leaseTTLSeconds, logger: logger)
         let server = try server(metrics: metrics, logger: logger)
-        let presence = Presence(host: self, registry: registry, logger: logger)
+        let rpcPort = hasRPCPort ? try rpcServer(metrics: metrics, logger: logger) : nil
+        defer { rpcPort?.local.close() }
+        let presence = Presence(host: self, local: rpcPort?.local, registry: registry, logger: logger)
 
         // Stopped in the opposite order: out of the registry first, then the server, then what it stands on.
         var all: [any Service] = []
         if let ownStore { all.append(ownStore) }
         all.append(registry)
         all += services
-        if hasRPCPort {
+        if let rpcPort {
             // Both drain at the same time.
-            all.append(ServicePair(first: server, second: try rpcServer(metrics: metrics, logger: logger)))
+            all.append(ServicePair(first: server, second: rpcPort))
         } else {
             all.append(server)
         }

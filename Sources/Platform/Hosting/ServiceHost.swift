@@ -67,7 +67,7 @@ public struct ServiceHost: Service {
 
     /// Serves declared services beside routes: each method by REST, all of them by JSON-RPC 2.0 (`POST /rpc`), and their description
     /// (`GET /openapi.json`, OpenAPI 3.1). Middleware that `routes` adds is theirs, too. With `HostSettings.rpcPort` a second port serves
-    /// them by gRPC, net/rpc, and JSON-RPC over TCP.
+    /// them by frames, gRPC, net/rpc, and JSON-RPC over TCP.
     ///
     ///     let host = ServiceHost("arith", rpc: [arith]) { router in router.get("/") { _, _ in "Arithmetic" } }
     ///

@@ -125,6 +125,11 @@ extension Problem {
         set { extensions["service"] = newValue.map(JSONValue.string) }
     }
 
+    /// 502 for an answer that does not fit its type.
+    static func undecodable(_ reason: any Error) -> Problem {
+        .badGateway("The response of another service could not be decoded: \(reason).")
+    }
+
     /// 503 for a call that this client did not send.
     static func notSent(_ detail: String, policy: String, retryAfter: Duration?) -> Problem {
         var problem = Problem.unavailable(detail, policy: policy, retryAfter: retryAfter)

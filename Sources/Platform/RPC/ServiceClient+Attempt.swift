@@ -4,7 +4,6 @@ import ApusPlacement
 import ApusPrimitives
 import ApusResilience
 import AsyncHTTPClient
-import CoreMetrics
 import Foundation
 import Logging
 import NIOCore
@@ -20,6 +19,8 @@ enum Attempt {
         let reason: String
         /// The instance has certainly not begun with the request.
         let isSafe: Bool
+        /// Another attempt would not help.
+        var isFinal = false
 
         /// - Parameter refusal: why there was no further attempt, when the budget is used up.
         func result(_ refusal: ResilienceError? = nil) throws -> ServiceResponse {
@@ -33,8 +34,8 @@ enum Attempt {
     }
 
     case answer(ServiceResponse)
-    /// Another instance may do better.
-    case failure(Failure)
+    /// A fault of the instance, or no answer.
+    indirect case failure(Failure)
 }
 
 extension ServiceClient {
@@ -42,7 +43,7 @@ extension ServiceClient {
         let service = lease.instance.service
         let start = time.now()
         do {
-            let response = try await exchange(request, with: lease.instance)
+            let response = try await exchange(request, on: lease)
             let gaveUp = response.status == 504 && Deadline.current != nil
             let isHurried = gaveUp && time.now() - start < settings.blameAfter
             let passesOn = response.header(ServiceResponse.failedServiceHeader).map { $0 != service } ?? false
@@ -51,11 +52,12 @@ extension ServiceClient {
                 lease, isHurried ? .ignored : !isFault ? .success : response.isUnprocessed ? .refused : .failure)
             // A 502 or 504 says that the service could not reach another one, and one that passes on the failure of another
             // says so, too: the next instance may not either, and repeating at every level multiplies the load.
-            guard response.status == 503, !passesOn, let problem = response.problem else { return .answer(response) }
+            let mayRetry = response.status == 503 && !passesOn
+            guard mayRetry || isFault && !isHurried, let problem = response.problem else { return .answer(response) }
             return .failure(
                 Attempt.Failure(
                     response: response, problem: problem, reason: "status \(response.status)",
-                    isSafe: response.isUnprocessed))
+                    isSafe: response.isUnprocessed, isFinal: !mayRetry))
         } catch is NIOTooManyBytesError {
             finish(lease, .success)
             throw Problem.badGateway("The response from \(service) exceeds \(settings.maxResponseBytes) bytes.")
@@ -69,6 +71,7 @@ extension ServiceClient {
             }
             if let failure = error as? WireFailure {
                 finish(lease, failure.outcome)
+                if failure.outcome == .success { throw failure.problem }
                 return .failure(
                     Attempt.Failure(
                         response: nil, problem: failure.problem, reason: failure.reason, isSafe: failure.isSafe))
@@ -89,8 +92,9 @@ extension ServiceClient {
     /// Of a call without any deadline.
     private static let longestExchange = Duration.seconds(86_400)
 
-    private func exchange(_ request: ServiceRequest, with instance: ServiceInstance) async throws -> ServiceResponse {
-        if let exchange = request.exchange { return try await exchange(instance) }
+    private func exchange(_ request: ServiceRequest, on lease: ClientEndpoints.Lease) async throws -> ServiceResponse {
+        if let exchange = request.exchange { return try await exchange(lease) }
+        let instance = lease.instance
         let address = ServiceClient.authority(instance.host, instance.port)
         var message = HTTPClientRequest(url: "http://\(address)\(request.target)")
         message.method = HTTPMethod(rawValue: request.method)
@@ -126,7 +130,7 @@ extension ServiceClient {
         return value.trimmingCharacters(in: .whitespaces)
     }
 
-    private func finish(_ lease: ClientEndpoints.Lease, _ outcome: EndpointTable.Outcome) {
+    func finish(_ lease: ClientEndpoints.Lease, _ outcome: EndpointTable.Outcome) {
         let changes = endpoints.withLock { $0.finish(lease, outcome, at: time.now()) }
         for ejection in changes.ejected {
             logger.warning(
@@ -158,14 +162,5 @@ extension ServiceClient {
 
     static func authority(_ host: String, _ port: Int) -> String {
         host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
-    }
-}
-
-enum ClientMetrics {
-    /// - Parameter status: the HTTP status, "deadline" or "error".
-    static func record(service: String, status: String, took: Duration) {
-        Timer(
-            label: "http_client_request_duration_seconds", dimensions: [("service", service), ("status", status)]
-        ).recordNanoseconds(took.nanoseconds)
     }
 }

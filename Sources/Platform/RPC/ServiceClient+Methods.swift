@@ -43,7 +43,7 @@ extension ServiceClient {
         _ service: String, _ request: ServiceRequest, unwrap: (ServiceResponse) throws -> ServiceResponse = { $0 }
     ) async throws -> Result {
         var request = request
-        request.headers.append(("accept", "application/json"))
+        if request.exchange == nil { request.headers.append(("accept", "application/json")) }
         if request.body != nil { request.headers.append(("content-type", "application/json")) }
         do {
             let response = try unwrap(try await send(request, to: service))

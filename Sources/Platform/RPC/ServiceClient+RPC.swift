@@ -10,20 +10,15 @@ extension ServiceClient {
     ///
     /// - Parameters:
     ///   - service: the name under which the host registers.
-    ///   - wire: gRPC and net/rpc need a host with `HostSettings.rpcPort`, or an instance that speaks nothing else.
+    ///   - wire: gRPC, net/rpc and frames need a host with `HostSettings.rpcPort`, or an instance that speaks nothing else.
+    ///   - key: what the call is about; see `ServiceRequest.routingKey`.
     /// - Throws: the `Problem` that the service answered, or that of `send`.
     public func call<Input, Output>(
-        _ method: RPCMethod<Input, Output>, _ input: Input, of service: String, by wire: RPCWire = .rest
+        _ method: RPCMethod<Input, Output>, _ input: Input, of service: String, by wire: RPCWire = .rest,
+        key: String? = nil
     ) async throws -> Output {
-        let signature = method.signature
-        var request =
-            switch wire {
-            case .rest: try RESTCall.request(signature, input)
-            case .jsonRPC: try JSONRPCCall.request(signature, input)
-            case .grpc: request(signature, try MessageCoding(Input.self).encode(input), by: .grpc)
-            case .netRPC: request(signature, try NetRPCGobPayload.encode(input), by: .netRPC)
-            }
-        request.effect = signature.effect
+        var request = try request(method, input, by: wire)
+        request.routingKey = key
         return try await call(service, request) { wire == .jsonRPC ? try JSONRPCCall.unwrapped($0) : $0 }
     }
 
@@ -34,20 +29,56 @@ extension ServiceClient {
         try await call(method, NoContent(), of: service, by: wire)
     }
 
+    func request<Input, Output>(
+        _ method: RPCMethod<Input, Output>, _ input: Input, by wire: RPCWire
+    ) throws -> ServiceRequest {
+        let signature = method.signature
+        var request: ServiceRequest
+        switch wire {
+        case .rest: request = try RESTCall.request(signature, input)
+        case .jsonRPC: request = try JSONRPCCall.request(signature, input)
+        case .grpc, .netRPC:
+            let bytes = try wire == .grpc ? MessageCoding(Input.self).encode(input) : NetRPCGobPayload.encode(input)
+            request = ServiceRequest(by: wire) { lease in
+                try await self.connections.with(wire, of: lease.instance) { try await $0.call(signature, bytes) }
+            }
+        case .frames:
+            request = ServiceRequest(by: wire) { lease in
+                if self.settings.callsInProcess, let answer = try await lease.local?.call(method, input) {
+                    return answer
+                }
+                let bytes: ByteBuffer
+                do { bytes = try FrameValue.encode(input) } catch {
+                    throw Problem.badRequest("The input of \(method.signature.name) cannot be encoded: \(error).")
+                }
+                return try await self.connections.with(wire, of: lease.instance) {
+                    try await $0.call(method.signature, bytes)
+                }
+            }
+        }
+        request.effect = signature.effect
+        return request
+    }
+}
+
+extension ServiceRequest {
     /// A request whose answer looks like one of REST, so that everything but the exchange is the same.
-    private func request(_ method: RPCSignature, _ input: ByteBuffer, by wire: RPCWire) -> ServiceRequest {
-        var request = ServiceRequest("POST", "/\(method.path)")
-        request.exchange = { [connections] instance in
+    fileprivate init(
+        by wire: RPCWire, _ call: @escaping @Sendable (ClientEndpoints.Lease) async throws -> any RPCPayload
+    ) {
+        self.init("POST", "/")
+        exchange = { lease in
             do {
-                let result = try await connections.call(method, input, by: wire, of: instance)
-                return ServiceResponse(status: 200, headers: [], body: [], instance: instance.id, result: result)
+                let result = try await call(lease)
+                return ServiceResponse(status: 200, headers: [], body: [], instance: lease.instance.id, result: result)
             } catch let problem as Problem {
+                // A method that a newer caller has and this instance has not must not open the breaker for the others.
                 return ServiceResponse(
                     status: problem.status,
                     headers: [("content-type", Problem.contentType)] + problem.headers.map { ($0.key, $0.value) },
-                    body: problem.encoded(), instance: instance.id, isVague: wire == .netRPC)
+                    body: problem.encoded(), instance: lease.instance.id,
+                    isVague: wire == .netRPC || problem.status == 501)
             }
         }
-        return request
     }
 }

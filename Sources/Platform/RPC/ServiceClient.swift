@@ -39,7 +39,7 @@ public final class ServiceClient: Sendable {
             balancing: settings.balancing, zone: settings.zone, breaker: settings.breaker, outliers: settings.outliers)
         endpoints = Locked(ClientEndpoints(table, seed: .random(in: 0 ... .max)))
         policies = Locked(ClientPolicies(settings.policy))
-        connections = WireConnections(maxAnswerBytes: settings.maxResponseBytes)
+        connections = WireConnections(maxAnswerBytes: settings.maxResponseBytes, time: time)
     }
 
     /// Never shut down: it lives as long as the process.
@@ -66,32 +66,38 @@ public final class ServiceClient: Sendable {
     public func send(_ request: ServiceRequest, to service: String) async throws -> ServiceResponse {
         if let flaw = request.flaw { throw Problem.badRequest("Invalid call to \(service): \(flaw).") }
         let start = time.now()
-        let policy = policies.withLock { $0.policy(of: service, on: time, logger) }
-        let timeout = request.timeout ?? policies.withLock { $0.timeout }
+        let callee = policies.withLock { $0.callee(service, on: time, logger) }
+        let timeout = request.timeout ?? callee.timeout
         do {
             let response: ServiceResponse
             if let timeout {
                 response = try await Deadline(after: timeout, from: start).run(on: time) {
-                    try await self.attempts(request, service, policy)
+                    try await self.attempts(request, service, callee)
                 }
             } else {
-                response = try await attempts(request, service, policy)
+                response = try await attempts(request, service, callee)
             }
-            ClientMetrics.record(service: service, status: String(response.status), took: time.now() - start)
+            callee.record(status: String(response.status), took: time.now() - start)
             return response
         } catch let error as ResilienceError where error.code == .deadlineExceeded {
             try Task.checkCancellation()
-            ClientMetrics.record(service: service, status: "deadline", took: time.now() - start)
+            callee.record(status: "deadline", took: time.now() - start)
             throw Problem.timeout("\(service) did not respond before the deadline.")
         } catch {
-            ClientMetrics.record(service: service, status: "error", took: time.now() - start)
+            callee.record(status: "error", took: time.now() - start)
             throw error
         }
     }
 
-    /// Replaces the policy for every service, for new calls; the state of its parts is kept.
+    /// Replaces the policy for every service that has none of its own, for new calls; the state of its parts is kept.
     public func update(_ policy: ResiliencePolicy.Configuration) {
-        for known in policies.withLock({ $0.update(policy) }) { known.update(policy.withoutDeadline) }
+        for known in policies.withLock({ $0.update(policy) }) { known.update(policy) }
+    }
+
+    /// Gives one service a policy of its own, in place of that for all, or changes it. In refusals and metrics it is called
+    /// "`service` calls".
+    public func update(_ policy: ResiliencePolicy.Configuration, of service: String) {
+        policies.withLock { $0.dedicate(policy, to: service, on: time, logger) }?.update(policy)
     }
 
     func noInstance(of service: String) -> Problem {

@@ -12,6 +12,8 @@ public struct ServiceClientSettings: Sendable {
 
     /// A longer answer is an error.
     public var maxResponseBytes = 4 * 1024 * 1024
+    /// Whether a call by frames to a host in this process is a function call; false sends it through a socket.
+    public var callsInProcess = true
     /// How an instance is chosen for each call.
     public var balancing = Balancing.leastRequest
     /// Where the client runs, so that instances there are preferred; nil: all zones are alike.

@@ -1,4 +1,3 @@
-import ApusCoordination
 import Foundation
 
 /// A request to another service, for `ServiceClient.send`.
@@ -17,10 +16,12 @@ public struct ServiceRequest: Sendable {
     /// What the request is about, such as a customer's ID: with `Balancing.consistentHash`, requests with the same key go to
     /// the same instance. It is not sent.
     public var routingKey: String?
+    /// Only the owner of `routingKey` may get it, also while that one fails.
+    var isForOwner = false
     /// What a declared method says of itself; it knows better than HTTP's methods.
     var effect: RPCSignature.Effect?
     /// Brings the request to an instance by another protocol than HTTP.
-    var exchange: (@Sendable (ServiceInstance) async throws -> ServiceResponse)?
+    var exchange: (@Sendable (ClientEndpoints.Lease) async throws -> ServiceResponse)?
 
     public init(
         _ method: String, _ path: String, headers: [(name: String, value: String)] = [], body: [UInt8]? = nil,
@@ -43,6 +44,7 @@ public struct ServiceRequest: Sendable {
 
     /// What is invalid about the request; nil if nothing.
     var flaw: String? {
+        guard exchange == nil else { return nil }
         guard path.hasPrefix("/"), path.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) else {
             return "invalid path \"\(path)\""
         }
@@ -133,6 +135,7 @@ public struct ServiceResponse: Sendable {
 
     /// The first header of that name, case-insensitively.
     public func header(_ name: String) -> String? {
+        guard !headers.isEmpty else { return nil }
         let name = name.lowercased()
         return headers.first { $0.name.lowercased() == name }?.value
     }
@@ -141,12 +144,12 @@ public struct ServiceResponse: Sendable {
     ///
     /// - Throws: `Problem` 502 when the body does not decode.
     public func decode<Value: Decodable>(_ type: Value.Type = Value.self) throws -> Value {
-        if type is NoContent.Type { return NoContent() as! Value }
+        if type == NoContent.self { return NoContent() as! Value }
         do {
             if let result { return try result.decode(type) }
             return try JSONCoding.decode(type, from: body)
         } catch {
-            throw Problem.badGateway("The response of another service could not be decoded: \(error).")
+            throw Problem.undecodable(error)
         }
     }
 

@@ -144,7 +144,7 @@ import Testing
         }
     }
 
-    @Test func `who goes away cancels the calls`() async throws {
+    @Test func `the calls of a client that went away end with their timeout`() async throws {
         let latch = Latch()
         let service = RPCService("Slow") { service in
             service.on(RPCMethod<NoContent, NoContent>("Slow.Wait")) { _ in
@@ -152,7 +152,7 @@ import Testing
                 return NoContent()
             }
         }
-        try await Self.run(service) { connection, _ in
+        try await Self.run(service, changing: { $0.requestTimeout = .seconds(1) }) { connection, _ in
             try await connection.send(Self.call(1, "Wait", "[]"))
             try await eventually { latch.arrived == 1 }
             await connection.close()

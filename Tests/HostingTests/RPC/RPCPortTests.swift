@@ -30,9 +30,9 @@ import Testing
         try await Self.run { bench, client, port in
             let metadata = try #require(bench.directory.instances(of: "arith").first).metadata
             #expect(
-                metadata == [
+                metadata.filter { $0.key.hasPrefix("port.") } == [
                     "port.rest": "\(bench.port)", "port.json-rpc": "\(bench.port)", "port.grpc": "\(port)",
-                    "port.net-rpc": "\(port)",
+                    "port.net-rpc": "\(port)", "port.frames": "\(port)",
                 ])
             for wire in RPCWire.allCases {
                 for number in 0..<20 {
@@ -82,7 +82,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [RPCWire.grpc, .netRPC])
+    @Test(arguments: [RPCWire.grpc, .netRPC, .frames])
     func `a call has the deadline of the host, and a stop waits for it`(wire: RPCWire) async throws {
         let latch = Latch()
         let wait = RPCMethod<NoContent, Bool>("Slow.Wait")

@@ -7,6 +7,23 @@ import Testing
 
 /// The fast coding of calls beside Foundation's: it may leave a value to that one, but never take it differently.
 @Suite struct JSONReaderTests {
+    @Test func `what is coded by hand is left to Foundation, or comes out the same`() throws {
+        enum Payment: Codable { case card }
+        struct Odd: Encodable {
+            let way: Int
+
+            func encode(to encoder: any Encoder) throws {
+                if way == 0 { throw CancellationError() }
+                var list = encoder.unkeyedContainer()
+                var copy = list
+                try copy.encode(1)
+                try? list.encode(way == 1 ? Odd(way: 0) : nil)
+            }
+        }
+        for way in 1...2 { #expect(try JSONCoding.encodeQuickly(Odd(way: way)) == JSONCoding.encode(Odd(way: way))) }
+        #expect(JSONReader.decode(Payment.self, from: Array(#"{"card":{},"typo":1}"#.utf8)) == nil)
+    }
+
     @Test(arguments: Search.seeds(4, of: 1...2_000))
     func `values are written and read as Foundation does it`(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)

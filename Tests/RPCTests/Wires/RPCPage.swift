@@ -33,6 +33,18 @@ enum RPCPage {
         return product
     }
 
+    static func stream(_ client: ServiceClient) async throws -> Int {
+        // Guide
+        let sum = RPCStreamingMethod<Int, Int>("Arith.Sum", streaming: .input)
+        let total = try await client.call(sum, of: "arith") { numbers in
+            for number in 1...100 { try await numbers.send(number) }
+        } receiving: { answers in
+            try await answers.reduce(0, +)
+        }
+        // End
+        return total
+    }
+
     static func order(_ client: ServiceClient, _ userInput: String) async throws -> (Int, String) {
         // Guide
         struct Product: Codable { let id: String, price: Int }

@@ -7,15 +7,26 @@ protocol RPCPayload: Sendable {
     func encode(_ value: some Encodable) throws -> ByteBuffer
 }
 
+extension RPCPayload {
+    /// - Throws: `Problem` 502: an answer that does not fit is no fault of whoever called.
+    func decodeAnswer<Value: Decodable>(_ type: Value.Type) throws -> Value {
+        do {
+            return try decode(Value.self)
+        } catch {
+            throw Problem.undecodable(error)
+        }
+    }
+}
+
 /// The two streams of a call, still written as the wire has them.
-protocol RPCStreamPayload: RPCPayload {
+protocol RPCStreamPayload: Sendable {
     /// Nil at the end.
     func next<Value: Decodable>(_ type: Value.Type) async throws -> Value?
     func send(_ value: some Encodable) async throws
 }
 
 /// A method of a service as wires see it: without its types.
-struct RPCHandler: Sendable {
+final class RPCHandler: Sendable {
     enum Body: Sendable {
         case unary(@Sendable (any RPCPayload) async throws -> ByteBuffer)
         case streaming(@Sendable (any RPCStreamPayload) async throws -> Void)
@@ -25,4 +36,10 @@ struct RPCHandler: Sendable {
     let input: any (Codable & Sendable).Type
     let output: any (Codable & Sendable).Type
     let body: Body
+
+    init(
+        signature: RPCSignature, input: any (Codable & Sendable).Type, output: any (Codable & Sendable).Type, body: Body
+    ) {
+        (self.signature, self.input, self.output, self.body) = (signature, input, output, body)
+    }
 }

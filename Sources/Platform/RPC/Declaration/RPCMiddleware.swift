@@ -1,5 +1,6 @@
-/// Runs around each call of a service, whatever its types: a host admits, measures and logs calls here.
-package protocol RPCMiddleware: Sendable {
+/// Runs around each call of a service, whatever its types and its wire: a host admits, measures and logs calls here.
+public protocol RPCMiddleware: Sendable {
+    /// - Parameter call: decodes the input, runs the handler and encodes its answer; return what it returns, or throw.
     func run<Answer: Sendable>(
         _ method: RPCSignature, _ call: @escaping @Sendable () async throws -> Answer
     ) async throws -> Answer
@@ -7,10 +8,13 @@ package protocol RPCMiddleware: Sendable {
 
 extension RPCService {
     /// The same service with `middleware` around each of its calls.
-    package func within(_ middleware: some RPCMiddleware) -> RPCService {
+    public func within(_ middleware: some RPCMiddleware) -> RPCService { withinEach { middleware } }
+
+    /// The same with a middleware of its own for each method.
+    package func withinEach(_ make: () -> some RPCMiddleware) -> RPCService {
         var service = self
         service.handlers = handlers.map { handler in
-            let signature = handler.signature
+            let (signature, middleware) = (handler.signature, make())
             let body: RPCHandler.Body =
                 switch handler.body {
                 case .unary(let body):

@@ -35,8 +35,10 @@ public struct RPCService: Sendable {
         add(
             method.signature, Input.self, Output.self,
             .streaming { payload in
+                let streams = CountedStreams(payload: payload, streaming: method.signature.streaming)
                 try await handler(
-                    RPCValues { try await payload.next(Input.self) }, RPCSender { try await payload.send($0) })
+                    RPCValues { try await streams.next(Input.self) }, RPCSender { try await streams.send($0) })
+                try streams.checkAnswers()
             })
     }
 
@@ -44,7 +46,7 @@ public struct RPCService: Sendable {
         _ signature: RPCSignature, _ input: any (Codable & Sendable).Type, _ output: any (Codable & Sendable).Type,
         _ body: RPCHandler.Body
     ) {
-        precondition(signature.service == name, "\(signature.name) is no method of \(name)")
+        precondition(signature.service == name, "\(signature.name) is not a method of \(name)")
         precondition(
             !handlers.contains { $0.signature.method == signature.method }, "\(signature.name) has two handlers")
         handlers.append(RPCHandler(signature: signature, input: input, output: output, body: body))

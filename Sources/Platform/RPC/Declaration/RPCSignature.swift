@@ -24,7 +24,7 @@ public struct RPCSignature: Hashable, Sendable {
     let route: RPCRoute
 
     /// "Arith.Multiply", as net/rpc and JSON-RPC write it.
-    public var name: String { "\(service).\(method)" }
+    public let name: String
 
     /// - Parameter name: service and method, the last dot between them; the service may have a package: "shop.Cart.Add".
     init(_ name: String, _ effect: Effect, _ streaming: Streaming, rest route: String?) {
@@ -33,6 +33,7 @@ public struct RPCSignature: Hashable, Sendable {
             dot != nil && dot != name.startIndex, "\"\(name)\" must name a service and a method: \"Arith.Multiply\"")
         service = String(name[..<dot!])
         method = String(name[name.index(after: dot!)...])
+        self.name = name
         self.effect = effect
         self.streaming = streaming
         self.route = route.map(RPCRoute.init) ?? RPCRoute("POST /\(service)/\(method)")

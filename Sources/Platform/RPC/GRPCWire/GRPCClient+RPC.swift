@@ -60,7 +60,7 @@ extension GRPCClient {
         do {
             return try MessageCoding(Output.self).decode(Output.self, from: reply)
         } catch let problem as Problem {
-            throw Problem.badGateway("The response of another service could not be decoded: \(problem).")
+            throw Problem.undecodable(problem)
         }
     }
 
@@ -70,7 +70,7 @@ extension GRPCClient {
 
     private static func problem(_ error: any Error) -> any Error {
         guard let error = error as? GRPCError else { return error }
-        return error.code == .cancelled && Task.isCancelled ? CancellationError() : Problem(error)
+        return error.code == .cancelled && Task.isCancelled ? CancellationError() : Problem(error).received
     }
 }
 

@@ -22,14 +22,10 @@ extension GRPCService {
                         }
                     }
                 case .streaming(let body):
-                    let streaming = handler.signature.streaming
                     own.stream(raw: handler.signature.method) { requests, replies, call in
                         try await Self.answering(call) {
-                            let payload = GRPCStreamPayload(
-                                requests: requests, replies: replies, input: input, output: output,
-                                streaming: streaming)
-                            try await body(payload)
-                            try payload.end()
+                            try await body(
+                                GRPCStreamPayload(requests: requests, replies: replies, input: input, output: output))
                         }
                     }
                 }

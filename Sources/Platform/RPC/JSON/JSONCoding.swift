@@ -74,6 +74,11 @@ public enum JSONCoding {
         Array(try encoder().encode(value))
     }
 
+    /// The same bytes several times as fast, for types that do not look at their `codingPath`.
+    package static func encodeQuickly(_ value: some Encodable) throws -> [UInt8] {
+        try JSONWriter.encode(value) ?? encode(value)
+    }
+
     /// Dates in ISO 8601.
     public static func decoder() -> JSONDecoder {
         let decoder = JSONDecoder()

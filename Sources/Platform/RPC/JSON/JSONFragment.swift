@@ -20,7 +20,7 @@ struct JSONFragment: Sendable {
 
     /// - Throws: `EncodingError`.
     init(encoding value: some Encodable) throws {
-        bytes = (try JSONWriter.encode(value) ?? JSONCoding.encode(value))[...]
+        bytes = try JSONCoding.encodeQuickly(value)[...]
     }
 
     /// - Returns: nil when the text is not JSON, or deeper than JSON may be here.

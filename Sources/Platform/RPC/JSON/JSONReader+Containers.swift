@@ -2,7 +2,12 @@ struct JSONMembers<Key: CodingKey>: KeyedDecodingContainerProtocol {
     let reader: JSONReader
 
     var codingPath: [any CodingKey] { [] }
-    var allKeys: [Key] { reader.names().compactMap(Key.init(stringValue:)) }
+    var allKeys: [Key] {
+        let names = reader.names()
+        let keys = names.compactMap(Key.init(stringValue:))
+        if keys.count < names.count { _ = reader.document.unusual() }
+        return keys
+    }
 
     func contains(_ key: Key) -> Bool { reader.find(key) != nil }
 
@@ -105,14 +110,16 @@ struct JSONElements: UnkeyedDecodingContainer {
         keyedBy type: Nested.Type
     ) throws -> KeyedDecodingContainer<Nested> {
         try checkNotAtEnd()
-        defer { advance() }
-        return try JSONReader(document, token).container(keyedBy: type)
+        let nested = try JSONReader(document, token).container(keyedBy: type)
+        advance()
+        return nested
     }
 
     mutating func nestedUnkeyedContainer() throws -> any UnkeyedDecodingContainer {
         try checkNotAtEnd()
-        defer { advance() }
-        return try JSONReader(document, token).unkeyedContainer()
+        let nested = try JSONReader(document, token).unkeyedContainer()
+        advance()
+        return nested
     }
 
     mutating func superDecoder() throws -> any Decoder { throw document.unusual() }

@@ -35,7 +35,8 @@ struct JSONElementsWriter: UnkeyedEncodingContainer {
     }
 
     private mutating func separate() {
-        if count > 0 { output.text.append(UInt8(ascii: ",")) }
+        // Not by `count`, which each copy of this container has for itself.
+        if output.text.last != UInt8(ascii: "[") { output.text.append(UInt8(ascii: ",")) }
         count += 1
     }
 

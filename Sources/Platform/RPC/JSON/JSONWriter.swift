@@ -1,8 +1,8 @@
 import Foundation
 
-/// Encodes the values of calls as `JSONCoding` does, byte for byte, several times as fast.
+/// Encodes as `JSONCoding.encoder()` does, byte for byte, several times as fast.
 ///
-/// It knows what is usual. Where it fails, `JSONCoding` encodes.
+/// It knows what is usual. Where it fails, that one encodes.
 final class JSONWriter: Encoder {
     struct Failure: Error {}
 
@@ -59,18 +59,19 @@ final class JSONWriter: Encoder {
     static func write<Value: Encodable>(_ value: Value, to output: Output) throws {
         if try output.writeScalar(value) { return }
         let writer = JSONWriter(output)
-        try value.encode(to: writer)
+        do { try value.encode(to: writer) } catch { throw output.unusual() }
         try writer.finish()
     }
 
     private func finish() throws {
+        guard !output.isUnusual else { throw Failure() }
         switch kind {
         case .object:
             try sortMembers()
             output.members.removeSubrange(firstMember...)
             output.text.append(UInt8(ascii: "}"))
         case .array: output.text.append(UInt8(ascii: "]"))
-        case .single: break
+        case .single: if output.text.count == start { throw output.unusual() }
         case nil: throw output.unusual()
         }
     }

@@ -41,6 +41,6 @@ enum JSONRPCCall {
     }
 
     private static func strange(_ why: String) -> Problem {
-        .badGateway("The response of another service is no JSON-RPC: \(why).")
+        .badGateway("The response of another service is not JSON-RPC: \(why).")
     }
 }

@@ -15,6 +15,7 @@ package final class JSONRPCConnection: ChannelDuplexHandler {
     private let responder: JSONRPCResponder
     private let explain: JSONRPCResponder.Explanation
     private let timeout: Duration
+    private let onEventLoop: Bool
     private var framing: JSONRPCFraming
     private var calls: [Int: Task<Void, Never>] = [:]
     private var begun = 0
@@ -24,7 +25,7 @@ package final class JSONRPCConnection: ChannelDuplexHandler {
     private var owesRead = false
     private var isInputClosed = false
     /// Answers that are ready together go out together.
-    private var willFlush = false
+    private var answers: LoopInbox<(id: Int, text: ByteBuffer?)>!
     /// No further call is taken from this connection, which ends after the last answer.
     private var isEnding = false
 
@@ -32,14 +33,26 @@ package final class JSONRPCConnection: ChannelDuplexHandler {
     ///   - maxBytes: of one JSON text.
     ///   - timeout: of each call.
     package init(
-        _ responder: JSONRPCResponder, maxBytes: Int, timeout: Duration,
+        _ responder: JSONRPCResponder, maxBytes: Int, timeout: Duration, onEventLoop: Bool = false,
         explaining explain: @escaping JSONRPCResponder.Explanation
     ) {
         self.responder = responder
         self.explain = explain
         self.timeout = timeout
+        self.onEventLoop = onEventLoop
         framing = JSONRPCFraming(maxBytes: maxBytes)
     }
+
+    package func handlerAdded(context: ChannelHandlerContext) {
+        let this = NIOLoopBound((self, context), eventLoop: context.eventLoop)
+        answers = LoopInbox(context.eventLoop) { this.value.0.takeAnswers(this.value.1) }
+    }
+
+    package func handlerRemoved(context: ChannelHandlerContext) {
+        (isEnding, answers) = (true, nil)
+    }
+
+    package func channelReadComplete(context: ChannelHandlerContext) { takeAnswers(context) }
 
     package func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard !isEnding else { return }
@@ -93,7 +106,7 @@ package final class JSONRPCConnection: ChannelDuplexHandler {
                 guard let text = try framing.next() else {
                     if isInputClosed {
                         isEnding = true
-                        if framing.isWithinText { refuse(.parseError, context) }
+                        if framing.isWithinText { refuse(.parseError) }
                     }
                     break
                 }
@@ -102,8 +115,8 @@ package final class JSONRPCConnection: ChannelDuplexHandler {
         } catch {
             isEnding = true
             switch error {
-            case .notJSONRPC: refuse(.parseError, context)
-            case .tooLong(let limit): refuse(.invalidRequest("A request has at most \(limit) bytes."), context)
+            case .notJSONRPC: refuse(.parseError)
+            case .tooLong(let limit): refuse(.invalidRequest("A request has at most \(limit) bytes."))
             }
         }
         if owesRead && !isEnding && hasRoom(context) {
@@ -116,45 +129,37 @@ package final class JSONRPCConnection: ChannelDuplexHandler {
         let id = begun
         begun += 1
         underWay += 1
-        let (responder, timeout, explain, loop) = (responder, timeout, explain, context.eventLoop)
-        let this = NIOLoopBound((self, context), eventLoop: loop)
-        calls[id] = Task {
+        let (responder, timeout, explain, answers) = (responder, timeout, explain, answers!)
+        calls[id] = Task.handling(onEventLoop: onEventLoop) {
             // JSON-RPC passes none on, so each text begins one.
             let answer = await TraceContext.$current.withValue(.root()) {
                 await responder.answer(to: text, within: timeout, explaining: explain)
             }
-            loop.execute {
-                let (handler, context) = this.value
-                handler.calls[id] = nil
-                handler.finish(answer, context)
-            }
+            answers.post((id, answer))
         }
     }
 
-    private func refuse(_ error: JSONRPCError, _ context: ChannelHandlerContext) {
+    private func takeAnswers(_ context: ChannelHandlerContext) {
+        guard let ready = answers?.takeAll(), !ready.isEmpty else { return }
+        var output = ByteBuffer()
+        for (id, text) in ready {
+            calls[id] = nil
+            guard let text else { continue }
+            output.writeImmutableBuffer(text)
+            output.writeInteger(UInt8(ascii: "\n"))
+        }
+        context.writeAndFlush(wrapOutboundOut(output)).assumeIsolated().whenComplete { [count = ready.count] _ in
+            self.written(count, context)
+        }
+    }
+
+    private func refuse(_ error: JSONRPCError) {
         underWay += 1
-        finish(ByteBuffer(bytes: error.answer(to: .null)), context)
+        answers.post((begun, ByteBuffer(bytes: error.answer(to: .null))))
     }
 
-    private func finish(_ answer: ByteBuffer?, _ context: ChannelHandlerContext) {
-        guard var answer, context.channel.isActive else { return written(context) }
-        answer.writeString("\n")
-        let this = NIOLoopBound((self, context), eventLoop: context.eventLoop)
-        context.write(wrapOutboundOut(answer)).whenComplete { _ in
-            let (handler, context) = this.value
-            handler.written(context)
-        }
-        guard !willFlush else { return }
-        willFlush = true
-        context.eventLoop.execute {
-            let (handler, context) = this.value
-            handler.willFlush = false
-            context.flush()
-        }
-    }
-
-    private func written(_ context: ChannelHandlerContext) {
-        underWay -= 1
+    private func written(_ count: Int, _ context: ChannelHandlerContext) {
+        underWay -= count
         proceed(context)
         endIfIdle(context)
     }

@@ -2,12 +2,11 @@ import NIOCore
 
 /// The methods of a server by name.
 struct NetRPCMethods: Sendable {
-    private let methods: [String: RPCHandler]
+    private let methods: RPCMethodTable
     private let services: Set<String>
 
     init(_ services: [RPCService]) {
-        let handlers = services.flatMap(\.handlers)
-        methods = Dictionary(handlers.map { ($0.signature.name, $0) }) { first, _ in first }
+        methods = RPCMethodTable(services)
         self.services = Set(services.map(\.name))
     }
 

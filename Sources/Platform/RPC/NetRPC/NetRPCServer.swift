@@ -1,4 +1,3 @@
-import ApusPrimitives
 public import Logging
 public import NIOCore
 public import NIOPosix
@@ -35,41 +34,7 @@ public struct NetRPCServer: Sendable {
         host: String = "127.0.0.1", port: Int, group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
         listening: @Sendable (SocketAddress) -> Void = { _ in }
     ) async throws {
-        // Nil when no more are admitted.
-        let open = Locked<[ObjectIdentifier: any Channel]?>([:])
-        let server = try await ServerBootstrap(group: group)
-            .serverChannelOption(.backlog, value: 1024)
-            .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
-            .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
-            .childChannelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture { try admit(channel, open) }
-            }
-            .bind(host: host, port: port).get()
-        if let address = server.localAddress { listening(address) }
-        await withTaskCancellationHandler {
-            try? await server.closeFuture.get()
-        } onCancel: {
-            server.close(promise: nil)
-        }
-        let rest = open.withLock { open in
-            defer { open = nil }
-            return open.map { Array($0.values) } ?? []
-        }
-        for channel in rest { try? await channel.close() }
-    }
-
-    private func admit(_ channel: any Channel, _ open: Locked<[ObjectIdentifier: any Channel]?>) throws {
-        let id = ObjectIdentifier(channel)
-        let isAdmitted = open.withLock { open in
-            guard let count = open?.count, count < settings.maxConnections else { return false }
-            open?[id] = channel
-            return true
-        }
-        guard isAdmitted else {
-            logger.warning("too many net/rpc connections", metadata: ["limit": "\(settings.maxConnections)"])
-            return channel.close(promise: nil)
-        }
-        channel.closeFuture.whenComplete { _ in open.withLock { $0?[id] = nil } }
-        try serve(channel)
+        try await WireListener(maxConnections: settings.maxConnections, logger: logger, serve: serve)
+            .run(host: host, port: port, group: group, listening: listening)
     }
 }

@@ -24,11 +24,9 @@ final class NetRPCServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     private let logger: Logger
     private var state: NetRPCServerState
     private var inbox: LoopInbox<Answer>!
-    private var executor: NetRPCExecutor?
     private var context: ChannelHandlerContext?
     private var tasks: [Int: Task<Void, Never>] = [:]
     private var nextNumber = 0
-    private var random = SeededRandom(seed: .random(in: 0 ... .max))
     private var wantsRead = false
     private var isClosing = false
     /// Set while the client takes no output.
@@ -43,7 +41,6 @@ final class NetRPCServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     func handlerAdded(context: ChannelHandlerContext) {
         self.context = context
         inbox = LoopInbox(context.eventLoop) { [weak self] in self?.takeAnswers() }
-        executor = state.settings.handlersOnEventLoop ? NetRPCExecutor(context.eventLoop) : nil
     }
 
     func handlerRemoved(context: ChannelHandlerContext) {
@@ -85,7 +82,7 @@ final class NetRPCServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     }
 
     func channelReadComplete(context: ChannelHandlerContext) {
-        flush()
+        takeAnswers()
         context.fireChannelReadComplete()
     }
 
@@ -107,8 +104,8 @@ final class NetRPCServerHandler: ChannelDuplexHandler, @unchecked Sendable {
         nextNumber += 1
         let (inbox, logger, timeout) = (inbox!, logger, state.settings.callTimeout)
         // Nobody passes a trace on, so each call begins one.
-        let trace = TraceContext.root(using: &random)
-        tasks[number] = Task(executorPreference: executor) {
+        let trace = TraceContext.root()
+        tasks[number] = Task.handling(onEventLoop: state.settings.handlersOnEventLoop) {
             let result: Result<ByteBuffer, NetRPCError>
             do {
                 result = .success(
@@ -148,7 +145,7 @@ final class NetRPCServerHandler: ChannelDuplexHandler, @unchecked Sendable {
         }
         if state.isOver, state.heldBytes == 0 {
             if let failure = state.failure {
-                logger.debug("net/rpc input is no request", metadata: ["reason": "\(failure)"])
+                logger.debug("net/rpc input is not a request", metadata: ["reason": "\(failure)"])
             }
             isClosing = true
             // Behind what was written.

@@ -12,7 +12,7 @@ public struct NetRPCSettings: Sendable {
     public var stalledOutputTimeout = Duration.seconds(60)
     /// Connections that a server keeps open at a time; others are closed at once.
     public var maxConnections = 10_000
-    /// Whether a server's handlers run on the event loop of their connection: a call is faster then, but a handler that computes for long
+    /// Whether a server's handlers begin on the event loop of their connection: a call is faster then, but a handler that computes for long
     /// holds up others.
     public var handlersOnEventLoop = false
 

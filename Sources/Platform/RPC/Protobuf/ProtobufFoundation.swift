@@ -100,7 +100,7 @@ extension ProtobufText {
     static func read(_ slot: ProtobufSlot, _ field: ProtobufField.Pointer) throws -> Self {
         let text = try String.read(slot, field)
         if let value = Self(protobufText: text) { return value }
-        let reason = text.isEmpty ? "it is missing." : "it is no \(Self.self)."
+        let reason = text.isEmpty ? "it is missing." : "it is not a \(Self.self)."
         throw DecodingError.invalid(reason)
     }
 }

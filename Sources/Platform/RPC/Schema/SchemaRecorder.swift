@@ -1,3 +1,4 @@
+import ApusPrimitives
 import Foundation
 
 /// A decoder that gives every field an empty value, and notes what was asked for.
@@ -22,10 +23,20 @@ final class SchemaRecorder {
         try learn(type, within: around, needsValue: false).0
     }
 
+    @TaskLocal private static var hasMetClass: Locked<Bool>?
+
+    /// Whether nothing that `type` decodes is a class; false when that cannot be learned.
+    static func hasOnlyValues(_ type: any Decodable.Type) -> Bool {
+        let met = Locked(false)
+        let schema = $hasMetClass.withValue(met) { try? Self.schema(of: type, within: []) }
+        return schema != nil && !met.withLock { $0 }
+    }
+
     /// The schema, and a value with which whoever asked can go on.
     private static func learn(
         _ type: any Decodable.Type, within around: [ObjectIdentifier], needsValue: Bool = true
     ) throws(TypeSchema.Unknown) -> (TypeSchema, (any Decodable)?) {
+        if type is AnyClass { hasMetClass?.withLock { $0 = true } }
         if let type = type as? any SchemaLeaf.Type { return (type.leafSchema, type.empty) }
         if let type = type as? any SchemaContainer.Type { return (try type.schema(within: around), type.empty) }
         if let type = type as? any RawRepresentable.Type, let learned = try enumeration(type, around) { return learned }
@@ -37,6 +48,8 @@ final class SchemaRecorder {
         } catch let error as TypeSchema.Unknown {
             throw TypeSchema.Unknown(place: "\(recorder.name).\(error.place)", reason: error.reason)
         } catch {
+            // What it would have decoded next is unknown.
+            Self.hasMetClass?.withLock { $0 = true }
             let example = (type as? any SchemaExample.Type)?.schemaExample
             guard example != nil || recorder.schema == .array(.json) && !needsValue else {
                 throw TypeSchema.Unknown(

@@ -44,5 +44,13 @@ struct GRPCWireConnection: WireConnection {
         }
     }
 
+    func stream<Input, Output, Result: Sendable>(
+        _ method: RPCStreamingMethod<Input, Output>,
+        _ sending: @escaping @Sendable (RPCSender<Input>) async throws -> Void,
+        _ receiving: (RPCValues<Output>) async throws -> Result
+    ) async throws -> Result {
+        try await client.call(method, sending: sending, receiving: receiving)
+    }
+
     func close() async { await client.stop() }
 }

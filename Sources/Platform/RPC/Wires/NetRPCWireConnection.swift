@@ -42,6 +42,14 @@ final class NetRPCWireConnection: WireConnection {
         throw WireFailure.unreachable(address, "no connection stays open")
     }
 
+    func stream<Input, Output, Result: Sendable>(
+        _ method: RPCStreamingMethod<Input, Output>,
+        _ sending: @escaping @Sendable (RPCSender<Input>) async throws -> Void,
+        _ receiving: (RPCValues<Output>) async throws -> Result
+    ) async throws -> Result {
+        throw Problem.badRequest("\(method.signature.name) has streams: call it by frames or gRPC.")
+    }
+
     private func opened() -> Task<NetRPCClient, any Error> {
         opening.withLock { opening in
             if let opening { return opening }

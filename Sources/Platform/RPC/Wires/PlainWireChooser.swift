@@ -4,6 +4,8 @@ package import NIOCore
 package enum PlainWire: Sendable {
     /// JSON-RPC 2.0: JSON texts whose first has the member `jsonrpc`, or is a batch, or no JSON.
     case jsonRPC
+    /// Apus frames, which begin with a zero.
+    case frames
     /// Everything else: gob, JSON of Go's `net/rpc/jsonrpc`, HTTP's CONNECT.
     case netRPC
 }
@@ -45,6 +47,7 @@ package final class PlainWireChooser: ChannelInboundHandler, RemovableChannelHan
 
     /// Nil while that is open.
     private func wire(of bytes: inout ByteBuffer) -> PlainWire? {
+        if received.peekInteger(as: UInt8.self) == Frame.preface[0] { return .frames }
         // Gob begins with a length, which may look like a bracket, and a number that is no ASCII character.
         if let second = received.getInteger(at: received.readerIndex + 1, as: UInt8.self), second >= 0x80 {
             return .netRPC

@@ -9,6 +9,8 @@ public enum RPCWire: String, CaseIterable, Hashable, Sendable {
     case grpc
     /// Go's net/rpc, with gob.
     case netRPC = "net-rpc"
+    /// The wire between Apus services, and the fastest; a function call when the instance is in this process.
+    case frames
 
     /// In the metadata of an instance, the port where it speaks this wire: "port.grpc".
     public var metadataKey: String { "port.\(rawValue)" }
@@ -17,8 +19,7 @@ public enum RPCWire: String, CaseIterable, Hashable, Sendable {
     package static func metadata(port: Int, rpcPort: Int?) -> [String: String] {
         var metadata = [rest.metadataKey: "\(port)", jsonRPC.metadataKey: "\(port)"]
         if let rpcPort {
-            metadata[grpc.metadataKey] = "\(rpcPort)"
-            metadata[netRPC.metadataKey] = "\(rpcPort)"
+            for wire in [grpc, netRPC, frames] { metadata[wire.metadataKey] = "\(rpcPort)" }
         }
         return metadata
     }

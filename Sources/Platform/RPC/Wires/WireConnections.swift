@@ -8,10 +8,16 @@ protocol WireConnection: Sendable {
     /// - Parameter input: as the wire writes it.
     /// - Throws: the `Problem` that the instance answered, `WireFailure` without an answer, `CancellationError`.
     func call(_ method: RPCSignature, _ input: ByteBuffer) async throws -> any RPCPayload
+    /// - Throws: `WireFailure` only before `sending` and `receiving` have begun.
+    func stream<Input, Output, Result: Sendable>(
+        _ method: RPCStreamingMethod<Input, Output>,
+        _ sending: @escaping @Sendable (RPCSender<Input>) async throws -> Void,
+        _ receiving: (RPCValues<Output>) async throws -> Result
+    ) async throws -> Result
     func close() async
 }
 
-/// The connections of a client by gRPC and net/rpc: one for each instance and wire.
+/// The connections of a client by gRPC, net/rpc and frames: one for each instance and wire.
 final class WireConnections: Sendable {
     static let maxConnections = 1_024
     /// Without a call for so long, a connection is closed when another is opened.
@@ -30,9 +36,11 @@ final class WireConnections: Sendable {
     }
 
     private let maxAnswerBytes: Int
+    private let time: TimeSource
     private let entries = Locked<[Key: Entry]>([:])
 
-    init(maxAnswerBytes: Int) {
+    init(maxAnswerBytes: Int, time: TimeSource) {
+        self.time = time
         self.maxAnswerBytes = maxAnswerBytes
     }
 
@@ -41,9 +49,9 @@ final class WireConnections: Sendable {
         Self.close(entries.withLock { Array($0.values) })
     }
 
-    func call(
-        _ method: RPCSignature, _ input: ByteBuffer, by wire: RPCWire, of instance: ServiceInstance
-    ) async throws -> any RPCPayload {
+    func with<Result>(
+        _ wire: RPCWire, of instance: ServiceInstance, _ body: (any WireConnection) async throws -> Result
+    ) async throws -> Result {
         guard let port = wire.port(of: instance) else {
             throw WireFailure.notSent(
                 "\(instance.id) does not speak \(wire.rawValue): its host has no port for RPC.", policy: "discovery")
@@ -56,7 +64,7 @@ final class WireConnections: Sendable {
                 entries[key]?.lastUsed = TimeSource.continuous.now()
             }
         }
-        return try await connection.call(method, input)
+        return try await body(connection)
     }
 
     private func lease(_ key: Key) throws -> any WireConnection {
@@ -87,6 +95,7 @@ final class WireConnections: Sendable {
     private func open(_ key: Key) throws -> any WireConnection {
         switch key.wire {
         case .grpc: try GRPCWireConnection(host: key.host, port: key.port, maxAnswerBytes: maxAnswerBytes)
+        case .frames: FrameWireConnection(host: key.host, port: key.port, maxAnswerBytes: maxAnswerBytes, time: time)
         default: NetRPCWireConnection(host: key.host, port: key.port, maxAnswerBytes: maxAnswerBytes)
         }
     }

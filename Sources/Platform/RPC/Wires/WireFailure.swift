@@ -22,6 +22,12 @@ struct WireFailure: Error {
             outcome: .unreachable)
     }
 
+    /// The instance has done its part.
+    static func tooLong(_ address: String, limit: Int) -> WireFailure {
+        let detail = "The response from \(address) exceeds \(limit) bytes."
+        return WireFailure(problem: .badGateway(detail), reason: detail, isSafe: false, outcome: .success)
+    }
+
     /// This side did not send it.
     static func notSent(_ detail: String, policy: String) -> WireFailure {
         WireFailure(

@@ -1,0 +1,23 @@
+/// The handlers of some services, by the full name of their methods.
+struct RPCMethodTable: Sendable {
+    private let handlers: [String: RPCHandler]
+
+    init(_ services: [RPCService]) {
+        handlers = Dictionary(services.flatMap(\.handlers).map { ($0.signature.name, $0) }) { first, _ in first }
+    }
+
+    subscript(name: String) -> RPCHandler? { handlers[name] }
+
+    /// - Throws: 501 for a method that is not there: not 404, which a caller would take for the method's answer. 400 for one of the
+    ///   other kind.
+    func find(_ name: String, withStreams: Bool) throws(Problem) -> RPCHandler {
+        guard let handler = handlers[name] else {
+            throw Problem(
+                status: 501, detail: "Unknown method \"\(name.prefix(200))\".", extensions: ["field": "method"])
+        }
+        guard (handler.signature.streaming != .none) == withStreams else {
+            throw .badRequest("\(name) \(withStreams ? "has no" : "has") streams.", field: "method")
+        }
+        return handler
+    }
+}

@@ -1,0 +1,123 @@
+import ApusChannels
+import ApusGRPC
+import ApusPrimitives
+import ApusResilience
+public import NIOCore
+public import NIOPosix
+
+/// One connection to a `FrameServer`, which all calls share. It does not reconnect: `ServiceClient` does, and finds servers by name.
+///
+///     let client = FrameClient(host: "127.0.0.1", port: 9090)
+///     let product = try await client.call(Arith.multiply, Factors(a: 6, b: 7))
+public final class FrameClient: Sendable {
+    /// A task that prefers it runs on the connection's event loop, which saves two hops between threads for each call.
+    public let taskExecutor: any TaskExecutor
+    private let handler: FrameClientHandler
+    private let loop: any EventLoop
+
+    /// Begins to connect; calls wait for that.
+    public init(
+        host: String, port: Int, settings: FrameSettings = FrameSettings(),
+        group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton
+    ) {
+        loop = group.next()
+        taskExecutor = LoopExecutor(loop)
+        handler = FrameClientHandler(address: ServiceClient.authority(host, port), settings: settings, loop: loop)
+        ClientBootstrap(group: loop)
+            .connectTimeout(TimeAmount(settings.connectTimeout))
+            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
+            .connect(host: host, port: port)
+            .flatMapThrowing { [handler] channel in
+                channel.detectDeadPeer()
+                try channel.pipeline.syncOperations.addHandler(handler)
+            }
+            .whenFailure { [handler] in handler.end("\($0)") }
+    }
+
+    /// Calls a method, with the deadline, priority and trace of the current task. Cancelling it cancels the handler.
+    ///
+    /// - Throws: the `Problem` that the service answered; 502 when the connection failed, 503 when the call was not sent, 504 when the
+    ///   deadline passed; `CancellationError`.
+    public func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> Output {
+        let (head, input) = (FrameCallHead(method.signature.name, on: .continuous), try FrameValue.encode(input))
+        do {
+            guard let deadline = Deadline.current else {
+                return try await answer(to: head, input).decodeAnswer(Output.self)
+            }
+            return try await deadline.run { try await answer(to: head, input) }.decodeAnswer(Output.self)
+        } catch {
+            throw Problem(answering: error)?.received ?? error
+        }
+    }
+
+    /// Calls a method with streams: `sending` and `receiving` run side by side, and the call is over when `receiving` returns. Where a side
+    /// does not stream, it has one value.
+    ///
+    /// - Throws: as `call`, and what the two throw.
+    public func call<Input, Output, Result: Sendable>(
+        _ method: RPCStreamingMethod<Input, Output>,
+        sending: @escaping @Sendable (RPCSender<Input>) async throws -> Void,
+        receiving: (RPCValues<Output>) async throws -> Result
+    ) async throws -> Result {
+        do {
+            return try await stream(FrameCallHead(method.signature.name, on: .continuous), sending, receiving)
+        } catch let failure as WireFailure {
+            throw failure.problem
+        }
+    }
+
+    /// Calls under way fail with 502.
+    public func close() async {
+        try? await loop.submit { [handler] in handler.end("the client was closed") }.get()
+    }
+
+    var takesCalls: Bool { handler.refusal.withLock { $0 == nil } }
+
+    /// - Throws: as `WireConnection.call`.
+    func answer(to head: FrameCallHead, _ input: ByteBuffer) async throws -> FrameValue {
+        FrameValue(bytes: try await begin(.call, head.encoded(before: input)).output)
+    }
+
+    /// - Throws: `WireFailure` only before `sending` and `receiving` have begun.
+    func stream<Input: Encodable, Output: Decodable, Result: Sendable>(
+        _ head: FrameCallHead, _ sending: @escaping @Sendable (RPCSender<Input>) async throws -> Void,
+        _ receiving: (RPCValues<Output>) async throws -> Result
+    ) async throws -> Result {
+        let call = try await begin(.open, head.encoded()).call
+        guard let stream = call.stream else { throw Problem.badGateway("The server did not open the stream.") }
+        defer { handler.inbox.post(.abandon(call)) }
+        return try await withThrowingTaskGroup(of: Void.self) { group in
+            group.addTask {
+                do {
+                    try await sending(RPCSender { try await stream.send($0) })
+                    // A sender that was stopped has not sent everything.
+                    try Task.checkCancellation()
+                    stream.finishSending()
+                } catch {
+                    stream.end(throwing: error)
+                }
+            }
+            defer { group.cancelAll() }
+            return try await receiving(RPCValues { try await stream.nextValue()?.decodeAnswer(Output.self) })
+        }
+    }
+
+    private func begin(
+        _ kind: Frame.Kind, _ payload: ByteBuffer
+    ) async throws -> (call: FrameClientHandler.Call, output: ByteBuffer) {
+        var call: FrameClientHandler.Call?
+        // The inbox does not keep the handler, which must be there to refuse a call.
+        defer { withExtendedLifetime(handler) {} }
+        do {
+            let output = try await Waiter<ByteBuffer>.wait { waiter in
+                let made = FrameClientHandler.Call(kind, payload, waiter)
+                call = made
+                handler.inbox.post(.begin(made))
+            }
+            return (call!, output)
+        } catch let error as CancellationError {
+            if let call { handler.inbox.post(.abandon(call)) }
+            throw error
+        }
+    }
+}

@@ -1,0 +1,187 @@
+import ApusChannels
+import ApusPrimitives
+import DequeModule
+import NIOCore
+
+/// Carries the calls of a client on its event loop: they wait for the server's credit, then for their answers.
+// Safe: it is used on its event loop; callers reach it by its inbox.
+final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
+    typealias InboundIn = ByteBuffer
+    typealias OutboundOut = ByteBuffer
+
+    // Safe: the event loop sets `stream` before it answers the waiter, and only it uses `number`.
+    final class Call: @unchecked Sendable {
+        let kind: Frame.Kind
+        let payload: ByteBuffer
+        /// Answered with the output; of a call with streams, as soon as the server has accepted it.
+        let waiter: Waiter<ByteBuffer>
+        fileprivate(set) var stream: FrameStream?
+        fileprivate var number: UInt64?
+
+        init(_ kind: Frame.Kind, _ payload: ByteBuffer, _ waiter: Waiter<ByteBuffer>) {
+            (self.kind, self.payload, self.waiter) = (kind, payload, waiter)
+        }
+
+        fileprivate func fail(_ error: any Error) {
+            waiter.answer(.failure(error))
+            stream?.end(throwing: (error as? WireFailure)?.problem ?? error)
+        }
+    }
+
+    enum Post: Sendable {
+        case begin(Call)
+        /// Nobody waits for it any more.
+        case abandon(Call)
+        case frame(Frame)
+    }
+
+    private let address: String
+    private let settings: FrameSettings
+    private(set) var inbox: LoopInbox<Post>!
+    /// Why no more calls are taken.
+    let refusal = Locked<WireFailure?>(nil)
+    private var parser: FrameParser
+    private var output = ByteBuffer(bytes: Frame.preface)
+    private var context: ChannelHandlerContext?
+    private var waiting = Deque<Call>()
+    private var running: [UInt64: Call] = [:]
+    private var lastCall: UInt64 = 0
+    /// 0 before the server's greeting.
+    private var credit: UInt64 = 0
+    private var greeting: Scheduled<Void>?
+
+    init(address: String, settings: FrameSettings, loop: any EventLoop) {
+        (self.address, self.settings) = (address, settings)
+        parser = FrameParser(maxBytes: settings.maxMessageBytes, expectsPreface: false)
+        inbox = LoopInbox(loop) { [weak self] in self?.takePosts() }
+    }
+
+    // MARK: The connection
+
+    /// The channel is connected already.
+    func handlerAdded(context: ChannelHandlerContext) {
+        self.context = context
+        greeting = context.eventLoop.scheduleTask(in: TimeAmount(settings.connectTimeout)) {
+            self.end("no greeting within \(self.settings.connectTimeout)")
+        }
+        flush()
+    }
+
+    func handlerRemoved(context: ChannelHandlerContext) {
+        self.context = nil
+        end("the connection was closed")
+    }
+
+    func errorCaught(context: ChannelHandlerContext, error: any Error) { end("\(error)") }
+
+    func channelWritabilityChanged(context: ChannelHandlerContext) { flush() }
+
+    /// Fails all calls, and closes.
+    func end(_ reason: String) {
+        greeting?.cancel()
+        refuse(.unreachable(address, reason))
+        for call in exchange(&running, with: [:]).values { call.fail(WireFailure.lost(address, reason)) }
+        context?.close(promise: nil)
+    }
+
+    private func refuse(_ failure: WireFailure) {
+        refusal.withLock { $0 = $0 ?? failure }
+        for call in exchange(&waiting, with: []) { call.fail(failure) }
+    }
+
+    // MARK: Calls
+
+    private func takePosts() {
+        let refusal = refusal.withLock { $0 }
+        for post in inbox.takeAll() {
+            switch post {
+            case .begin(let call):
+                if let refusal {
+                    call.fail(refusal)
+                } else if waiting.count >= max(1, settings.maxCalls) {
+                    let detail = "\(running.count) calls to \(address) are under way, and \(waiting.count) wait."
+                    call.fail(WireFailure.notSent(detail, policy: "concurrency-limit"))
+                } else {
+                    waiting.append(call)
+                    beginCalls()
+                }
+            case .abandon(let call): abandon(call, CancellationError())
+            case .frame(let frame): if running[frame.call] != nil { frame.write(to: &output) }
+            }
+        }
+        flush()
+    }
+
+    private func abandon(_ call: Call, _ error: any Error) {
+        call.fail(error)
+        guard let number = call.number else { return waiting.removeAll { $0 === call } }
+        if running[number] != nil { Frame(.cancel, number).write(to: &output) }
+    }
+
+    private func beginCalls() {
+        while running.count < credit, context?.channel.isWritable == true, let call = waiting.popFirst() {
+            lastCall += 1
+            call.number = lastCall
+            running[lastCall] = call
+            Frame(call.kind, lastCall, call.payload).write(to: &output)
+        }
+    }
+
+    private func flush() {
+        guard let context else { return }
+        beginCalls()
+        if running.isEmpty, refusal.withLock({ $0 != nil }) { return context.close(promise: nil) }
+        guard output.readableBytes > 0 else { return }
+        context.writeAndFlush(wrapOutboundOut(exchange(&output, with: ByteBuffer())), promise: nil)
+    }
+
+    // MARK: Answers
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        parser.append(unwrapInboundIn(data))
+        do throws(Problem) {
+            while let item = try parser.next() {
+                switch item {
+                case .frame(let frame): try receive(frame)
+                case .tooLong(let kind, let number):
+                    guard let call = kind == .value ? running[number] : running.removeValue(forKey: number) else {
+                        throw .badGateway("A frame exceeds \(settings.maxMessageBytes) bytes.")
+                    }
+                    abandon(call, WireFailure.tooLong(address, limit: settings.maxMessageBytes))
+                }
+            }
+            flush()
+        } catch {
+            end("\(error)")
+        }
+    }
+
+    /// - Throws: what ends the connection.
+    private func receive(_ frame: Frame) throws(Problem) {
+        switch frame.kind {
+        case .hello:
+            credit = frame.call
+            greeting?.cancel()
+        case .value, .credit:
+            guard let call = running[frame.call], call.kind == .open else { return }
+            if call.stream == nil {
+                call.stream = FrameStream(frame.call) { [inbox = inbox!] in inbox.post(.frame($0)) }
+                call.waiter.answer(.success(ByteBuffer()))
+            }
+            try call.stream?.receive(frame)
+        case .result:
+            let call = running.removeValue(forKey: frame.call)
+            call?.waiter.answer(.success(frame.payload))
+            call?.stream?.end(throwing: nil)
+        case .failure:
+            guard frame.call != 0 else { throw frame.problem }
+            guard let call = running.removeValue(forKey: frame.call) else { return }
+            call.fail(call.kind == .call ? frame.problem : frame.problem.received)
+        case .goAway:
+            let failure = WireFailure.notSent("\(address) is closing the connection.", policy: "connection")
+            refuse(failure)
+            for number in running.keys where number > frame.call { running.removeValue(forKey: number)?.fail(failure) }
+        case .call, .open, .end, .cancel: throw .badGateway("A server cannot send \(frame.kind).")
+        }
+    }
+}

@@ -1,0 +1,36 @@
+public import Logging
+public import NIOCore
+public import NIOPosix
+
+/// Serves services by frames, the wire between Apus services. A `ServiceHost` has one on its port for RPC.
+///
+///     try await FrameServer([arith]).run(port: 9090)
+public struct FrameServer: Sendable {
+    let methods: RPCMethodTable
+    let settings: FrameSettings
+    let logger: Logger
+
+    public init(
+        _ services: [RPCService], settings: FrameSettings = FrameSettings(),
+        logger: Logger = Logger(label: "apus.rpc.frames")
+    ) {
+        methods = RPCMethodTable(services)
+        self.settings = settings
+        self.logger = logger
+    }
+
+    /// Takes calls on a channel from now on. Call it on the channel's event loop.
+    public func serve(_ channel: any Channel) throws {
+        channel.detectDeadPeer()
+        try channel.pipeline.syncOperations.addHandler(FrameServerHandler(self))
+    }
+
+    /// Listens and serves until the task is cancelled, as `NetRPCServer.run` does.
+    public func run(
+        host: String = "127.0.0.1", port: Int, group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
+        listening: @Sendable (SocketAddress) -> Void = { _ in }
+    ) async throws {
+        try await WireListener(maxConnections: settings.maxConnections, logger: logger, serve: serve)
+            .run(host: host, port: port, group: group, listening: listening)
+    }
+}

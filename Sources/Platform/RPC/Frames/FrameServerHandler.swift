@@ -1,0 +1,241 @@
+import ApusResilience
+import Logging
+import NIOCore
+
+/// Serves frames on a channel: every call runs in a task of its own, and what is ready together goes out with one write.
+///
+/// Nothing is read while the client does not read.
+// Safe: it is made and used on its event loop; tasks reach it by its inbox.
+final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
+    typealias InboundIn = ByteBuffer
+    typealias OutboundIn = ByteBuffer
+    typealias OutboundOut = ByteBuffer
+
+    private struct Running {
+        let task: Task<Void, Never>
+        let stream: FrameStream?
+        /// The answer, whatever the handler returns.
+        var failure: Problem?
+    }
+
+    private enum Phase {
+        /// → `leaving` at a shutdown or when idle; → `over` at bad input or with the connection.
+        case serving
+        /// Takes no new calls. → `over` after the last answer.
+        case leaving
+        case over
+    }
+
+    /// The client closes first if it can: a close with unread input would discard the last answers.
+    private static let linger = TimeAmount.milliseconds(500)
+
+    /// Output goes to the socket in pieces, so that a client that reads slowly is seen to read.
+    private static let pieceBytes = 256 * 1024
+
+    private let server: FrameServer
+    private var parser: FrameParser
+    private var output = ByteBuffer()
+    private var running: [UInt64: Running] = [:]
+    private var lastCall: UInt64 = 0
+    private var phase = Phase.serving
+    private var inbox: LoopInbox<Frame>!
+    private var context: ChannelHandlerContext?
+    private var wantsRead = false
+    private var idleCheck: Scheduled<Void>?
+    private var stall: Scheduled<Void>?
+
+    init(_ server: FrameServer) {
+        self.server = server
+        parser = FrameParser(maxBytes: server.settings.maxMessageBytes, expectsPreface: true)
+    }
+
+    // MARK: The connection
+
+    func handlerAdded(context: ChannelHandlerContext) {
+        self.context = context
+        inbox = LoopInbox(context.eventLoop) { [weak self] in self?.takePosts() }
+        Frame(.hello, UInt64(max(1, server.settings.maxCalls))).write(to: &output)
+        leaveWhenIdle()
+    }
+
+    func handlerRemoved(context: ChannelHandlerContext) {
+        end()
+        idleCheck?.cancel()
+        stall?.cancel()
+        self.context = nil
+    }
+
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        if event is ChannelShouldQuiesceEvent { leave() } else { context.fireUserInboundEventTriggered(event) }
+    }
+
+    func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        server.logger.debug("a connection with frames failed", metadata: ["reason": "\(error)"])
+        context.close(promise: nil)
+    }
+
+    private func leaveWhenIdle() {
+        idleCheck = context?.eventLoop.scheduleTask(in: TimeAmount(server.settings.idleTimeout)) { [self, lastCall] in
+            if self.lastCall == lastCall, running.isEmpty { leave() } else { leaveWhenIdle() }
+        }
+    }
+
+    private func leave() {
+        guard phase == .serving else { return }
+        phase = .leaving
+        Frame(.goAway, lastCall).write(to: &output)
+        flush()
+    }
+
+    /// Cancels what runs, and closes behind what was written.
+    private func end() {
+        guard phase != .over, let context else { return }
+        phase = .over
+        for call in exchange(&running, with: [:]).values { call.task.cancel() }
+        let channel = context.channel
+        guard channel.isActive else { return }
+        context.writeAndFlush(wrapOutboundOut(exchange(&output, with: ByteBuffer())), promise: nil)
+        channel.close(mode: .output).whenComplete { _ in
+            channel.eventLoop.scheduleTask(in: Self.linger) { channel.close(promise: nil) }
+        }
+    }
+
+    // MARK: Calls
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        guard phase != .over else { return }
+        parser.append(unwrapInboundIn(data))
+        do throws(Problem) {
+            while let item = try parser.next() { try receive(item) }
+        } catch {
+            Frame(error, for: 0).write(to: &output)
+            end()
+        }
+    }
+
+    func channelReadComplete(context: ChannelHandlerContext) { takePosts() }
+
+    /// - Throws: what ends the connection.
+    private func receive(_ item: FrameParser.Item) throws(Problem) {
+        switch item {
+        case .tooLong(let kind, let call):
+            let problem = Problem.payloadTooLarge(limit: server.settings.maxMessageBytes)
+            guard kind == .call || kind == .open else { return abort(call, problem) }
+            if try admits(call) { Frame(problem, for: call).write(to: &output) }
+        case .frame(let frame):
+            switch frame.kind {
+            case .call, .open:
+                guard try admits(frame.call) else { return }
+                do throws(Problem) { try begin(frame) } catch { Frame(error, for: frame.call).write(to: &output) }
+            case .value, .credit, .end:
+                do throws(Problem) { try running[frame.call]?.stream?.receive(frame) } catch {
+                    abort(frame.call, error)
+                }
+            case .cancel: abort(frame.call, Problem(status: 499, title: "Client Closed Request"))
+            case .hello, .result, .failure, .goAway: throw .badRequest("A client cannot send \(frame.kind).")
+            }
+        }
+    }
+
+    private func admits(_ call: UInt64) throws(Problem) -> Bool {
+        guard phase == .serving else { return false }
+        guard call > lastCall else { throw .badRequest("Call \(call) follows call \(lastCall).", field: "call") }
+        lastCall = call
+        return true
+    }
+
+    private func begin(_ frame: Frame) throws(Problem) {
+        guard running.count < max(1, server.settings.maxCalls) else {
+            throw .tooManyRequests("The credit of \(running.count) calls is used up.")
+        }
+        var rest = frame.payload
+        let head = try FrameCallHead(reading: &rest)
+        let body = try server.methods.find(head.method, withStreams: frame.kind == .open).body
+        let (call, input, inbox) = (frame.call, FrameValue(bytes: rest), inbox!)
+        let stream = frame.kind == .open ? FrameStream(call) { inbox.post($0) } : nil
+        let task = Task.handling(onEventLoop: server.settings.handlersOnEventLoop) {
+            do {
+                let output = try await head.run {
+                    switch body {
+                    case .unary(let body): return try await body(input)
+                    case .streaming(let body):
+                        if let stream { try await body(stream) }
+                        return ByteBuffer()
+                    }
+                }
+                inbox.post(Frame(.result, call, output))
+            } catch {
+                inbox.post(Frame(self.problem(of: error, thrownBy: head.method), for: call))
+            }
+        }
+        if stream != nil { Frame(.credit, call, ByteBuffer(integer: UInt32(0))).write(to: &output) }
+        running[call] = Running(task: task, stream: stream)
+    }
+
+    private func problem(of error: any Error, thrownBy method: String) -> Problem {
+        if let problem = Problem(answering: error) { return problem }
+        if !Task.isCancelled {
+            server.logger.error("a handler failed", metadata: ["method": "\(method)", "error": "\(error)"])
+        }
+        return .internalError()
+    }
+
+    /// The call keeps its credit until its handler has returned.
+    private func abort(_ call: UInt64, _ problem: Problem) {
+        guard let known = running[call], known.failure == nil else { return }
+        running[call]?.failure = problem
+        known.task.cancel()
+        known.stream?.end(throwing: CancellationError())
+    }
+
+    // MARK: Output
+
+    private func takePosts() {
+        for frame in inbox.takeAll() {
+            if output.readableBytes > server.settings.maxHeldBytes {
+                abort(frame.call, .unavailable("The caller does not read its answers.", policy: "held-bytes"))
+            }
+            if frame.kind == .result || frame.kind == .failure {
+                guard let ended = running.removeValue(forKey: frame.call) else { continue }
+                ended.stream?.end(throwing: nil)
+                (ended.failure.map { Frame($0, for: frame.call) } ?? frame).write(to: &output)
+            } else if let known = running[frame.call], known.failure == nil {
+                frame.write(to: &output)
+            }
+        }
+        flush()
+    }
+
+    private func flush() {
+        guard let context, phase != .over else { return }
+        while output.readableBytes > 0, context.channel.isWritable {
+            context.writeAndFlush(wrapOutboundOut(nextPiece()), promise: nil)
+        }
+        if phase == .leaving, running.isEmpty, output.readableBytes == 0 { end() }
+    }
+
+    private func nextPiece() -> ByteBuffer {
+        guard let piece = output.readBytes(length: Self.pieceBytes) else {
+            return exchange(&output, with: ByteBuffer())
+        }
+        if output.readerIndex > output.readableBytes { output.discardReadBytes() }
+        return ByteBuffer(bytes: piece)
+    }
+
+    func read(context: ChannelHandlerContext) {
+        if context.channel.isWritable { context.read() } else { wantsRead = true }
+    }
+
+    func channelWritabilityChanged(context: ChannelHandlerContext) {
+        stall?.cancel()
+        let channel = context.channel
+        if channel.isWritable {
+            flush()
+            if exchange(&wantsRead, with: false) { read(context: context) }
+        } else {
+            stall = context.eventLoop.scheduleTask(in: TimeAmount(server.settings.stalledOutputTimeout)) {
+                channel.close(promise: nil)
+            }
+        }
+    }
+}

@@ -1,0 +1,102 @@
+import ApusChannels
+import ApusPrimitives
+import NIOCore
+
+/// One side of a call with streams. Values are sent against credit, which the reader gives back as it takes them.
+final class FrameStream: RPCStreamPayload {
+    /// The credit of each direction at the start, in bytes. A value may overdraw what is left.
+    static let window = 256 * 1024
+    /// What a short value costs, so that the window also bounds their number.
+    static let leastCost = 1024
+
+    /// The call has ended, so nothing more can be sent.
+    struct Ended: Error {}
+
+    private struct Credit {
+        var ours = window
+        var theirs = window
+        /// Taken by the reader, and not given back yet.
+        var owed = 0
+    }
+
+    let call: UInt64
+    private let post: @Sendable (Frame) -> Void
+    private let credit = Locked(Credit())
+    private let received = ApusChannels.Channel<ByteBuffer>(capacity: window / leastCost)
+    /// Wakes a sender that waits for credit.
+    private let granted = ApusChannels.Channel<Void>(capacity: 1)
+
+    /// - Parameter post: hands a frame to the connection, from any thread.
+    init(_ call: UInt64, post: @escaping @Sendable (Frame) -> Void) {
+        (self.call, self.post) = (call, post)
+    }
+
+    private static func cost(of value: ByteBuffer) -> Int { max(value.readableBytes, leastCost) }
+
+    // MARK: For the call's tasks
+
+    func next<Value: Decodable>(_ type: Value.Type) async throws -> Value? { try await nextValue()?.decode(type) }
+
+    func nextValue() async throws -> FrameValue? {
+        guard let bytes = try await received.receive() else { return nil }
+        let due = credit.withLock { credit in
+            credit.owed += Self.cost(of: bytes)
+            guard credit.owed >= Self.window / 2 else { return 0 }
+            credit.theirs += credit.owed
+            return exchange(&credit.owed, with: 0)
+        }
+        if due > 0 { post(Frame(.credit, call, ByteBuffer(integer: UInt32(clamping: due)))) }
+        return FrameValue(bytes: bytes)
+    }
+
+    func send(_ value: some Encodable) async throws {
+        try Task.checkCancellation()
+        let bytes = try FrameValue.encode(value)
+        while !granted.isClosed {
+            let left = credit.withLock { credit -> Int? in
+                guard credit.ours > 0 else { return nil }
+                credit.ours -= Self.cost(of: bytes)
+                // Under the lock: the value that overdraws must not overtake that of another task.
+                post(Frame(.value, call, bytes))
+                return credit.ours
+            }
+            if let left {
+                if left > 0 { _ = granted.trySend(()) }
+                return
+            }
+            try await granted.receive()
+        }
+        throw Ended()
+    }
+
+    func finishSending() { post(Frame(.end, call)) }
+
+    // MARK: For the connection
+
+    /// Takes a `value`, `credit` or `end`.
+    ///
+    /// - Throws: when the other side does not keep to the credit.
+    func receive(_ frame: Frame) throws(Problem) {
+        switch frame.kind {
+        case .value:
+            let hadCredit = credit.withLock { credit in
+                defer { credit.theirs -= Self.cost(of: frame.payload) }
+                return credit.theirs > 0
+            }
+            guard hadCredit else { throw .badRequest("Call \(call) sent a value without credit.") }
+            // A copy: a slice would keep all that was read with it.
+            _ = received.trySend(frame.payload.withUnsafeReadableBytes { ByteBuffer(bytes: $0) })
+        case .credit:
+            let amount = frame.payload.peekInteger(as: UInt32.self) ?? 0
+            credit.withLock { $0.ours = min($0.ours + Int(amount), Self.window) }
+            _ = granted.trySend(())
+        default: received.close()
+        }
+    }
+
+    /// Ends both directions; what has arrived can still be read.
+    func end(throwing error: (any Error)?) {
+        if let error { received.close(throwing: error) } else { received.close() }
+        granted.close()
+    }
+}

@@ -1,0 +1,66 @@
+import ApusPrimitives
+import Foundation
+import NIOCore
+
+/// A value in a frame: one byte for its format, then plain bytes, protobuf, or JSON for a type that protobuf cannot have.
+struct FrameValue: RPCPayload {
+    private enum Format: UInt8 {
+        case bytes, protobuf, json
+    }
+
+    /// What the length of a frame can hold, with room for a head.
+    static let maxBytes = 1 << 30
+    private static let codings = Locked<[ObjectIdentifier: MessageCoding?]>([:])
+
+    let bytes: ByteBuffer
+
+    func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
+        var bytes = bytes
+        switch bytes.readInteger(as: UInt8.self).flatMap(Format.init) {
+        case .bytes:
+            if type == ByteBuffer.self { return unsafeBitCast(bytes, to: type) }
+            if type == [UInt8].self { return unsafeBitCast([UInt8](buffer: bytes), to: type) }
+            if type == Data.self { return unsafeBitCast(Data(bytes.readableBytesView), to: type) }
+        case .protobuf:
+            if let coding = Self.coding(of: type) { return try coding.decode(type, from: bytes) }
+        case .json: return try ExactJSON.decode(type, from: Data(bytes.readableBytesView))
+        case nil: throw Problem.badRequest("The value has an unknown format.", field: "format")
+        }
+        throw Problem.unprocessable("The value is not a \(type).")
+    }
+
+    func encode(_ value: some Encodable) throws -> ByteBuffer { try Self.encode(value) }
+
+    /// - Throws: `EncodingError`; `Problem` 413 beyond `maxBytes`.
+    static func encode<Value: Encodable>(_ value: Value) throws -> ByteBuffer {
+        if Value.self == ByteBuffer.self { return try marked(.bytes, unsafeBitCast(value, to: ByteBuffer.self)) }
+        if Value.self == [UInt8].self { return try marked(.bytes, unsafeBitCast(value, to: [UInt8].self)) }
+        if Value.self == Data.self { return try marked(.bytes, unsafeBitCast(value, to: Data.self)) }
+        // Also for a single value that protobuf cannot have, such as a list with nil in it.
+        guard let message = try? coding(of: Value.self)?.encode(value) else {
+            return try marked(.json, try ExactJSON.encode(value))
+        }
+        return try marked(.protobuf, message)
+    }
+
+    private static func marked(_ format: Format, _ content: ByteBuffer) throws -> ByteBuffer {
+        try content.withUnsafeReadableBytes { try marked(format, $0) }
+    }
+
+    private static func marked(_ format: Format, _ content: some ContiguousBytes) throws -> ByteBuffer {
+        try content.withUnsafeBytes { content in
+            guard content.count <= maxBytes else { throw Problem.payloadTooLarge(limit: maxBytes) }
+            var bytes = ByteBufferAllocator().buffer(capacity: content.count + 1)
+            bytes.writeInteger(format.rawValue)
+            bytes.writeBytes(content)
+            return bytes
+        }
+    }
+
+    private static func coding(of type: any Any.Type) -> MessageCoding? {
+        if let known = codings.withLock({ $0[ObjectIdentifier(type)] }) { return known }
+        let coding = (type as? any Decodable.Type).flatMap { try? MessageCoding($0) }
+        codings.withLock { $0[ObjectIdentifier(type)] = .some(coding) }
+        return coding
+    }
+}

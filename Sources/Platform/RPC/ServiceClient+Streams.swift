@@ -1,0 +1,36 @@
+import ApusPlacement
+import ApusPrimitives
+import ApusResilience
+
+extension ServiceClient {
+    /// Calls a declared method with streams: `sending` and `receiving` run side by side, and the call is over when `receiving` returns.
+    /// Where a side does not stream, it has one value.
+    ///
+    /// The instance is chosen as for any call. A stream may last for days, so the policy of the service does not apply, and it is not
+    /// repeated; by frames, an instance that cannot be reached is skipped.
+    ///
+    /// - Parameter wire: `.frames` or `.grpc`; the others have no streams.
+    /// - Throws: the `Problem` that the service answered, 502 or 503 without an answer, and what the two throw.
+    public func call<Input, Output, Result: Sendable>(
+        _ method: RPCStreamingMethod<Input, Output>, of service: String, by wire: RPCWire = .frames,
+        key: String? = nil, sending: @escaping @Sendable (RPCSender<Input>) async throws -> Void,
+        receiving: (RPCValues<Output>) async throws -> Result
+    ) async throws -> Result {
+        var (tried, last): ([EndpointTable.ID], Problem?) = ([], nil)
+        while let lease = try pick(service, for: key, besides: tried) {
+            tried.append(lease.endpoint.id)
+            var outcome = EndpointTable.Outcome.ignored
+            // How long a stream lasts says nothing about its instance, and it must not hold a breaker's probe meanwhile.
+            endpoints.withLock { $0.record(lease, .ignored, at: time.now()) }
+            defer { finish(lease, outcome) }
+            do {
+                return try await connections.with(wire, of: lease.instance) { connection in
+                    try await connection.stream(method, sending, receiving)
+                }
+            } catch let failure as WireFailure {
+                (outcome, last) = (failure.outcome, failure.problem)
+            }
+        }
+        throw last ?? noInstance(of: service)
+    }
+}

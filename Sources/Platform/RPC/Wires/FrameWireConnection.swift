@@ -1,0 +1,52 @@
+import ApusPlacement
+import ApusPrimitives
+import ApusResilience
+import NIOCore
+import NIOPosix
+
+/// Calls one instance by frames.
+final class FrameWireConnection: WireConnection {
+    private let connect: @Sendable () -> FrameClient
+    private let time: TimeSource
+    private let current = Locked<FrameClient?>(nil)
+
+    init(host: String, port: Int, maxAnswerBytes: Int, time: TimeSource) {
+        self.time = time
+        connect = {
+            var settings = FrameSettings()
+            settings.maxMessageBytes = maxAnswerBytes
+            settings.connectTimeout = .seconds(1)
+            return FrameClient(host: host, port: port, settings: settings)
+        }
+    }
+
+    func call(_ method: RPCSignature, _ input: ByteBuffer) async throws -> any RPCPayload {
+        try await withClient { try await $0.answer(to: FrameCallHead(method.name, on: time), input) }
+    }
+
+    func stream<Input, Output, Result: Sendable>(
+        _ method: RPCStreamingMethod<Input, Output>,
+        _ sending: @escaping @Sendable (RPCSender<Input>) async throws -> Void,
+        _ receiving: (RPCValues<Output>) async throws -> Result
+    ) async throws -> Result {
+        try await withClient { try await $0.stream(FrameCallHead(method.signature.name, on: time), sending, receiving) }
+    }
+
+    /// A call that meets the end of an old connection, and was not begun, gets a new one.
+    private func withClient<Result>(_ body: (FrameClient) async throws -> Result) async throws -> Result {
+        let old = current.withLock { $0 }
+        if let old, old.takesCalls {
+            do {
+                return try await body(old)
+            } catch let failure as WireFailure where failure.outcome == .ignored && !old.takesCalls {}
+        }
+        return try await body(
+            current.withLock { current in
+                if let current, current !== old { return current }
+                current = connect()
+                return current!
+            })
+    }
+
+    func close() async { await current.withLock { $0 }?.close() }
+}

@@ -1,0 +1,98 @@
+import ApusChannels
+import ApusCoordination
+import ApusPrimitives
+import NIOCore
+
+/// The services of a host as clients in the same process reach them: a call by frames becomes a function call.
+package final class LocalEndpoint: Sendable {
+    /// In the metadata of an instance, the `token` of its endpoint.
+    package static let metadataKey = "rpc.local"
+
+    private static let all = Locked<[String: LocalEndpoint]>([:])
+    private static let shareable = Locked<[ObjectIdentifier: Bool]>([:])
+
+    /// Random, since a host in another process may have the same name and address.
+    package let token = (0..<2).map { _ in String(UInt64.random(in: 0 ... .max), radix: 36) }.joined()
+    private let methods: RPCMethodTable
+    private let state = Locked((isOpen: true, calls: 0))
+    private let drained = Signal<Void>()
+
+    /// It can be found until it is closed.
+    package init(_ services: [RPCService]) {
+        methods = RPCMethodTable(services)
+        Self.all.withLock { $0[token] = self }
+    }
+
+    static func of(_ instance: ServiceInstance) -> LocalEndpoint? {
+        instance.metadata[metadataKey].flatMap { token in all.withLock { $0[token] } }
+    }
+
+    /// Takes no more calls: they go to the host's port, and learn there what became of it.
+    package func close() {
+        Self.all.withLock { $0[token] = nil }
+        update { $0.isOpen = false }
+    }
+
+    /// Returns when it is closed and the last call has ended.
+    ///
+    /// - Throws: `CancellationError`.
+    package func waitUntilDrained() async throws { try await drained.value }
+
+    /// - Returns: nil when it is closed.
+    /// - Throws: the `Problem` of the handler, `CancellationError`.
+    func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> (any RPCPayload)? {
+        let isOpen = state.withLock { state in
+            state.calls += 1
+            return state.isOpen
+        }
+        defer { update { $0.calls -= 1 } }
+        guard isOpen else { return nil }
+        let handler = try methods.find(method.signature.name, withStreams: false)
+        guard case .unary(let body) = handler.body else { return nil }
+        do {
+            guard handler.input == Input.self, handler.output == Output.self, Self.canShare(type(of: method)) else {
+                return FrameValue(bytes: try await body(FrameValue(bytes: try FrameValue.encode(input))))
+            }
+            let values = LocalValues<Input, Output>(input)
+            _ = try await body(values)
+            guard values.output != nil else { throw Problem(status: 500, detail: "A middleware did not run the call.") }
+            return values
+        } catch {
+            throw Task.isCancelled ? error : Problem(answering: error) ?? .internalError()
+        }
+    }
+
+    private func update(_ change: (inout (isOpen: Bool, calls: Int)) -> Void) {
+        let isDrained = state.withLock { state in
+            change(&state)
+            return !state.isOpen && state.calls == 0
+        }
+        if isDrained { drained.send() }
+    }
+
+    /// Values without a class in them are isolated as they are; others are copied by their coding.
+    private static func canShare<Input, Output>(_ method: RPCMethod<Input, Output>.Type) -> Bool {
+        if let known = shareable.withLock({ $0[ObjectIdentifier(method)] }) { return known }
+        let canShare = SchemaRecorder.hasOnlyValues(Input.self) && SchemaRecorder.hasOnlyValues(Output.self)
+        shareable.withLock { $0[ObjectIdentifier(method)] = canShare }
+        return canShare
+    }
+}
+
+/// Hands over the values of one call as they are: the input until the handler has answered, then the output.
+// Safe: handler and caller use it one after the other, and their types were compared before.
+private final class LocalValues<Input, Output>: RPCPayload, @unchecked Sendable {
+    private let input: Input
+    private(set) var output: Output?
+
+    init(_ input: Input) { self.input = input }
+
+    func decode<Value: Decodable>(_ type: Value.Type) -> Value {
+        if let output { unsafeBitCast(output, to: type) } else { unsafeBitCast(input, to: type) }
+    }
+
+    func encode(_ value: some Encodable) -> ByteBuffer {
+        output = unsafeBitCast(value, to: Output.self)
+        return ByteBuffer()
+    }
+}
