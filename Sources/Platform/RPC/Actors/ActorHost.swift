@@ -1,0 +1,197 @@
+import ApusChannels
+import ApusCoordination
+import ApusPrimitives
+import ApusResilience
+import Distributed
+import Foundation
+import Logging
+public import ServiceLifecycle
+
+/// The distributed actors of one instance: each is made at its first call, and dropped when its key moves away or it is idle.
+///
+///     let actors = ActorHost(system, instance: id, kinds: [ActorKind(Cart.self) { _ in Cart(actorSystem: system) }])
+///     let host = ServiceHost("carts", id: id, store: store, services: [actors], rpc: [actors.rpc])
+public final class ActorHost: Service {
+    public struct Settings: Sendable {
+        /// A call that needs one more is refused with 503.
+        public var maxActors = 100_000
+        /// An actor without a call is dropped after one to two times this.
+        public var maxIdle = Duration.seconds(900)
+
+        public init() {}
+    }
+
+    private struct Activation {
+        let actor = Signal<any DistributedActor>()
+        var calls = 0
+        /// No call has begun or ended since the last sweep.
+        var isIdle = false
+        /// Its key has moved away: it ends with its last call, and no successor is made here before.
+        var isRetired = false
+    }
+
+    /// Of a key, in bytes.
+    public static let maxKeyBytes = 1024
+
+    private let system: ServiceActorSystem
+    private let instance: String
+    private let kinds: [String: ActorKind]
+    private let settings: Settings
+    private let activations = Locked<[ActorAddress: Activation]>([:])
+
+    /// - Parameter instance: the `id` of the `ServiceHost`.
+    public init(_ system: ServiceActorSystem, instance: String, kinds: [ActorKind], settings: Settings = Settings()) {
+        (self.system, self.instance, self.settings) = (system, instance, settings)
+        self.kinds = Dictionary(kinds.map { ($0.name, $0) }) { first, _ in first }
+    }
+
+    /// For the `ServiceHost`, which needs a port for RPC.
+    public var rpc: RPCService {
+        RPCService(ActorCall.method.signature.service) { $0.on(ActorCall.method) { try await self.answer($0) } }
+    }
+
+    /// How many actors live here.
+    public var count: Int { activations.withLock { $0.count } }
+
+    /// Drops actors that have moved or are idle, until graceful shutdown or cancellation.
+    public func run() async throws {
+        await cancelWhenGracefulShutdown { [self] in
+            await withDiscardingTaskGroup { group in
+                group.addTask { [self] in
+                    while (try? await system.client.time.sleep(for: settings.maxIdle)) != nil { dropIdle() }
+                }
+                for await _ in system.client.directory.changes() {
+                    for address in activations.withLock({ Array($0.keys) }) where !owns(address) { retire(address) }
+                }
+            }
+        }
+    }
+
+    private func owns(_ address: ActorAddress) -> Bool { system.owner(of: address)?.id == instance }
+
+    /// The actor's `deinit` runs outside the lock.
+    private func drop(_ address: ActorAddress, if isDue: (Activation) -> Bool) {
+        _ = activations.withLock { $0[address].map(isDue) == true ? $0.removeValue(forKey: address) : nil }
+    }
+
+    private func retire(_ address: ActorAddress) {
+        activations.withLock { $0[address]?.isRetired = true }
+        drop(address) { $0.isRetired && $0.calls == 0 }
+    }
+
+    private func dropIdle() {
+        for address in activations.withLock({ Array($0.keys) }) {
+            drop(address) { $0.isIdle && $0.calls == 0 }
+            activations.withLock { $0[address]?.isIdle = true }
+        }
+    }
+
+    // MARK: Calls
+
+    private func answer(_ call: ActorCall) async throws -> ActorCall.Reply {
+        let (address, kind) = (call.address, try kind(for: call))
+        let (signal, isFirst) = try enter(address)
+        defer { leave(address, signal) }
+        // After `enter`: a move is then seen here, or by `run`.
+        guard owns(address) else {
+            let problem = Self.refusal("\(address) does not live on \(instance).", policy: "actor-placement")
+            retire(address)
+            if isFirst { signal.fail(problem) }
+            throw problem
+        }
+        do {
+            if isFirst { try await activate(address, kind, signal) }
+            return ActorCall.Reply(value: try await execute(call, on: try await signal.value))
+        } catch let problem as Problem where problem.headers[ServiceResponse.unprocessedHeader] != nil {
+            throw problem
+        } catch {
+            try Task.checkCancellation()
+            return try reply(throwing: error, of: address)
+        }
+    }
+
+    private func kind(for call: ActorCall) throws -> ActorKind {
+        guard call.address.key.utf8.count <= Self.maxKeyBytes else {
+            throw Problem.unprocessable("The key exceeds \(Self.maxKeyBytes) bytes.", field: "key")
+        }
+        guard let kind = kinds[call.address.type], call.target.utf8.count <= 4096, kind.hasMethod(call.target) else {
+            throw Self.unknown(call)
+        }
+        return kind
+    }
+
+    private func enter(_ address: ActorAddress) throws -> (Signal<any DistributedActor>, isFirst: Bool) {
+        try activations.withLock { all in
+            let known = all[address]
+            guard known?.isRetired != true else {
+                throw Self.refusal("\(address) is moving.", policy: "actor-placement")
+            }
+            guard known != nil || all.count < settings.maxActors else {
+                throw Self.refusal("\(instance) has reached its limit of \(all.count) actors.", policy: "max-actors")
+            }
+            var activation = known ?? Activation()
+            activation.calls += 1
+            all[address] = activation
+            return (activation.actor, known == nil)
+        }
+    }
+
+    private func leave(_ address: ActorAddress, _ signal: Signal<any DistributedActor>) {
+        activations.withLock { all in
+            guard all[address]?.actor === signal else { return }
+            all[address]?.calls -= 1
+            all[address]?.isIdle = false
+        }
+        drop(address) { $0.isRetired && $0.calls == 0 }
+    }
+
+    private func activate(
+        _ address: ActorAddress, _ kind: ActorKind, _ signal: Signal<any DistributedActor>
+    ) async throws {
+        do {
+            signal.send(
+                try await ServiceActorSystem.$activating.withValue(address) { try await kind.make(address.key) })
+        } catch {
+            drop(address) { $0.actor === signal }
+            // The calls that waited have not begun, and try again.
+            signal.fail(Self.refusal("\(address) could not be activated.", policy: "actor-activation"))
+            throw error
+        }
+    }
+
+    private func execute(_ call: ActorCall, on actor: some DistributedActor) async throws -> Data {
+        var invocation = ActorInvocation(arguments: call.arguments[...], system: system)
+        let outcome = ActorOutcome()
+        do {
+            try await system.executeDistributedTarget(
+                on: actor, target: RemoteCallTarget(call.target), invocationDecoder: &invocation, handler: outcome)
+            return try outcome.result.withLock { $0 }.get()
+        } catch is ExecuteDistributedTargetError {
+            throw Self.unknown(call)
+        }
+    }
+
+    /// An actor's error is an answer of its host: it must not open the breaker for the other actors.
+    private func reply(throwing error: any Error, of address: ActorAddress) throws -> ActorCall.Reply {
+        let name = String(reflecting: type(of: error))
+        if let problem = error as? Problem {
+            return ActorCall.Reply(value: try ExactJSON.encode(WholeProblem(problem)), errorType: name)
+        }
+        if system.errors[name] != nil, let known = error as? any Encodable {
+            return ActorCall.Reply(value: try ExactJSON.encode(known), errorType: name)
+        }
+        system.client.logger.error("an actor failed", metadata: ["actor": "\(address)", "error": "\(error)"])
+        return try reply(throwing: Problem.internalError(), of: address)
+    }
+
+    private static func unknown(_ call: ActorCall) -> Problem {
+        Problem(
+            status: 501, detail: "Unknown actor method \(call.target.prefix(200)) of \(call.address.type.prefix(200)).")
+    }
+
+    private static func refusal(_ detail: String, policy: String) -> Problem {
+        var problem = Problem.unavailable(detail, policy: policy)
+        problem.headers[ServiceResponse.unprocessedHeader] = "1"
+        return problem
+    }
+}

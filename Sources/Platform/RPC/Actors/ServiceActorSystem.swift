@@ -1,0 +1,110 @@
+public import ApusCoordination
+import ApusPlacement
+import ApusPrimitives
+public import ApusResilience
+public import Distributed
+import Foundation
+public import Logging
+
+/// Swift's distributed actors on the registry: an actor lives on the instance that its key hashes to, and is called by frames.
+///
+///     let cart = try system.actor(Cart.self, key: "ada", of: "carts")
+///     let count = try await cart.add("nest-box")
+///
+/// A call throws what the method threw, if that is a `Problem` or one of `errors`, or the `Problem` of `ServiceClient.send`: 502 or 503
+/// while the actor's instance is lost. A call that may have begun is never repeated.
+public final class ServiceActorSystem: DistributedActorSystem {
+    public typealias ActorID = ActorAddress
+    public typealias InvocationEncoder = ActorInvocation
+    public typealias InvocationDecoder = ActorInvocation
+    public typealias ResultHandler = ActorOutcome
+    public typealias SerializationRequirement = any Codable
+
+    /// The actor that a host is making.
+    @TaskLocal static var activating: ActorAddress?
+
+    let client: ServiceClient
+    /// By name.
+    let errors: [String: any (Error & Codable).Type]
+
+    /// - Parameters:
+    ///   - errors: types that reach the caller as they were thrown, if both sides list them; others are a 500.
+    ///   - settings: of the calls; `balancing` is always `consistentHash`.
+    public init(
+        directory: ServiceDirectory, errors: [any (Error & Codable).Type] = [],
+        settings: ServiceClientSettings = ServiceClientSettings(), time: TimeSource = .continuous,
+        logger: Logger = Logger(label: "apus.actors")
+    ) {
+        var settings = settings
+        settings.balancing = .consistentHash
+        client = ServiceClient(directory: directory, settings: settings, time: time, logger: logger)
+        self.errors = Dictionary(errors.map { (String(reflecting: $0), $0) }) { first, _ in first }
+    }
+
+    /// A reference to an actor, which stays valid when the actor moves. Nothing is sent before its first call.
+    ///
+    /// - Parameter service: the name under which the actor's hosts register.
+    public func actor<Actor: DistributedActor>(
+        _ type: Actor.Type, key: String, of service: String
+    ) throws -> Actor where Actor.ActorSystem == ServiceActorSystem {
+        try type.resolve(id: ActorAddress(service: service, type: String(reflecting: type), key: key), using: self)
+    }
+
+    /// The instance that an actor lives on now; nil when its service has none.
+    public func owner(of address: ActorAddress) -> ServiceInstance? {
+        let (key, instances) = (address.routingKey, client.directory.instances(of: address.service))
+        return client.endpoints.withLock { $0.owner(of: key, in: instances) }
+    }
+
+    var userInfo: [CodingUserInfoKey: any Sendable] { [.actorSystemKey: self] }
+
+    private func call(_ address: ActorAddress, _ target: RemoteCallTarget, _ arguments: [Data]) async throws -> Data {
+        let call = ActorCall(address: address, target: target.identifier, arguments: arguments)
+        var request = try client.request(ActorCall.method, call, by: .frames)
+        (request.routingKey, request.isForOwner) = (address.routingKey, true)
+        let reply: ActorCall.Reply = try await client.call(address.service, request)
+        guard let name = reply.errorType else { return reply.value }
+        if name == String(reflecting: Problem.self) { throw try answer(WholeProblem.self, reply.value).restored }
+        guard let type = errors[name] else {
+            throw Problem(status: 500, detail: "\(address) threw a \(name), which the caller does not list.")
+        }
+        throw try answer(type, reply.value)
+    }
+
+    private func answer<Value: Decodable>(_ type: Value.Type, _ text: Data) throws -> Value {
+        do { return try ExactJSON.decode(type, from: text, userInfo: userInfo) } catch {
+            throw Problem.undecodable(error)
+        }
+    }
+
+    // MARK: For Swift's runtime
+
+    /// Nil also for an actor of this process, so that each call finds where it lives by then.
+    public func resolve<Actor: DistributedActor>(id: ActorAddress, as type: Actor.Type) throws -> Actor?
+    where Actor.ID == ActorAddress { nil }
+
+    /// An actor that no `ActorHost` made has no service: it can be used directly, and not from elsewhere.
+    public func assignID<Actor: DistributedActor>(_ type: Actor.Type) -> ActorAddress where Actor.ID == ActorAddress {
+        let name = String(reflecting: type)
+        if let address = Self.activating, address.type == name { return address }
+        return ActorAddress(service: "", type: name, key: UUID().uuidString)
+    }
+
+    public func actorReady<Actor: DistributedActor>(_ actor: Actor) where Actor.ID == ActorAddress {}
+    public func resignID(_ id: ActorAddress) {}
+    public func makeInvocationEncoder() -> ActorInvocation { ActorInvocation() }
+
+    @concurrent public func remoteCall<Actor: DistributedActor, Failure: Error, Value: Codable>(
+        on actor: Actor, target: RemoteCallTarget, invocation: inout ActorInvocation, throwing: Failure.Type,
+        returning: Value.Type
+    ) async throws -> Value where Actor.ID == ActorAddress {
+        let text = try await call(actor.id, target, Array(invocation.arguments))
+        return try answer(returning, text)
+    }
+
+    @concurrent public func remoteCallVoid<Actor: DistributedActor, Failure: Error>(
+        on actor: Actor, target: RemoteCallTarget, invocation: inout ActorInvocation, throwing: Failure.Type
+    ) async throws where Actor.ID == ActorAddress {
+        _ = try await call(actor.id, target, Array(invocation.arguments))
+    }
+}
