@@ -181,6 +181,31 @@ import Testing
         _ = try await refusal(String(repeating: "a", count: 10_000))
     }
 
+    @Test func `a token that was accepted still expires, and ends with its key`() async throws {
+        let (time, published) = (ManualTime(), Locked("k1"))
+        let verifier = TokenVerifier(
+            keys: PublishedKeys(time: time.source) { [key] in
+                JSONWebKeySet(keys: [JSONWebKeySet.Key(key.publicKey, keyID: published.withLock { $0 })])
+            }, revocations: Revocations(store: store, logger: Logger(label: "test")), clock: clock.clock)
+        let tokens = try [10, 900].map { try AccessToken.sign(claims(lifetime: $0), with: key, keyID: "k1") }
+        for token in tokens + tokens { #expect(try await verifier.caller(token: token).userID == "user-1") }
+        clock.advance(seconds: 10)
+        await #expect(throws: Problem.invalidToken(AccessToken.Refusal.expired.detail)) {
+            try await verifier.caller(token: tokens[0])
+        }
+        published.withLock { $0 = "k2" }
+        time.advance(by: .seconds(600))
+        await #expect(throws: Problem.invalidToken(AccessToken.Refusal.unknownKey.detail)) {
+            try await verifier.caller(token: tokens[1])
+        }
+    }
+
+    @Test func `only so many tokens are remembered`() {
+        let (checked, entry) = (CheckedTokens(), ("k1", claims()))
+        for number in 0...CheckedTokens.maxCount { checked.remember("\(number)", entry) }
+        #expect(checked["0"] == nil && checked["\(CheckedTokens.maxCount)"] != nil)
+    }
+
     @Test func `a revoked session is refused at once`() async throws {
         let token = try AccessToken.sign(claims(), with: key, keyID: "k1")
         let verifier = verifier()

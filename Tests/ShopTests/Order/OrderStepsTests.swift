@@ -41,7 +41,7 @@ struct OrderStepsTests {
             (run.steps.takeCart, run.steps.returnCart, 4), (run.steps.reserve, run.steps.unreserve, 4),
             (run.steps.charge, run.steps.uncharge, 4), (run.steps.confirm, nil, 10_000),
         ]
-        let call = OrderPeers.Call(idempotencyKey: "A/step", fencingToken: 1)
+        let call = OrderPeers.Call(fencingToken: 1)
         var undone: [Body] = []
         for step in steps {
             var isDone = false
@@ -63,7 +63,7 @@ struct OrderStepsTests {
     }
 
     private func compensate(_ undone: [Body], _ run: Run) async throws {
-        let call = OrderPeers.Call(idempotencyKey: "A/step/compensate", fencingToken: 1)
+        let call = OrderPeers.Call(fencingToken: 1)
         for undo in undone.reversed() {
             for attempt in 1... {
                 do {

@@ -31,7 +31,7 @@ import Testing
         await #expect(throws: Problem.unavailable("away", policy: "test")) {
             try await service.add(.init(productID: "pen", quantity: 1), to: "u")
         }
-        #expect(service.display.snapshot().counts.degraded == 3)
+        #expect(service.display.snapshot().counts.degraded == 2)
 
         isAway.withLock { $0 = false }
         #expect(try await service.cart(of: "u").degraded == nil)
@@ -59,25 +59,6 @@ import Testing
         known.remember([product("p0", 2)], at: 5)
         #expect(known.find(["p0"])?.products.first?.price == Money(2))
         #expect(known.find(["p0", "p1"])?.asOf == 1, "as old as the oldest")
-    }
-
-    @Test func aServiceBehindTheCalleeIsNoFaultOfTheCallee() {
-        #expect(PeerClient.outcome(of: Problem.internalError(), from: "cart") == .failure)
-        #expect(PeerClient.outcome(of: Problem.notFound("x"), from: "cart") == .success)
-        #expect(PeerClient.outcome(of: CancellationError(), from: "cart") == .ignored)
-        var away = Problem.unavailable("away")
-        away.failedService = "inventory"
-        #expect(PeerClient.outcome(of: away, from: "cart") == .success)
-        #expect(PeerClient.outcome(of: away, from: "inventory") == .failure)
-    }
-
-    @Test(arguments: [429, 503])
-    func aServiceThatLetsNobodyInIsStillCalled(status: Int) throws {
-        let refused = ServiceResponse(
-            status: status, headers: [(ServiceResponse.unprocessedHeader, "1")], body: [], instance: "one")
-        #expect(PeerClient.outcome(of: try #require(refused.problem), from: "cart") == .ignored)
-        let own = Problem.notSent("none", policy: "discovery", retryAfter: nil)
-        #expect(PeerClient.outcome(of: own, from: "cart") == .ignored)
     }
 
     @Test(arguments: [

@@ -49,6 +49,18 @@ import Testing
         }
     }
 
+    @Test func `the setting of a service applies over that of all`() async throws {
+        try await whileRunning(["all", "payment"]) { store, desk, _ in
+            let seen = Locked(ResiliencePolicy.Configuration.off)
+            desk.add("payment", over: "all", builtIn: .off) { new in seen.withLock { $0 = new } }
+            try await store.put("apus/config/resilience/payment", #"{"deadlineMilliseconds": 250}"#)
+            try await store.put("apus/config/resilience/all", #"{"deadlineMilliseconds": 900, "breaker": {}}"#)
+            try await eventually { seen.withLock { $0.breaker != nil && $0.deadline == .milliseconds(250) } }
+            try await store.put("apus/config/resilience/payment", "")
+            try await eventually { seen.withLock { $0.breaker != nil && $0.deadline == .milliseconds(900) } }
+        }
+    }
+
     @Test func aStoredPolicyHoldsAtOnceAndWhatItKnowsStays() async throws {
         try await whileRunning(["payment"]) { store, desk, _ in
             let policy = ResiliencePolicy("payment", .init(breaker: .init(minimumCalls: 4)))

@@ -12,11 +12,7 @@ enum AuthHost {
             database: try await platform.openDatabase(AuthService.migrations), revocations: platform.store,
             tunables: Tunables(config), clock: platform.clock
         ) { request in
-            // Checking twice does no harm, so another instance may be asked when one does not answer.
-            let answer = try await client.post(
-                UserService.name, "/internal/credentials/verify", body: request, idempotencyKey: Secrets.newToken(),
-                as: UserAPI.VerifyResponse.self)
-            return answer.userID
+            try await client.call(UserRPC.verify, request, of: .user)
         }
         // The coordination store may have lost what it was told by the process before.
         try await service.store.forgetPublications(now: platform.clock.milliseconds)

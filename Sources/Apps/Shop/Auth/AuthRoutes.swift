@@ -8,7 +8,6 @@ struct AuthRoutes: Sendable {
     let verifier: TokenVerifier
 
     func add(to router: Router<ServiceContext>) {
-        router.add(middleware: DatabaseProblems())
         router.post("/auth/login") { request, context in
             try Response.json(try await service.login(try await request.decodeStrictly(context: context)))
         }

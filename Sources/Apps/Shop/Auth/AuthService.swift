@@ -7,7 +7,6 @@ import ApusText
 
 /// Sessions: a login begins one, every refresh carries it on, a logout or a stolen refresh token ends it everywhere.
 struct AuthService: Sendable {
-    static let name = "auth"
     static var migrations: [SQLMigration] { AuthStore.migrations }
 
     /// The most characters of what may be a refresh token.

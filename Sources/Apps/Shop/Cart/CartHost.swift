@@ -10,10 +10,9 @@ enum CartHost {
             database: try await platform.openDatabase(CartService.migrations), clock: platform.clock,
             display: platform.policy(ShopPolicies.cartPrices, ShopPolicies.display)
         ) { ids in
-            let path = "/internal/products?ids=\(ids.joined(separator: ","))"
-            return try await client.get(InventoryService.name, path, as: InventoryAPI.ProductList.self).products
+            try await client.call(InventoryRPC.products, ids, of: .inventory).products
         }
         let routes = CartRoutes(service: service, verifier: verifier)
-        return platform.host(services: [verifier.revocations]) { routes.add(to: $0) }
+        return platform.host(services: [verifier.revocations], rpc: CartRPC.serving(service)) { routes.add(to: $0) }
     }
 }

@@ -8,7 +8,6 @@ struct CartRoutes: Sendable {
     let verifier: TokenVerifier
 
     func add(to router: Router<ServiceContext>) {
-        router.add(middleware: DatabaseProblems())
         router.get("/cart") { request, _ in
             try Response.json(try await service.cart(of: try await verifier.caller(of: request).userID))
         }
@@ -25,7 +24,7 @@ struct CartRoutes: Sendable {
         addInternal(to: router)
     }
 
-    /// For the order service; the gateway does not lead here.
+    /// What `CartRPC` has, for callers by HTTP; the gateway does not lead here.
     private func addInternal(to router: Router<ServiceContext>) {
         router.get("/internal/carts/:user") { _, context in
             try Response.json(try await service.cartToOrder(of: try context.identifier("user")))

@@ -4,7 +4,6 @@ import ApusSQL
 
 /// The users' carts, with the inventory's current names and prices.
 struct CartService: Sendable {
-    static let name = "cart"
     static var migrations: [SQLMigration] { CartStore.migrations }
 
     let store: CartStore
@@ -47,10 +46,12 @@ struct CartService: Sendable {
         errors.check(
             (1...Cart.maxQuantity).contains(request.quantity), "quantity", "must be 1 to \(Cart.maxQuantity)")
         guard let productID, errors.list.isEmpty else { throw Problem.invalidFields(errors.list) }
-        guard try await shownProducts([productID]).value.products.contains(where: { $0.id == productID }) else {
+        let found = try await shownProducts([productID])
+        guard found.value.products.contains(where: { $0.id == productID }) else {
             throw Self.unknownProduct(productID)
         }
         switch try await store.add(request.quantity, of: productID, to: userID) {
+        case .changed(let cart) where cart.lines.count == 1: return try shown(cart, by: found)
         case .changed(let cart): return try await shown(cart)
         case .tooMany(let quantity):
             throw FieldErrors.fail(
@@ -133,7 +134,10 @@ struct CartService: Sendable {
 
     private func shown(_ cart: Cart) async throws -> CartAPI.CartResponse {
         guard !cart.lines.isEmpty else { return try priced(cart, by: []) }
-        let found = try await shownProducts(cart.lines.map(\.productID))
+        return try shown(cart, by: try await shownProducts(cart.lines.map(\.productID)))
+    }
+
+    private func shown(_ cart: Cart, by found: Degradable<KnownProducts.Found>) throws -> CartAPI.CartResponse {
         var response = try priced(cart, by: found.value.products)
         if found.isDegraded {
             response.degraded = true

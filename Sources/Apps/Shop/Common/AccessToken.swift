@@ -40,6 +40,12 @@ enum AccessToken {
             case expiresAt = "exp"
             case clientID = "client_id"
         }
+
+        /// - Parameter now: seconds since 1970.
+        func checkTime(_ now: Int64) throws(Refusal) {
+            guard now < expiresAt else { throw .expired }
+            guard notBefore <= now + AccessToken.clockSkewSeconds else { throw .notYetValid }
+        }
     }
 
     struct Header: Codable, Hashable, Sendable {
@@ -133,8 +139,7 @@ enum AccessToken {
             guard let claims = try? JSONDecoder().decode(Claims.self, from: Data(payload)) else { throw .malformed }
             guard claims.issuer == AccessToken.issuer else { throw .issuer }
             guard claims.audience == AccessToken.audience else { throw .audience }
-            guard now < claims.expiresAt else { throw .expired }
-            guard claims.notBefore <= now + AccessToken.clockSkewSeconds else { throw .notYetValid }
+            try claims.checkTime(now)
             return claims
         }
     }

@@ -10,7 +10,7 @@ extension Response {
     ) throws -> Response {
         Response(
             status: status, headers: [.contentType: "application/json", .cacheControl: cacheControl],
-            body: ResponseBody(byteBuffer: ByteBuffer(bytes: try JSONCoding.encode(value))))
+            body: ResponseBody(byteBuffer: ByteBuffer(bytes: try JSONCoding.encodeQuickly(value))))
     }
 
     static let noContent = Response(status: .noContent)

@@ -4,8 +4,9 @@ import Crypto
 enum Secrets {
     /// `count` bytes from the system's generator.
     static func randomBytes(_ count: Int) -> [UInt8] {
-        var random = SystemRandomNumberGenerator()
-        return (0..<count).map { _ in random.next() }
+        // Eight at a time: each draw is a system call.
+        let words = (0..<(count + 7) / 8).map { _ in UInt64.random(in: 0 ... .max) }
+        return words.withUnsafeBytes { Array($0.prefix(count)) }
     }
 
     /// A bearer secret of 256 bits, as text for a URL or a header.

@@ -6,9 +6,7 @@ extension TokenVerifier {
     static func make(_ platform: ShopPlatform) -> TokenVerifier {
         let client = platform.client
         return TokenVerifier(
-            keys: PublishedKeys {
-                try await client.get(AuthService.name, "/.well-known/jwks.json", as: JSONWebKeySet.self)
-            },
+            keys: PublishedKeys { try await client.signingKeys() },
             revocations: Revocations(store: platform.store, logger: platform.logger), clock: platform.clock)
     }
 }

@@ -12,6 +12,7 @@ struct TokenVerifier: Sendable {
     let keys: PublishedKeys
     let revocations: Revocations
     let clock: WallClock
+    private let checked = CheckedTokens()
 
     /// - Parameter authorization: the values of the Authorization fields of a request.
     /// - Throws: `Problem`: 400 for several, 401 saying what is wrong, 503 when it cannot be decided; `CancellationError`.
@@ -48,10 +49,21 @@ struct TokenVerifier: Sendable {
         detail: "There is more than one Authorization header.",
         headers: ["WWW-Authenticate": #"Bearer realm="shop", error="invalid_request""#])
 
-    private func verify(_ token: String) async throws -> AccessToken.Claims {
+    /// The signature is checked once; the key and the time with each use.
+    private func claims(of token: String) async throws -> AccessToken.Claims {
+        if let known = checked[token], try await keys.key(known.keyID) != nil {
+            try known.claims.checkTime(clock.seconds)
+            return known.claims
+        }
         let unverified = try AccessToken.Unverified(token)
         guard let key = try await keys.key(unverified.keyID) else { throw AccessToken.Refusal.unknownKey }
         let claims = try unverified.verified(by: key, now: clock.seconds)
+        checked.remember(token, (unverified.keyID, claims))
+        return claims
+    }
+
+    private func verify(_ token: String) async throws -> AccessToken.Claims {
+        let claims = try await claims(of: token)
         guard Identifiers.isRecordID(claims.subject), Identifiers.isRecordID(claims.sessionID) else {
             throw AccessToken.Refusal.malformed
         }

@@ -1,3 +1,4 @@
+import ApusObservability
 import Foundation
 
 /// The time of day, as it is written into rows and tokens. Tests pass a clock that they move.
@@ -19,9 +20,6 @@ struct WallClock: Sendable {
 
     /// `milliseconds` since 1970 as RFC 3339 writes it, in UTC, to the millisecond.
     static func text(milliseconds: Int64) -> String {
-        let (seconds, rest) = max(0, milliseconds).quotientAndRemainder(dividingBy: 1000)
-        let text = Date(timeIntervalSince1970: Double(seconds)).formatted(Date.ISO8601FormatStyle())
-        let fraction = String(rest)
-        return text.dropLast() + "." + String(repeating: "0", count: 3 - fraction.count) + fraction + "Z"
+        Timestamp.text(unixMilliseconds: max(0, milliseconds))
     }
 }

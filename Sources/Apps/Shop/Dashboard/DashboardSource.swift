@@ -49,8 +49,7 @@ struct DashboardSource: Sendable {
                     return last
                 }
             ) { _ in
-                let path = "/internal/orders/recent?limit=\(Self.orderCount)"
-                let orders = try await client.get("order", path, as: RecentOrders.self).orders
+                let orders = try await client.call(OrderRPC.recent, Self.orderCount, of: .order).orders
                 lastOrders.withLock { $0 = orders }
                 return orders
             }

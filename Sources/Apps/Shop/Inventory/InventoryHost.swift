@@ -10,6 +10,8 @@ enum InventoryHost {
             database: try await platform.openDatabase(InventoryService.migrations), tunables: Tunables(config),
             clock: platform.clock)
         let services: [any Service] = [config] + service.upkeep(time: .continuous, logger: platform.logger)
-        return platform.host(services: services) { InventoryRoutes(service: service).add(to: $0) }
+        return platform.host(services: services, rpc: InventoryRPC.serving(service)) {
+            InventoryRoutes(service: service).add(to: $0)
+        }
     }
 }

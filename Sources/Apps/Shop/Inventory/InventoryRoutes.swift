@@ -7,7 +7,6 @@ struct InventoryRoutes: Sendable {
     let service: InventoryService
 
     func add(to router: Router<ServiceContext>) {
-        router.add(middleware: DatabaseProblems())
         router.get("/products") { _, _ in
             try Response.json(InventoryAPI.ProductList(products: try await service.products()))
         }
@@ -17,7 +16,7 @@ struct InventoryRoutes: Sendable {
         addInternal(to: router)
     }
 
-    /// For the cart and the order service; the gateway does not lead here.
+    /// What `InventoryRPC` has, for callers by HTTP; the gateway does not lead here.
     private func addInternal(to router: Router<ServiceContext>) {
         router.get("/internal/products") { request, _ in
             let values = request.uri.queryParameters.getAll("ids")

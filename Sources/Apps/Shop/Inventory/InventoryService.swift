@@ -3,7 +3,6 @@ import ApusSQL
 
 /// The stock: what there is, and what is set aside or sold for which order.
 struct InventoryService: Sendable {
-    static let name = "inventory"
     static var migrations: [SQLMigration] { InventoryStore.migrations }
 
     /// The most different products in one reservation, and of identifiers in one look-up.

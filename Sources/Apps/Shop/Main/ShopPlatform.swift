@@ -67,19 +67,22 @@ struct ShopPlatform: Sendable {
     ///
     /// - Parameter services: what runs as long as it does; they start before the first request and stop after the last.
     func host(
-        services: [any Service] = [], health: HealthRegistry = HealthRegistry(),
+        services: [any Service] = [], rpc: RPCService? = nil, health: HealthRegistry = HealthRegistry(),
         routes: (Router<ServiceContext>) throws -> Void
     ) rethrows -> ServiceHost {
         var settings = HostSettings()
         settings.host = instance.host
         settings.port = instance.port
+        settings.rpcPort = 0
+        let faults = controls.faults.map { FaultMiddleware(service: instance.service, desk: $0) }
+        var rpc = rpc?.within(DatabaseProblems(logger: logger))
+        if let faults { rpc = rpc?.within(faults) }
         let host = try ServiceHost(
             instance.service, id: instance.id, store: store, settings: settings, health: health, logger: logger,
-            services: services
+            services: services, rpc: rpc.map { [$0] } ?? []
         ) { router in
-            if let faults = controls.faults {
-                router.add(middleware: FaultMiddleware(service: instance.service, desk: faults))
-            }
+            if let faults { router.add(middleware: faults) }
+            router.add(middleware: DatabaseProblems(logger: logger))
             try routes(router)
         }
         controls.policies.add(host.policy, as: ShopPolicies.host(of: instance.part))

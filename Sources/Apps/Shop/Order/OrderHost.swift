@@ -28,7 +28,9 @@ enum OrderHost {
             settings: { OrderSettings(config) })
         let verifier = TokenVerifier.make(platform)
         let routes = OrderRoutes(service: service) { try await verifier.caller(of: $0).userID }
-        return platform.host(services: [config, verifier.revocations, coordinator]) { routes.add(to: $0) }
+        return platform.host(services: [config, verifier.revocations, coordinator], rpc: OrderRPC.serving(service)) {
+            routes.add(to: $0)
+        }
     }
 
     /// How long the steps of an order that has ended can be looked at.

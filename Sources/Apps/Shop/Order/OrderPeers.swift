@@ -1,10 +1,11 @@
-/// What the order service asks of the others. The shop calls them over HTTP (`OrderPeers+HTTP`); tests put in services
+/// What the order service asks of the others. The shop calls them by RPC (`OrderPeers+RPC`); tests put in services
 /// that die, answer late or answer twice.
 struct OrderPeers: Sendable {
-    /// One call of a saga's step: what makes it safe to repeat, and to refuse when it comes too late.
+    /// One call of a saga's step: what lets a service refuse it when it comes too late.
     struct Call: Sendable, Equatable {
-        let idempotencyKey: String
         let fencingToken: Int64
+        /// The first attempt of its step under the first claim of its saga: nothing can have been refused before.
+        var isFirst = false
     }
 
     /// The cart as it is now.
@@ -22,7 +23,7 @@ struct OrderPeers: Sendable {
 }
 
 /// A cart with the prices of this moment.
-struct CartSnapshot: Codable, Sendable, Equatable {
+struct CartSnapshot: Sendable, Equatable {
     let lines: [OrderLine]
     let total: Int64
     /// Changes with every change of the cart, so that an order takes exactly what its owner saw.

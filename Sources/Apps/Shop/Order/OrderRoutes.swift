@@ -13,7 +13,6 @@ struct OrderRoutes: Sendable {
     let authenticate: @Sendable (Request) async throws -> String
 
     func add(to router: Router<ServiceContext>) {
-        router.add(middleware: DatabaseProblems())
         router.post("/orders") { request, context in try await place(request, context) }
         router.get("/orders") { request, _ in try await list(request) }
         router.get("/orders/:id") { request, context in try await show(request, context) }

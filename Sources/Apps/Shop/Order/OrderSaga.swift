@@ -47,7 +47,8 @@ enum OrderSaga {
             do {
                 let known = state
                 try await RequestPriority.$current.withValue(priority) {
-                    try await body(known, OrderPeers.Call(context))
+                    let isFirst = context.attempt == 1 && context.fencingToken == 1
+                    try await body(known, OrderPeers.Call(fencingToken: context.fencingToken, isFirst: isFirst))
                 }
             } catch let refusal as OrderRefusal {
                 throw SagaAbort(refusal.reason)
@@ -58,7 +59,7 @@ enum OrderSaga {
             compensation = { state, context in
                 let known = state
                 try await RequestPriority.$current.withValue(priority) {
-                    try await undo(known, OrderPeers.Call(context))
+                    try await undo(known, OrderPeers.Call(fencingToken: context.fencingToken))
                 }
             }
         }
@@ -72,11 +73,5 @@ enum OrderSaga {
         if case .retryAfter(let delay) = RetryDecision.standard(error) { return .retryAfter(delay) }
         if let delay = (error as? Problem)?.retryAfter { return .retryAfter(delay) }
         return .retry
-    }
-}
-
-extension OrderPeers.Call {
-    init(_ context: SagaContext) {
-        self.init(idempotencyKey: context.idempotencyKey, fencingToken: context.fencingToken)
     }
 }

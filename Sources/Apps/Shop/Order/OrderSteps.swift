@@ -11,11 +11,11 @@ struct OrderSteps: Sendable {
 
     /// Takes the cart, if it is still the one that the order shows.
     func takeCart(_ state: OrderSagaState, _ call: OrderPeers.Call) async throws {
-        try await refusable(state) {
+        try await refusable(state, call) {
             try await peers.checkOut(state, call)
         } undo: {
             // The first step has none before it whose undoing could end the order.
-            try await returnCart(state, call.undo)
+            try await returnCart(state, call)
         }
     }
 
@@ -26,10 +26,10 @@ struct OrderSteps: Sendable {
     }
 
     func reserve(_ state: OrderSagaState, _ call: OrderPeers.Call) async throws {
-        try await refusable(state) {
+        try await refusable(state, call) {
             try await peers.reserve(state, call)
         } undo: {
-            try await peers.release(state, call.undo)
+            try await peers.release(state, call)
         }
     }
 
@@ -38,10 +38,10 @@ struct OrderSteps: Sendable {
     }
 
     func charge(_ state: OrderSagaState, _ call: OrderPeers.Call) async throws {
-        try await refusable(state) {
+        try await refusable(state, call) {
             try await peers.charge(state, call)
         } undo: {
-            try await peers.refund(state, call.undo)
+            try await peers.refund(state, call)
         }
     }
 
@@ -54,7 +54,7 @@ struct OrderSteps: Sendable {
     /// Only a response that the goods are out of stock cancels the order (`unreserve` then rejects late calls). Without a
     /// response it is unknown whether they were sold, so the call is retried until there is one.
     func confirm(_ state: OrderSagaState, _ call: OrderPeers.Call) async throws {
-        try await refusable(state) {
+        try await refusable(state, call) {
             try await peers.commit(state, call)
         } undo: {
         }
@@ -62,9 +62,9 @@ struct OrderSteps: Sendable {
     }
 
     private func refusable(
-        _ state: OrderSagaState, _ body: () async throws -> Void, undo: () async throws -> Void
+        _ state: OrderSagaState, _ call: OrderPeers.Call, _ body: () async throws -> Void, undo: () async throws -> Void
     ) async throws {
-        var refusal = try await store.refusal(of: state.orderID)
+        var refusal = call.isFirst ? nil : try await store.refusal(of: state.orderID)
         if refusal == nil {
             do {
                 return try await body()
@@ -78,13 +78,6 @@ struct OrderSteps: Sendable {
     }
 
     static let unknownReason = "A required service did not respond in time."
-}
-
-extension OrderPeers.Call {
-    /// The call that undoes this one from within its own step.
-    fileprivate var undo: OrderPeers.Call {
-        OrderPeers.Call(idempotencyKey: idempotencyKey + "/undo", fencingToken: fencingToken)
-    }
 }
 
 /// A final rejection by a service: the card is declined, the stock is gone, the cart has changed.

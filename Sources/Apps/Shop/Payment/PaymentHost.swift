@@ -11,6 +11,8 @@ enum PaymentHost {
             database: try await platform.openDatabase(PaymentService.migrations), vault: vault,
             tunables: Tunables(config), clock: platform.clock)
         let services: [any Service] = [config] + service.upkeep(time: .continuous, logger: platform.logger)
-        return platform.host(services: services) { PaymentRoutes(service: service).add(to: $0) }
+        return platform.host(services: services, rpc: PaymentRPC.serving(service)) {
+            PaymentRoutes(service: service).add(to: $0)
+        }
     }
 }

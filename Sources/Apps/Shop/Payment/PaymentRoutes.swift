@@ -2,12 +2,11 @@ import ApusHosting
 import ApusRPC
 import Hummingbird
 
-/// The payment service over HTTP. All of it is for the order service; the gateway leads nowhere in here.
+/// What `PaymentRPC` has, for callers by HTTP; the gateway leads nowhere in here.
 struct PaymentRoutes: Sendable {
     let service: PaymentService
 
     func add(to router: Router<ServiceContext>) {
-        router.add(middleware: DatabaseProblems())
         router.post("/internal/cards") { request, context in
             let body = try await request.decodeStrictly(as: PaymentAPI.CardRequest.self, context: context)
             return try Response.json(try await service.keep(body), status: .created)

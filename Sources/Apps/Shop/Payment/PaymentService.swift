@@ -5,7 +5,6 @@ import ApusSQL
 
 /// Takes and gives back the money of orders at the test bank; each at most once for an order.
 struct PaymentService: Sendable {
-    static let name = "payment"
     static var migrations: [SQLMigration] { PaymentStore.migrations }
 
     /// The largest charge, in minor units.

@@ -36,8 +36,8 @@ final class FaultDesk: Service {
     func run() async throws { try await center.run() }
 }
 
-/// Does to each request of a service what its fault says.
-struct FaultMiddleware: RouterMiddleware {
+/// Does to each request and call of a service what its fault says.
+struct FaultMiddleware: RouterMiddleware, RPCMiddleware {
     typealias Context = ServiceContext
 
     let service: String
@@ -48,15 +48,23 @@ struct FaultMiddleware: RouterMiddleware {
         _ request: Request, context: ServiceContext,
         next: @concurrent (Request, ServiceContext) async throws -> Response
     ) async throws -> Response {
-        let fault = desk.fault(of: service)
         // How an operator switches it off again.
-        guard fault != .off, !request.uri.path.hasPrefix("/internal/settings") else {
-            return try await next(request, context)
-        }
+        if !request.uri.path.hasPrefix("/internal/settings") { try await disturb() }
+        return try await next(request, context)
+    }
+
+    func run<Answer: Sendable>(
+        _ method: RPCSignature, _ call: @escaping @Sendable () async throws -> Answer
+    ) async throws -> Answer {
+        try await disturb()
+        return try await call()
+    }
+
+    private func disturb() async throws {
+        let fault = desk.fault(of: service)
         if fault.delayMilliseconds > 0 { try await time.sleep(for: .milliseconds(fault.delayMilliseconds)) }
         if fault.failShare > 0, Double.random(in: 0..<1) < fault.failShare {
             throw Problem(status: 500, detail: "Fault injection is on for this service.")
         }
-        return try await next(request, context)
     }
 }

@@ -17,10 +17,14 @@ final class LivePolicies: Service {
         var policies: [Policy] = []
         /// The setting that was looked at last, valid or not.
         var text = ""
+        /// The last valid one.
+        var accepted = ""
     }
 
     /// How one is set, without more of it than this needs.
     private struct Policy {
+        /// The settings that change it, one after the other.
+        let names: [String]
         let builtIn: ResiliencePolicy.Configuration
         let update: @Sendable (ResiliencePolicy.Configuration) -> Void
     }
@@ -42,16 +46,21 @@ final class LivePolicies: Service {
     }
 
     /// The same for whatever else is set like a policy.
+    ///
+    /// - Parameter shared: a setting that applies before its own.
     func add(
-        _ name: String, builtIn: ResiliencePolicy.Configuration,
+        _ name: String, over shared: String? = nil, builtIn: ResiliencePolicy.Configuration,
         update: @escaping @Sendable (ResiliencePolicy.Configuration) -> Void
     ) {
-        seats.withLock { seats in
-            seats[name, default: Seat()].policies.append(Policy(builtIn: builtIn, update: update))
-            // So that the new one is told what the others know.
-            seats[name]?.text = ""
+        let policy = Policy(names: [shared, name].compactMap(\.self), builtIn: builtIn, update: update)
+        for name in policy.names {
+            seats.withLock { seats in
+                seats[name, default: Seat()].policies.append(policy)
+                // So that the new one is told what the others know.
+                seats[name]?.text = ""
+            }
+            apply(name)
         }
-        apply(name)
     }
 
     /// Why a setting is invalid; nil when it is valid.
@@ -86,7 +95,14 @@ final class LivePolicies: Service {
             }
             seats[name]?.text = text
             do throws(PolicyFlaw) {
-                for policy in seat.policies { policy.update(try policy.builtIn.changed(by: text)) }
+                for policy in seat.policies {
+                    var changed = policy.builtIn
+                    for layer in policy.names {
+                        changed = try changed.changed(by: layer == name ? text : seats[layer]?.accepted ?? "")
+                    }
+                    policy.update(changed)
+                }
+                seats[name]?.accepted = text
                 return (text, nil)
             } catch {
                 return (text, error)

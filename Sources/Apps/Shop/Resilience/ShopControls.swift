@@ -23,13 +23,9 @@ struct ShopControls: Sendable {
     /// What has to run before the services do.
     var services: [any Service] { [policies] + (faults.map { [$0 as any Service] } ?? []) }
 
-    /// - Parameter title: in errors and metrics; nil for the name of its setting.
-    func policy(
-        _ name: String, _ configuration: ResiliencePolicy.Configuration, title: String? = nil
-    ) -> ResiliencePolicy {
-        let title = title ?? name
-        let metrics = PolicyMetrics(title, logger: logger)
-        let policy = ResiliencePolicy(title, configuration, onEvent: metrics.record)
+    /// A policy that follows the setting of its name.
+    func policy(_ name: String, _ configuration: ResiliencePolicy.Configuration) -> ResiliencePolicy {
+        let policy = ResiliencePolicy(name, configuration, onEvent: PolicyMetrics(name, logger: logger).record)
         policies.add(policy, as: name)
         return policy
     }

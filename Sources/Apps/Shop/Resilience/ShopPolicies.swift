@@ -1,3 +1,4 @@
+import ApusRPC
 import ApusResilience
 
 /// The names of the shop's policies, and the configuration of those that differ from `ResiliencePolicy.Configuration.standard`.
@@ -13,7 +14,7 @@ enum ShopPolicies {
     /// The list of orders on the dashboard.
     static let dashboardOrders = "dashboard-orders"
 
-    /// The policies of `ServiceClient`: one for each service, all with the same settings.
+    /// Changes the policies for calls to all services; the setting of a single service takes precedence.
     static let serviceClient = "service-client"
 
     /// The policy for the steps of all orders: only its retry budget can be set.
@@ -23,6 +24,14 @@ enum ShopPolicies {
         ShopPart.services.flatMap { [calls(of: $0), host(of: $0)] } + [
             cartPrices, dashboardOrders, serviceClient, orderSteps,
         ]
+
+    /// For the calls to a service: a client's deadline and retries, a tighter bulkhead, and a breaker for the service as a whole.
+    static let calls = {
+        var policy = ServiceClientSettings().policy
+        policy.bulkhead = Bulkhead.Configuration(maxConcurrent: 128, maxWaiting: 128, maxWait: .milliseconds(500))
+        policy.breaker = CircuitBreaker.Configuration(window: .time(.seconds(10), buckets: 10), openFor: .seconds(2))
+        return policy
+    }()
 
     /// For displayed data that has a fallback: a short deadline. The calls below have their own policies.
     static let display = ResiliencePolicy.Configuration(deadline: .seconds(2))

@@ -9,6 +9,8 @@ enum UserHost {
             database: try await platform.openDatabase(UserService.migrations), tunables: Tunables(config),
             clock: platform.clock)
         let routes = UserRoutes(service: service, verifier: verifier)
-        return platform.host(services: [config, verifier.revocations]) { routes.add(to: $0) }
+        return platform.host(services: [config, verifier.revocations], rpc: UserRPC.serving(service)) {
+            routes.add(to: $0)
+        }
     }
 }

@@ -8,7 +8,6 @@ struct UserRoutes: Sendable {
     let verifier: TokenVerifier
 
     func add(to router: Router<ServiceContext>) {
-        router.add(middleware: DatabaseProblems())
         router.post("/users") { request, context in try await create(request, context) }
         router.get("/users/:id") { request, context in try await show(request, context) }
         router.post("/internal/credentials/verify") { request, context in try await verify(request, context) }

@@ -4,7 +4,6 @@ import ApusText
 
 /// Accounts: who somebody is, and whether a password is theirs.
 struct UserService: Sendable {
-    static let name = "user"
     static var migrations: [SQLMigration] { UserStore.migrations }
 
     /// In characters as a person counts them: a family emoji is one.

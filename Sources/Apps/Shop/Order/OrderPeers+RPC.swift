@@ -1,0 +1,77 @@
+import ApusRPC
+
+extension OrderPeers {
+    /// The services of the shop. Each knows a repeated step by its order's ID.
+    init(calling client: PeerClient) {
+        self.init(
+            cart: { CartSnapshot(try await client.call(CartRPC.get, $0, of: .cart)) },
+            tokenize: {
+                try await client.call(PaymentRPC.tokenize, .init(cardNumber: $0.digits), of: .payment).cardToken
+            },
+            checkOut: { state, _ in
+                let request = CartAPI.CheckoutRequest(orderID: state.orderID, version: state.cartVersion)
+                try await client.step(CartRPC.checkOut, .init(userID: state.userID, request: request), of: .cart)
+            },
+            restoreCart: { state, _ in
+                let request = CartAPI.RestoreRequest(orderID: state.orderID)
+                try await client.step(CartRPC.restore, .init(userID: state.userID, request: request), of: .cart)
+            },
+            reserve: { state, call in
+                let lines = state.lines.map { Reservation.Line(productID: $0.productID, quantity: $0.quantity) }
+                let request = InventoryAPI.ReserveRequest(orderID: state.orderID, lines: lines)
+                try await client.step(InventoryRPC.reserve, call.fenced(request), of: .inventory)
+            },
+            release: { try await client.step(InventoryRPC.release, $1.fenced($0.orderID), of: .inventory) },
+            charge: { state, call in
+                let request = PaymentAPI.ChargeRequest(
+                    orderID: state.orderID, amount: Money(state.total), currency: state.currency,
+                    cardToken: state.cardToken)
+                try await client.step(PaymentRPC.charge, call.fenced(request), of: .payment)
+            },
+            refund: { try await client.step(PaymentRPC.refund, $1.fenced($0.orderID), of: .payment) },
+            commit: { try await client.step(InventoryRPC.commit, $1.fenced($0.orderID), of: .inventory) })
+    }
+}
+
+extension OrderPeers.Call {
+    fileprivate func fenced<Request>(_ request: Request) -> Fenced<Request> {
+        Fenced(request: request, fencingToken: fencingToken)
+    }
+}
+
+extension CartSnapshot {
+    fileprivate init(_ cart: CartAPI.CartResponse) {
+        let lines = cart.lines.map { line in
+            OrderLine(
+                productID: line.productID, name: line.name, unitPrice: line.unitPrice.minorUnits,
+                quantity: line.quantity, total: line.total.minorUnits)
+        }
+        self.init(lines: lines, total: cart.total.minorUnits, version: cart.version)
+    }
+}
+
+extension PeerClient {
+    /// One call of a saga's step.
+    ///
+    /// - Throws: `OrderRefusal` for a no, `OrderClaimLost`, or whatever leaves open what has happened.
+    fileprivate func step<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, of part: ShopPart)
+        async throws
+    {
+        do {
+            _ = try await call(method, input, of: part)
+        } catch let problem as Problem {
+            throw problem.asStepError
+        }
+    }
+}
+
+extension Problem {
+    /// What an answer means for the step of a saga.
+    var asStepError: any Error {
+        if slug == "stale-fencing-token" { return OrderClaimLost() }
+        // Of the client's errors, these say that the request came at a bad moment, not that it is refused.
+        let passing: Set = [401, 403, 408, 421, 425, 429]
+        guard (400..<500).contains(status), !passing.contains(status) else { return self }
+        return OrderRefusal(reason: String((detail ?? title).prefix(200)))
+    }
+}

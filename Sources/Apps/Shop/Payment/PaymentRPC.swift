@@ -1,0 +1,19 @@
+import ApusRPC
+
+/// What the order service calls of the payment service.
+enum PaymentRPC {
+    /// A token too many is forgotten like any other, so the call may be repeated.
+    static let tokenize = RPCMethod<PaymentAPI.CardRequest, PaymentAPI.CardResponse>(
+        "shop.Payments.Tokenize", .idempotent)
+    static let charge = RPCMethod<Fenced<PaymentAPI.ChargeRequest>, Charge.State>("shop.Payments.Charge", .idempotent)
+    /// By the order's ID.
+    static let refund = RPCMethod<Fenced<String>, Charge.State>("shop.Payments.Refund", .idempotent)
+
+    static func serving(_ payments: PaymentService) -> RPCService {
+        RPCService("shop.Payments") { service in
+            service.on(tokenize) { try await payments.keep($0) }
+            service.on(charge) { try await payments.charge($0.request, token: $0.token).state }
+            service.on(refund) { try await payments.refund(orderID: $0.request, token: $0.token).state }
+        }
+    }
+}
