@@ -26,7 +26,7 @@ import Testing
             port: port)
     }
 
-    @Test("Random bytes end their own connection only", arguments: [UInt64.random(in: 0 ... .max)])
+    @Test("Random bytes end their own connection only", arguments: Search.randomSeeds(1, of: 10))
     func randomBytes(seed: UInt64) async throws {
         try await with { port, _ in
             var random = SeededGenerator(seed)
@@ -41,7 +41,7 @@ import Testing
         }
     }
 
-    @Test("Random JSON is answered, never with an internal error", arguments: [UInt64.random(in: 0 ... .max)])
+    @Test("Random JSON is answered, never with an internal error", arguments: Search.randomSeeds(1, of: 10))
     func randomJSON(seed: UInt64) async throws {
         try await with { port, _ in
             var random = SeededGenerator(seed)

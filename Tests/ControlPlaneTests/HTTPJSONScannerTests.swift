@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import ApusControlPlane
@@ -64,7 +65,7 @@ import Testing
 
     @Test(
         "What it takes for JSON is what Foundation takes for JSON",
-        arguments: [6_171_985_526_878_680_893, UInt64.random(in: 0 ... .max)])
+        arguments: [6_171_985_526_878_680_893] + Search.randomSeeds(1, of: 10))
     func random(seed: UInt64) throws {
         var random = SeededGenerator(seed)
         let pieces = [

@@ -72,6 +72,8 @@ extension LiveTests {
             let client = HTTPClient(eventLoopGroupProvider: .singleton)
             let record = Record()
             do {
+                let page = try #require(cluster.url(of: "dashboard-1"))
+                try await Operator(client: client, url: "\(page)/internal/settings").makeSignUpCheap()
                 let customers = try await withThrowingTaskGroup(of: Customer.self) { group in
                     for number in 0..<Self.customers {
                         let doors = Doors(cluster.doors, first: number)

@@ -46,6 +46,8 @@ extension LiveTests {
             try await shop.waitUntilReady()
             let port = try #require(try await shop.gateway?.boundAddress.port)
             let url = "http://127.0.0.1:\(port)"
+            let page = try #require(try await shop.members.first { $0.instance.part == .dashboard }?.host.boundAddress)
+            try await Operator(client: client, url: "\(page.url)/internal/settings").makeSignUpCheap()
             let failures = Locked<[String]>([])
             let answered = Locked(0)
             let isOver = Locked(false)

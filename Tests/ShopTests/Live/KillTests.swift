@@ -32,6 +32,7 @@ extension LiveTests {
         private func run(
             _ shop: LiveShop, _ client: HTTPClient, _ record: Record, _ random: inout SeededRandom
         ) async throws {
+            try await Operator(of: shop, client: client).makeSignUpCheap()
             let customers = try await withThrowingTaskGroup(of: Customer.self) { group in
                 for number in 1...Self.customers {
                     group.addTask { try await Customer("kill-\(number)", client: client, url: shop.url) }
