@@ -21,7 +21,7 @@ SOAK_SECONDS ?= 240
 # How long the thread sanitizer watches.
 TSAN_SECONDS ?= 20
 
-.PHONY: help run run-cluster test prove attack simulate resilience-figures tsan bench bench-channels bench-grpc bench-kv bench-log bench-raft bench-resilience smoke soak format lint tidy clean
+.PHONY: help run run-cluster test prove attack simulate resilience-figures tsan bench bench-channels bench-grpc bench-kv bench-log bench-orders bench-raft bench-resilience bench-rpc smoke soak format lint tidy clean
 
 help:
 	@echo 'make run      build and start the order platform;  PORT=8080 DATA=shop-data CONFIGURATION=debug'
@@ -32,35 +32,35 @@ help:
 	@echo 'make attack   attack three members of the control plane, as root;  ATTACK_SECONDS=300 SEED=1'
 	@echo 'make resilience-figures  simulate overload and faults with the policies and without'
 	@echo 'make tsan     run channels and their like under the thread sanitizer;  TSAN_SECONDS=20'
-	@echo 'make bench    compare with the peers (Go, go-resiliency, grpc-go, hashicorp/raft, the disk), side by side on this machine; make bench-channels, bench-grpc, bench-kv, bench-log, bench-raft, bench-resilience  only one table'
+	@echo 'make bench    compare with the peers (Go, go-resiliency, grpc-go, hashicorp/raft, the disk), side by side on this machine; make bench-channels, bench-grpc, bench-kv, bench-log, bench-orders, bench-raft, bench-resilience, bench-rpc  only one table'
 	@echo 'make soak     a long, steady load on the control plane and on etcd, one after the other;  SOAK_SECONDS=240'
 	@echo 'make smoke    place orders with curl, as docs/shop.md does'
 	@echo 'make format   format the sources;  make lint  only check them;  make tidy  check the rules of the house'
 
 run:
 	@scripts/prepare
-	swift build --configuration $(CONFIGURATION) --product shop
+	scripts/build --configuration $(CONFIGURATION) --product shop
 	@exec "$$(swift build --configuration $(CONFIGURATION) --show-bin-path)/shop" run --port $(PORT) --data "$(DATA)"
 
 # Its data are not those of `make run`, which has a registry of its own.
 run-cluster:
 	@scripts/prepare
-	swift build --configuration $(CONFIGURATION) --product apus
-	swift build --configuration $(CONFIGURATION) --product shop
+	scripts/build --configuration $(CONFIGURATION) --product apus
+	scripts/build --configuration $(CONFIGURATION) --product shop
 	@exec "$$(swift build --configuration $(CONFIGURATION) --show-bin-path)/shop" cluster --port $(PORT) \
 		--data "$(if $(filter file,$(origin DATA)),shop-cluster-data,$(DATA))"
 
 test:
 	@scripts/prepare test
-	swift build --build-tests
+	scripts/build --build-tests
 	@scripts/test
 
 # What only long searches find; APUS_SEED=7 does one seed of each again.
 prove:
 	@scripts/prepare test
-	swift build --build-tests
+	scripts/build --build-tests
 	@APUS_PROVE=1 scripts/test
-	scripts/simulate --seeds $(PROVE_SEEDS)
+	scripts/simulate $(if $(APUS_SEED),--seed $(APUS_SEED),--seeds $(PROVE_SEEDS))
 
 simulate:
 	@scripts/prepare
@@ -90,7 +90,7 @@ tsan:
 	fi; \
 	timeout 300 "$$stress" $(TSAN_SECONDS)
 
-bench: bench-channels bench-grpc bench-kv bench-log bench-raft bench-resilience
+bench: bench-channels bench-grpc bench-kv bench-log bench-orders bench-raft bench-resilience bench-rpc
 
 bench-channels:
 	@scripts/prepare bench
@@ -109,6 +109,15 @@ bench-kv:
 bench-log:
 	swift build --configuration release --package-path Benchmarks --product raftlog
 	Benchmarks/raftlog.py --folder "$${BENCH_DISK:-/tmp}"
+
+# The CPU time of an order, beside that of the first release, which is built once.
+bench-orders:
+	@scripts/prepare bench
+	Benchmarks/orders.py
+
+bench-rpc:
+	@scripts/prepare bench
+	Benchmarks/rpc.py
 
 bench-raft:
 	@scripts/prepare bench
@@ -129,10 +138,10 @@ smoke:
 	scripts/smoke "$$(swift build --show-bin-path)/shop"
 
 format:
-	swift format format --in-place --recursive Package.swift Sources Tests Examples Benchmarks/Package.swift Benchmarks/Channels Benchmarks/GRPC Benchmarks/Log Benchmarks/Raft Benchmarks/Resilience
+	swift format format --in-place --parallel --recursive Package.swift Sources Tests Examples Benchmarks/Package.swift Benchmarks/Channels Benchmarks/GRPC Benchmarks/Log Benchmarks/Raft Benchmarks/Resilience Benchmarks/RPC
 
 lint:
-	swift format lint --strict --recursive Package.swift Sources Tests Examples Benchmarks/Package.swift Benchmarks/Channels Benchmarks/GRPC Benchmarks/Log Benchmarks/Raft Benchmarks/Resilience
+	swift format lint --strict --parallel --recursive Package.swift Sources Tests Examples Benchmarks/Package.swift Benchmarks/Channels Benchmarks/GRPC Benchmarks/Log Benchmarks/Raft Benchmarks/Resilience Benchmarks/RPC
 
 tidy:
 	scripts/tidy

@@ -20,6 +20,7 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-async-algorithms", from: "1.1.4"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
+        .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0"),
     ],
     targets: [
         .target(name: "Allocations", path: "Allocations"),
@@ -40,6 +41,20 @@ let package = Package(
                 .product(name: "NIOPosix", package: "swift-nio"),
             ],
             path: "GRPC", swiftSettings: settings),
+        .executableTarget(
+            name: "rpc-benchmark",
+            dependencies: [
+                .product(name: "ApusCoordination", package: "apus"),
+                .product(name: "ApusGRPC", package: "apus"),
+                .product(name: "ApusHosting", package: "apus"),
+                .product(name: "ApusObservability", package: "apus"),
+                .product(name: "ApusRPC", package: "apus"),
+                .product(name: "Logging", package: "swift-log"),
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOPosix", package: "swift-nio"),
+                .product(name: "SwiftProtobuf", package: "swift-protobuf"),
+            ],
+            path: "RPC", swiftSettings: settings),
         .executableTarget(
             name: "raftlog",
             dependencies: [

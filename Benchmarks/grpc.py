@@ -12,79 +12,15 @@ of it shares this machine's cores, so that only ratios mean something.
 
 import argparse
 import os
-import re
-import socket
-import statistics
 import subprocess
-import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-TICK = os.sysconf("SC_CLK_TCK")
+from programs import Server, build_go, build_swift, median, run
+
 UNARY = [
     (size, callers, connections)
     for size in (100, 10240) for callers in (1, 64, 256) for connections in (1, 16) if connections <= max(callers, 1)
 ]
-
-
-def build():
-    folder = os.path.join(HERE, ".build", "peers")
-    os.makedirs(folder, exist_ok=True)
-    environment = dict(os.environ, GO111MODULE="off", GOPATH="/usr/share/gocode", GOFLAGS="")
-    subprocess.run(
-        ["go", "build", "-o", os.path.join(folder, "gorpc"), "."], cwd=os.path.join(HERE, "Peers", "gorpc"),
-        env=environment, check=True)
-    swift = ["swift", "build", "--configuration", "release", "--package-path", HERE, "--product", "grpc-benchmark"]
-    subprocess.run(swift, check=True, stdout=sys.stderr)
-    found = subprocess.run(swift + ["--show-bin-path"], check=True, capture_output=True, text=True).stdout.strip()
-    target = os.path.join(folder, "grpc-benchmark")
-    if os.path.lexists(target):
-        os.remove(target)
-    os.symlink(os.path.join(found, "grpc-benchmark"), target)
-    return folder
-
-
-class Server:
-    def __init__(self, program, port):
-        self.port = port
-        self.process = subprocess.Popen(
-            [program, "server", str(port), "2"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        for _ in range(200):
-            try:
-                socket.create_connection(("127.0.0.1", port), 1).close()
-                return
-            except OSError:
-                time.sleep(0.05)
-        sys.exit(f"{program} does not listen on {port}")
-
-    def cpu_seconds(self):
-        with open(f"/proc/{self.process.pid}/stat", encoding="ascii") as file:
-            fields = file.read().rsplit(")", 1)[1].split()
-        return (int(fields[11]) + int(fields[12])) / TICK
-
-    def resident_kib(self):
-        with open(f"/proc/{self.process.pid}/status", encoding="ascii") as file:
-            return int(re.search(r"VmRSS:\s+(\d+)", file.read()).group(1))
-
-    def stop(self):
-        self.process.terminate()
-        self.process.wait()
-
-
-def run(command):
-    """The last line's figures, and the CPU seconds of the command."""
-    before = os.times()
-    result = subprocess.run([str(word) for word in command], capture_output=True, text=True, check=False)
-    after = os.times()
-    figures = dict(re.findall(r"(\w+)=(\d+)", result.stdout))
-    if result.returncode or "rate" not in figures:
-        sys.exit(f"{command}: {result.stdout}{result.stderr}")
-    cpu = after.children_user + after.children_system - before.children_user - before.children_system
-    return {name: int(value) for name, value in figures.items()}, cpu
-
-
-def median(rows, name):
-    return statistics.median(row[name] for row in rows)
 
 
 def row(label, go, ours):
@@ -160,8 +96,10 @@ def main():
     parser.add_argument("--only", default="server,client,stream,memory")
     parser.add_argument("--programs")
     arguments = parser.parse_args()
-    folder = arguments.programs or build()
-    programs = {"go": os.path.join(folder, "gorpc"), "ours": os.path.join(folder, "grpc-benchmark")}
+    if folder := arguments.programs:
+        programs = {"go": os.path.join(folder, "gorpc"), "ours": os.path.join(folder, "grpc-benchmark")}
+    else:
+        programs = {"go": build_go("gorpc"), "ours": build_swift("grpc-benchmark")}
     parts = arguments.only.split(",")
     servers = {"go": Server(programs["go"], 7301), "ours": Server(programs["ours"], 7302)}
     try:

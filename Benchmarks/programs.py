@@ -1,0 +1,78 @@
+"""Builds, starts and measures the programs of a benchmark."""
+
+import os
+import re
+import socket
+import statistics
+import subprocess
+import sys
+import time
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+TICK = os.sysconf("SC_CLK_TCK")
+
+
+def build_go(name):
+    program = os.path.join(HERE, ".build", "peers", name)
+    environment = dict(os.environ, GO111MODULE="off", GOPATH="/usr/share/gocode", GOFLAGS="")
+    subprocess.run(["go", "build", "-o", program, "."], cwd=os.path.join(HERE, "Peers", name), env=environment, check=True)
+    return program
+
+
+def build_swift(product, package=HERE):
+    swift = ["swift", "build", "--configuration", "release", "--package-path", package, "--product", product]
+    subprocess.run(swift, check=True, stdout=sys.stderr)
+    return os.path.join(subprocess.check_output(swift + ["--show-bin-path"], text=True).strip(), product)
+
+
+def free_port():
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        return listener.getsockname()[1]
+
+
+def cpu_seconds(pid):
+    """User and system."""
+    with open(f"/proc/{pid}/stat", encoding="ascii") as file:
+        fields = file.read().rsplit(")", 1)[1].split()
+    return (int(fields[11]) + int(fields[12])) / TICK
+
+
+class Server:
+    def __init__(self, program, port, arguments=("2",)):
+        self.port = port
+        self.process = subprocess.Popen(
+            [program, "server", str(port), *arguments], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        for _ in range(200):
+            try:
+                socket.create_connection(("127.0.0.1", port), 1).close()
+                return
+            except OSError:
+                time.sleep(0.05)
+        sys.exit(f"{program} does not listen on {port}")
+
+    def cpu_seconds(self):
+        return cpu_seconds(self.process.pid)
+
+    def resident_kib(self):
+        with open(f"/proc/{self.process.pid}/status", encoding="ascii") as file:
+            return int(re.search(r"VmRSS:\s+(\d+)", file.read()).group(1))
+
+    def stop(self):
+        self.process.terminate()
+        self.process.wait()
+
+
+def run(command):
+    """The last line's figures, and the CPU seconds of the command."""
+    before = os.times()
+    result = subprocess.run([str(word) for word in command], capture_output=True, text=True, check=False)
+    after = os.times()
+    figures = dict(re.findall(r"(\w+)=(\d+)", result.stdout))
+    if result.returncode or "rate" not in figures:
+        sys.exit(f"{command}: {result.stdout}{result.stderr}")
+    cpu = after.children_user + after.children_system - before.children_user - before.children_system
+    return {name: int(value) for name, value in figures.items()}, cpu
+
+
+def median(rows, name):
+    return statistics.median(row[name] for row in rows)
