@@ -84,6 +84,8 @@ import Testing
         let code = try PageSamples.blocks(
             of: "Tests/RPCTests/Wires/RPCPage.swift", from: "// Guide", to: "// End")
         #expect(page == code)
+        let readme = try PageSamples.blocks(of: "README.md", from: "```swift", to: "```")
+        #expect(readme.contains(code.prefix(2).joined(separator: "\n\n")))
         #expect(page.prefix(2).joined(separator: "\n").split(separator: "\n").count < 20)
     }
 
