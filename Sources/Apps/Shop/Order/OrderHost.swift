@@ -28,7 +28,8 @@ enum OrderHost {
             settings: { OrderSettings(config) })
         let verifier = TokenVerifier.make(platform)
         let routes = OrderRoutes(service: service) { try await verifier.caller(of: $0).userID }
-        return platform.host(services: [config, verifier.revocations, coordinator], rpc: OrderRPC.serving(service)) {
+        let sagas = AfterPeers(directory: platform.directory, sagas: coordinator)
+        return platform.host(services: [config, verifier.revocations, sagas], rpc: OrderRPC.serving(service)) {
             routes.add(to: $0)
         }
     }
