@@ -52,8 +52,6 @@ package final class JSONRPCConnection: ChannelDuplexHandler {
         (isEnding, answers) = (true, nil)
     }
 
-    package func channelReadComplete(context: ChannelHandlerContext) { takeAnswers(context) }
-
     package func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard !isEnding else { return }
         var bytes = unwrapInboundIn(data)
