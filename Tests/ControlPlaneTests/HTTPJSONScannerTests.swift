@@ -65,7 +65,7 @@ import Testing
 
     @Test(
         "What it takes for JSON is what Foundation takes for JSON",
-        arguments: [6_171_985_526_878_680_893] + Search.randomSeeds(1, of: 10))
+        arguments: [6_171_985_526_878_680_893, 9_623_900_661_921_102_105] + Search.randomSeeds(1, of: 10))
     func random(seed: UInt64) throws {
         var random = SeededGenerator(seed)
         let pieces = [
@@ -74,7 +74,7 @@ import Testing
         for _ in 0..<3_000 {
             let text = (0..<random.next(below: 9)).map { _ in pieces[random.next(below: pieces.count)] }.joined()
             // Foundation lets a comma stand before a closing bracket.
-            let isLax = text.replacing(/"[^"]*"/, with: "").contains(/, *[\]}]/)
+            let isLax = text.replacing(/"[^"]*"/, with: "s").contains(/, *[\]}]/)
             let isJSON =
                 !isLax
                 && (try? JSONSerialization.jsonObject(with: Data(text.utf8), options: .fragmentsAllowed)) != nil

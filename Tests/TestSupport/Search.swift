@@ -22,9 +22,9 @@ public enum Search {
         return isWhole ? all : Array(all.prefix(slice))
     }
 
-    /// As `seeds(_:of:)`, with new seeds at each run.
+    /// As `seeds(_:of:)`, with new seeds at each whole search. The slice is always the same: it judges a change, not its luck.
     public static func randomSeeds(_ slice: Int, of all: Int) -> [UInt64] {
-        seeds(slice, among: (0..<all).map { _ in UInt64.random(in: 0...UInt64.max) })
+        seeds(slice, among: (1...all).map { isWhole ? UInt64.random(in: 0...UInt64.max) : UInt64($0) })
     }
 
     /// How many, of what has no seed of its own.
