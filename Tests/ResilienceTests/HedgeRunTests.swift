@@ -110,8 +110,15 @@ import Testing
 
     @Test func whenAllFailTheFirstFailureIsThrown() async throws {
         fillBudget()
-        let call = start([.milliseconds(1_500), .milliseconds(900)], failing: [1, 2])
+        let isHeard = Locked(false)
+        let call = start([.milliseconds(1_500), .seconds(2)], failing: [1, 2]) { _ in
+            isHeard.withLock { $0 = true }
+            return true
+        }
         try await pass([2, 2])
+        // Calls that wake together fail in any order.
+        try await eventually { isHeard.withLock { $0 } }
+        try await pass([1])
         await #expect(throws: Failed(call: 1)) { try await call.value }
     }
 

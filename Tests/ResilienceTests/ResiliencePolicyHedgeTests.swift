@@ -6,6 +6,11 @@ import Testing
 /// What the policy's own parts say to one call of a hedge, and what that means for the others.
 @Suite struct ResiliencePolicyHedgeTests {
     private let hedge = Hedge.Configuration(delay: .fixed(.milliseconds(100)), budget: 1)
+    /// The first call has the probe before the second begins, and ends after the second was refused.
+    private let refusal: [PolicyBench.Step] = [
+        .pass(.milliseconds(100), sleepers: 2), .told("rejected by breaker: circuit-open"),
+        .pass(.seconds(20), sleepers: 1),
+    ]
 
     /// Half-open, with a place for one probe.
     private func probing(_ more: ResiliencePolicy.Configuration = .init()) async throws -> PolicyBench {
@@ -24,7 +29,7 @@ import Testing
 
     @Test func aRefusedExtraCallLeavesTheFirstAlone() async throws {
         let bench = try await probing()
-        let winner = try await bench.run { [policy = bench.policy, source = bench.time.source] in
+        let winner = try await bench.run(steps: refusal) { [policy = bench.policy, source = bench.time.source] in
             try await policy.run(.safe, outcome: { $0 is PolicyBench.Refused ? .failure : .success }) { attempt in
                 try await source.sleep(for: .seconds(20))
                 return attempt.hedge
@@ -41,7 +46,7 @@ import Testing
     @Test func whatFailedIsToldAndNotWhatWasRefused() async throws {
         let bench = try await probing()
         await #expect(throws: PolicyBench.Refused.self) {
-            try await bench.run { [policy = bench.policy, source = bench.time.source] in
+            try await bench.run(steps: refusal) { [policy = bench.policy, source = bench.time.source] in
                 try await policy.run(.safe) { _ in
                     try await source.sleep(for: .seconds(20))
                     throw PolicyBench.Refused()
@@ -53,7 +58,12 @@ import Testing
 
     @Test func aCallThatTimedOutLeavesTheOtherAlone() async throws {
         let bench = PolicyBench(.init(hedge: hedge, attemptTimeout: .seconds(1)))
-        let winner = try await bench.run { [policy = bench.policy, source = bench.time.source] in
+        // Each call sleeps, and so does its timeout; at first the delay of the hedge too.
+        let steps: [PolicyBench.Step] = [
+            .pass(.milliseconds(100), sleepers: 3), .pass(.milliseconds(900), sleepers: 4),
+            .told("attempt 1 timed out"), .pass(.milliseconds(50), sleepers: 2),
+        ]
+        let winner = try await bench.run(steps: steps) { [policy = bench.policy, source = bench.time.source] in
             try await policy.run(.safe, outcome: { $0 is PolicyBench.Refused ? .failure : .success }) { attempt in
                 try await source.sleep(for: attempt.hedge == 1 ? .seconds(20) : .milliseconds(950))
                 return attempt.hedge

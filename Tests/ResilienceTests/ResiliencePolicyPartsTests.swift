@@ -111,7 +111,7 @@ import Testing
         bench.time.advance(by: .milliseconds(10))
         let error = try await #require(throws: ResilienceError.self) {
             try await Deadline.$current.withValue(Deadline(after: .milliseconds(100), from: .zero)) {
-                try await bench.run(step: .milliseconds(30)) { try await policy.run { _ in } }
+                try await bench.run(steps: [.pass(.milliseconds(90), sleepers: 3)]) { try await policy.run { _ in } }
             }
         }
         #expect(error.code.rawValue == "bulkhead-full", "\(error)")
@@ -140,7 +140,8 @@ import Testing
     @Test func aSlowCallIsHedgedWhenItMayBeDoneTwice() async throws {
         let hedge = Hedge.Configuration(delay: .fixed(.milliseconds(100)), budget: 1)
         let bench = PolicyBench(.init(hedge: hedge, breaker: .init(), attemptTimeout: .seconds(30)))
-        let winner = try await bench.run { [policy = bench.policy, source = bench.time.source] in
+        let steps: [PolicyBench.Step] = [.pass(.milliseconds(100), sleepers: 3)]
+        let winner = try await bench.run(steps: steps) { [policy = bench.policy, source = bench.time.source] in
             try await policy.run(.safe) { attempt in
                 if attempt.hedge == 1 { try await source.sleep(for: .seconds(20)) }
                 return attempt.hedge

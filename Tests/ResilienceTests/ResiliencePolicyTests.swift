@@ -30,7 +30,7 @@ struct PolicyBench {
 
     /// Moves the clock over each wait of `body` as soon as somebody sleeps, until `body` ends.
     func run<Value: Sendable>(
-        step: Duration = .milliseconds(50), _ body: @escaping @Sendable () async throws -> Value
+        _ body: @escaping @Sendable () async throws -> Value
     ) async throws -> Value {
         let work = Task { try await body() }
         let isOver = Locked(false)
@@ -39,8 +39,32 @@ struct PolicyBench {
             isOver.withLock { $0 = true }
         }
         try await eventually {
-            if time.sleeperCount > 0 { time.advance(by: step) }
+            if time.sleeperCount > 0 { time.advance(by: .milliseconds(50)) }
             return isOver.withLock { $0 }
+        }
+        return try await work.value
+    }
+
+    enum Step {
+        /// Waits for so many sleepers, then moves the clock.
+        case pass(Duration, sleepers: Int)
+        /// Waits until the policy has told this.
+        case told(String)
+    }
+
+    /// Moves the clock by `steps` only, for a `body` whose outcome changes when the clock runs ahead of a task.
+    func run<Value: Sendable>(
+        steps: [Step], _ body: @escaping @Sendable () async throws -> Value
+    ) async throws -> Value {
+        let work = Task { try await body() }
+        for step in steps {
+            switch step {
+            case .pass(let duration, let sleepers):
+                try await time.waitForSleepers(sleepers)
+                time.advance(by: duration)
+            case .told(let line):
+                try await eventually { events.withLock { $0.contains(line) } }
+            }
         }
         return try await work.value
     }
@@ -200,7 +224,11 @@ struct PolicyBench {
 
     @Test func anAttemptThatTakesTooLongIsCancelledAndTriedAgain() async throws {
         let bench = PolicyBench(.init(deadline: .seconds(10), retry: patient, attemptTimeout: .seconds(1)))
-        let number = try await bench.run { [policy = bench.policy, source = bench.time.source] in
+        let steps: [PolicyBench.Step] = [
+            .pass(.seconds(1), sleepers: 2), .told("attempt 2 after 0.1 seconds"),
+            .pass(.milliseconds(100), sleepers: 1),
+        ]
+        let number = try await bench.run(steps: steps) { [policy = bench.policy, source = bench.time.source] in
             try await policy.run(.safe) { attempt in
                 if attempt.number == 1 { try await source.sleep(for: .seconds(60)) }
                 return attempt.number
