@@ -1,9 +1,10 @@
 import ApusPrimitives
 import ApusResilience
 import ApusSQL
-import ApusTransactions
 import Logging
 import TestSupport
+
+@testable import ApusTransactions
 
 /// The state of the sagas of these tests: which steps were done, in order.
 struct Trip: Codable, Hashable, Sendable {
@@ -86,6 +87,13 @@ struct Bench {
 
     /// What the coordinators' wall clock shows, in milliseconds since 1970.
     var now: Int64 { 1_000_000 + clock.now.nanoseconds / 1_000_000 }
+
+    /// Moves the clock once `coordinator` rests: a clock that runs ahead of it expires claims and times steps out.
+    func pass(_ duration: Duration, whenIdle coordinator: SagaCoordinator) async throws {
+        // Its renewal, its poll and its housekeeping.
+        try await eventually { clock.sleeperCount >= 3 && coordinator.active.withLock { $0.ids.isEmpty } }
+        clock.advance(by: duration)
+    }
 
     func coordinator(
         _ owner: String = "test-1", on database: (any SQLDatabase)? = nil,

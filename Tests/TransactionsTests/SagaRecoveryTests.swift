@@ -67,7 +67,7 @@ import Testing
                 bench.clock.advance(by: .seconds(1))
             }
             try await eventually {
-                bench.clock.advance(by: .milliseconds(500))
+                try await bench.pass(.milliseconds(500), whenIdle: second)
                 return try await second.status(of: "s1")?.phase == .succeeded
             }
         }
@@ -146,6 +146,8 @@ import Testing
                 let before = begun.withLock { $0.count }
                 try await coordinator.start(saga, id: "s\(round)", state: Trip())
                 try await eventually { begun.withLock { $0.count } == before + 1 }
+                // A renewal that begins after the jump misses it. The poll, the housekeeping and each timeout sleep too.
+                try await bench.clock.waitForSleepers(3 + round)
                 bench.clock.advance(by: .seconds(60))
                 try await eventually { begun.withLock { $0.count } == before + 1 + round }
             }
@@ -223,6 +225,8 @@ import Testing
             try await first.start(saga, id: "s1", state: Trip())
             try await eventually { begun.withLock { $0 } == [1] }
             await group.triggerGracefulShutdown()
+            // Claims that expire before the stop is heard would start the step again.
+            try await eventually { first.isStopping }
             try await eventually {
                 bench.clock.advance(by: .seconds(1))
                 return first.active.withLock { $0.ids.isEmpty }

@@ -22,7 +22,7 @@ import Testing
             #expect(waiting.steps[0].error == "broken" && waiting.steps[0].attempts == 1 && waiting.owner == nil)
             #expect(waiting.steps[0].retryAt == Date(milliseconds: bench.now + 1_000))
             try await eventually {
-                bench.clock.advance(by: .milliseconds(100))
+                try await bench.pass(.milliseconds(100), whenIdle: coordinator)
                 return try await coordinator.status(of: "s1")?.phase == .succeeded
             }
         }
@@ -69,7 +69,7 @@ import Testing
         try await whileRunning(coordinator) {
             try await coordinator.start(saga, id: "s1", state: Trip())
             try await eventually {
-                bench.clock.advance(by: .seconds(1))
+                try await bench.pass(.seconds(1), whenIdle: coordinator)
                 return try await coordinator.status(of: "s1")?.phase == .compensated
             }
         }
@@ -90,7 +90,7 @@ import Testing
             try await coordinator.start(saga, id: "s2", state: Trip())
             try await eventually { try await coordinator.status(of: "s2")?.phase == .succeeded }
             try await eventually {
-                bench.clock.advance(by: .seconds(3))
+                try await bench.pass(.seconds(3), whenIdle: coordinator)
                 let status = try #require(try await coordinator.status(of: "s1"))
                 if let retry = status.steps[0].retryAt {
                     #expect(retry <= Date(milliseconds: bench.now + 60_000), "the wait is capped")
@@ -121,8 +121,11 @@ import Testing
         try await whileRunning(coordinator) {
             try await coordinator.start(saga, id: "s1", state: Trip())
             try await eventually { calls.withLock { $0 } == 1 }
+            // The three of the coordinator, the step and its timeout.
+            try await bench.clock.waitForSleepers(5)
+            bench.clock.advance(by: .seconds(5))
             try await eventually {
-                bench.clock.advance(by: .milliseconds(500))
+                try await bench.pass(.milliseconds(500), whenIdle: coordinator)
                 return try await coordinator.status(of: "s1")?.phase == .succeeded
             }
         }
@@ -149,11 +152,7 @@ import Testing
         try await whileRunning(coordinator) {
             for id in 0..<sagas { try await coordinator.start(saga, id: "s\(id)", state: Trip()) }
             try await eventually { calls.withLock { $0 } == sagas }
-            let start = bench.clock.now
-            try await eventually {
-                bench.clock.advance(by: .milliseconds(200))
-                return bench.clock.now - start >= .seconds(60)
-            }
+            for _ in 0..<60 { try await bench.pass(.seconds(1), whenIdle: coordinator) }
             // What the floor allows in sixty seconds, and the whole window that it may use up at once.
             let further = calls.withLock { $0 } - sagas
             #expect((1...80).contains(further))
