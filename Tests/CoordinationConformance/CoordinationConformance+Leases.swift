@@ -15,10 +15,11 @@ extension CoordinationConformance {
             try await expect(.leaseNotFound) { _ = try await subject.store.keepAlive(lease.id) }
         },
         Check("a lease that is kept alive stays") { subject in
-            let lease = try await subject.store.grantLease(ttlSeconds: 3)
+            // On a real clock a keep-alive may come seconds late.
+            let lease = try await subject.store.grantLease(ttlSeconds: 5)
             try await subject.put("leased", lease: lease.id)
-            for _ in 0..<4 {
-                try await subject.letTimePass(.seconds(2))
+            for _ in 0..<8 {
+                try await subject.letTimePass(.seconds(1))
                 try expectEqual(try await subject.store.keepAlive(lease.id), lease.ttlSeconds)
             }
             try expectEqual(try await subject.names(), ["leased"])

@@ -79,9 +79,12 @@ final class FaultyStore: CoordinationStore {
 
     func watch(_ request: WatchRequest) async throws -> CoordinationWatch {
         if let replacement = state.withLock({ $0.replacement.take() }) { replace(with: replacement) }
-        let inner = try await reachable().watch(request)
+        let store = try reachable()
+        let inner = try await store.watch(request)
         let iterator = SendableIterator(inner.makeAsyncIterator())
         state.withLock { $0.watches.append(inner) }
+        // A fault that came while the watch was set up did not find it in the list.
+        if state.withLock({ $0.isAway || $0.store !== store }) { inner.cancel() }
         return CoordinationWatch(
             next: {
                 do {

@@ -91,7 +91,11 @@ import Testing
             try await withThrowingTaskGroup { group in
                 group.addTask { try await registry.run() }
                 let end = time.now + .seconds(4_000)
-                try await pass(.seconds(3)) { time.now >= end }
+                try await pass(.seconds(3)) {
+                    // The store, the directory and the registry: the clock must not outrun the keep-alive.
+                    try await time.waitForSleepers(3)
+                    return time.now >= end
+                }
                 #expect(store.real.snapshot.leases.map(\.id) == [lease.id])
                 #expect(directory.instances(of: "order") == [order])
                 group.cancelAll()
@@ -107,9 +111,15 @@ import Testing
             try await registry.register(cart)
             let lease = try #require(store.real.snapshot.leases.first)
             #expect(store.real.snapshot.leases.count == 1)
+            // The loss shows only if the directory had both, and the registry sleeps until the clock moves.
+            try await eventually { directory.services == ["cart", "order"] }
+            try await time.waitForSleepers(3)
             try await store.real.revokeLease(lease.id)
             try await eventually { directory.services.isEmpty }
-            try await pass { directory.services == ["cart", "order"] }
+            try await pass {
+                try await time.waitForSleepers(3)
+                return directory.services == ["cart", "order"]
+            }
             try await eventually { registry.isRegistered(order) && registry.isRegistered(cart) }
             #expect(store.real.snapshot.leases.count == 1)
         }
@@ -160,7 +170,11 @@ import Testing
             try await directory.waitUntilReady()
             #expect(directory.instances(of: "order").first?.weight == 100)
             store.replace(with: EmbeddedStore(time: time.source))
-            try await pass { directory.freshness == .live && store.real.watcherCount == 1 }
+            try await eventually {
+                // Only while the directory waits to try again, as the third sleeper: the grace begins with its list.
+                if time.sleeperCount >= 3 { time.advance(by: .milliseconds(250)) }
+                return directory.freshness == .live && store.real.watcherCount == 1
+            }
             #expect(directory.services == ["order"])
             let listed = time.now
             try await pass { directory.services.isEmpty }
@@ -181,6 +195,8 @@ import Testing
     @Test func `a deletion during an outage is seen after it, without grace`() async throws {
         let directory = ServiceDirectory(store: store, graceSeconds: 1_000_000, time: time.source, logger: .quiet)
         try await running([directory]) {
+            // So that the entry comes by the watch: only a watch that was set up is replayed.
+            try await directory.waitUntilReady()
             try await registry.register(order)
             try await eventually { directory.services == ["order"] }
             store.setAway(true)

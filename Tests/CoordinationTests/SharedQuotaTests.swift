@@ -10,6 +10,8 @@ import Testing
 @Suite struct SharedQuotaTests {
     let time = ManualTime()
     let real: EmbeddedStore
+    /// How many loops sleep on the clock between their rounds: the store and each instance that runs.
+    let loops = Locked(0)
 
     init() {
         real = EmbeddedStore(time: time.source)
@@ -28,6 +30,7 @@ import Testing
     }
 
     private func running(_ quotas: [SharedQuota], _ body: () async throws -> Void) async throws {
+        loops.withLock { $0 += 1 + quotas.count }
         try await withThrowingTaskGroup { group in
             let real = real
             group.addTask { try await real.run() }
@@ -43,6 +46,8 @@ import Testing
     /// Lets time pass in small steps until `condition` holds.
     private func pass(_ step: Duration = .milliseconds(50), until condition: () async throws -> Bool) async throws {
         try await eventually {
+            // A clock that runs ahead of an instance costs it its lease.
+            try await time.waitForSleepers(loops.withLock { $0 })
             if try await condition() { return true }
             time.advance(by: step)
             for _ in 0..<20 { await Task.yield() }
@@ -95,10 +100,12 @@ import Testing
             configuration: ServiceGroupConfiguration(services: [.init(service: goes)], logger: .quiet))
         try await withThrowingTaskGroup { tasks in
             tasks.addTask { try await group.run() }
+            loops.withLock { $0 += 1 }
             try await running([stays]) {
                 try await pass { stays.status.share == 50 && goes.status.share == 50 }
                 await group.triggerGracefulShutdown()
                 try await tasks.waitForAll()
+                loops.withLock { $0 -= 1 }
                 #expect(goes.status.share == 0)
                 #expect(real.snapshot.leases.count == 1)
                 try await pass { stays.status.share == 100 }
@@ -110,10 +117,12 @@ import Testing
         let (stays, _) = instance("a")
         let (dies, _) = instance("b")
         let task = Task { try await dies.run() }
+        loops.withLock { $0 += 1 }
         try await running([stays]) {
             try await pass { stays.status.share == 50 && dies.status.share == 50 }
             let end = time.now
             task.cancel()
+            loops.withLock { $0 -= 1 }
             await #expect(throws: CancellationError.self) { try await task.value }
             try await pass { stays.status.share == 100 }
             #expect(time.now - end >= .seconds(4))
@@ -126,7 +135,6 @@ import Testing
         try await running([a, b]) {
             try await pass {
                 admitted(a, of: 40)
-                // The clock may run ahead of a busy machine, so that one loses its lease on the way.
                 return [a, b].allSatisfy { $0.status.standing == .granted && $0.status.instances == 2 }
                     && a.status.share > 80 && b.status.share < 20
             }
@@ -189,12 +197,14 @@ import Testing
         let (quota, _) = instance("a", permits: 1, maxWait: .seconds(3))
         try await running([quota]) {
             try await eventually { quota.status.share == 1 }
+            try await time.waitForSleepers(2)
             let sleepers = time.sleeperCount
             let gone = Task { try await quota.wait() }
             try await eventually { time.sleeperCount > sleepers }
             gone.cancel()
             await #expect(throws: CancellationError.self) { try await gone.value }
             let next = Task { try await quota.run { 5 } }
+            try await time.waitForSleepers(3)
             let error = await #expect(throws: ResilienceError.self) {
                 try await Deadline.$current.withValue(Deadline(after: .milliseconds(500), from: time.now)) {
                     try await quota.wait()
