@@ -40,7 +40,8 @@ import Testing
     }
 
     @Test func bothSpeakersAreHeardInTheirOrder() async throws {
-        let heard = try await listen(to: ["a", "b"], sayings: 200)
+        // On one thread, so that no speaker is held up while the other says it all.
+        let heard = try await ChannelExecutor.run(threads: 1) { try await listen(to: ["a", "b"], sayings: 200) }
         for name in ["a", "b"] {
             let own = heard.filter { $0.hasPrefix(name) }
             #expect(own == (0..<own.count).map { "\(name) \($0 + 1)" })

@@ -69,7 +69,9 @@ import Testing
     @Test func theDeadlineCancelsTheLateOnesAndKeepsTheAnswers() async throws {
         let time = ManualTime()
         let answered = Signal<Void>()
-        let gathering = Task {
+        // On one thread the deadline cannot come between the signal and the answer.
+        let executor = ChannelExecutor(threads: 1)
+        let gathering = Task(executorPreference: executor) {
             try await gather(from: [1, 2], within: .seconds(5), time: time.source) { node in
                 if node == 2 { return try await never() }
                 answered.send()
@@ -80,6 +82,7 @@ import Testing
         try await time.waitForSleepers()
         time.advance(by: .seconds(5))
         let found = try await gathering.value
+        await executor.shutdown()
         #expect(found.ending == .deadline)
         #expect(found.unanswered == [2])
         let error = #expect(throws: NotEnoughAnswers.self) { try found.enough() }

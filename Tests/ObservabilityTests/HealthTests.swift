@@ -11,7 +11,7 @@ import Testing
     }
 
     @Test func oneCheckDownMakesItDown() async {
-        let health = HealthRegistry()
+        let health = HealthRegistry(time: ManualTime().source)
         health.register("b") { .up }
         health.register("a") { .down("the disk is \"full\"") }
         health.register("alive", kind: .liveness) { .up }
@@ -27,7 +27,7 @@ import Testing
     }
 
     @Test func drainingIsNotReadyButAlive() async {
-        let health = HealthRegistry()
+        let health = HealthRegistry(time: ManualTime().source)
         health.register("store") { .up }
         health.beginDraining()
         #expect(await !health.report(.readiness).isUp)
