@@ -35,12 +35,17 @@ import Testing
     @Test func `a busy instance gets nothing while another is free`() async throws {
         let busy = try await StubServer.start("busy") { _ in .silence }
         let free = try await StubServer.start("free") { _ in Self.good }
+        // Counted by the caller: until then the free one is busy, too.
+        let answered = Locked(0)
         try await ClientBench.run([busy, free]) { bench in
             try await withThrowingTaskGroup(of: Void.self) { group in
                 try await eventually {
-                    let before = (busy.calls.count, free.calls.count)
-                    group.addTask { _ = try await bench.get() }
-                    try await eventually { (busy.calls.count, free.calls.count) != before }
+                    let before = answered.withLock { $0 }
+                    group.addTask {
+                        _ = try await bench.get()
+                        answered.withLock { $0 += 1 }
+                    }
+                    try await eventually { !busy.calls.isEmpty || answered.withLock { $0 } > before }
                     return busy.calls.count == 1
                 }
                 for _ in 0..<30 { _ = try await bench.get() }

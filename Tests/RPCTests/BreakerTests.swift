@@ -58,7 +58,8 @@ import Testing
             [server], time: time.source,
             changing: {
                 Self.sensitive(&$0)
-                $0.blameAfter = .milliseconds(500)
+                // Long, because the HTTP client counts deadlines in real time.
+                $0.blameAfter = .seconds(9)
             }
         ) { bench in
             func passDeadline(of milliseconds: Int) async throws -> Int? {
@@ -69,7 +70,7 @@ import Testing
                 let problem = await #expect(throws: Problem.self) { try await call.value }
                 return problem?.status
             }
-            for length in Array(repeating: 499, count: 8) + Array(repeating: 500, count: 4) {
+            for length in Array(repeating: 8_999, count: 8) + Array(repeating: 9_000, count: 4) {
                 let status = try await passDeadline(of: length)
                 #expect(status == 504)
             }
@@ -81,9 +82,14 @@ import Testing
     /// The instance often sees the caller's deadline pass before the caller does.
     @Test func `an instance that gave up for a hurried caller is not to blame`() async throws {
         let server = try await StubServer.start("one") { _ in .problem(504) }
-        try await ClientBench.run([server], time: ManualTime().source, changing: Self.sensitive) { bench in
+        func lenient(_ settings: inout ServiceClientSettings) {
+            Self.sensitive(&settings)
+            // Long, because the HTTP client counts deadlines in real time.
+            settings.blameAfter = .seconds(50)
+        }
+        try await ClientBench.run([server], time: ManualTime().source, changing: lenient) { bench in
             for _ in 0..<20 {
-                let answer = try await bench.send("GET", timeout: .milliseconds(100))
+                let answer = try await bench.send("GET", timeout: .seconds(10))
                 #expect(answer.status == 504)
             }
         }

@@ -48,7 +48,7 @@ import Testing
                 $0.outliers = .init(maxEjectedShare: 0.25)
             }
         ) { bench in
-            for _ in 0..<120 { _ = try await bench.send("GET") }
+            for _ in 0..<180 { _ = try await bench.send("GET") }
             #expect(servers.count { $0.calls.count == 5 } == 1)
             #expect(servers.count { $0.calls.count > 20 } == 3)
         }

@@ -49,14 +49,24 @@ import Testing
     }
 
     @Test func `an attempt that times out is made again elsewhere if it may be, and else is a 504`() async throws {
+        let time = ManualTime()
+        // An attempt is late only once a silent instance has counted it.
+        let outwait: @Sendable (SeenCall) -> StubReply = { _ in
+            time.advance(by: .seconds(10))
+            return .silence
+        }
         func impatient(_ settings: inout ServiceClientSettings) {
-            settings.policy.attemptTimeout = .milliseconds(50)
+            settings.policy.attemptTimeout = .seconds(10)
+            settings.policy.deadline = .seconds(3_600)
+            settings.policy.retry = RetryPolicy(baseDelay: .zero)
+            settings.blameAfter = .seconds(3_600)
+            settings.balancing = .roundRobin
             settings.outliers = OutlierConfiguration(consecutiveFailures: 1_000_000)
             settings.breaker = .init(minimumCalls: 1_000)
         }
-        let silent = try await StubServer.start("silent") { _ in .silence }
+        let silent = try await StubServer.start("silent", outwait)
         let good = try await StubServer.start("good") { _ in .json("{}") }
-        try await ClientBench.run([silent, good], changing: impatient) { bench in
+        try await ClientBench.run([silent, good], time: time.source, changing: impatient) { bench in
             for _ in 0..<10 {
                 let answer = try await bench.send("GET")
                 #expect(answer.status == 200)
@@ -64,20 +74,19 @@ import Testing
             #expect(silent.calls.count > 0)
         }
         // The breaker of the only other instance is open: then the silent one is asked again.
-        let mute = try await StubServer.start("mute") { _ in .silence }
+        let mute = try await StubServer.start("mute", outwait)
         let broken = try await StubServer.start("broken") { _ in .problem(500) }
-        try await ClientBench.run([mute, broken]) {
+        try await ClientBench.run([mute, broken], time: time.source) {
             impatient(&$0)
-            $0.breaker = .init(minimumCalls: 1, openFor: .seconds(60))
-            $0.policy.retry = RetryPolicy(baseDelay: .milliseconds(1))
+            $0.breaker = .init(minimumCalls: 1, openFor: .seconds(3_600))
         } _: { bench in
             while broken.calls.isEmpty { _ = try? await bench.send("GET") }
             let before = mute.calls.count
             let error = await #expect(throws: Problem.self) { try await bench.send("GET") }
             #expect(error?.status == 504 && mute.calls.count == before + 3)
         }
-        let alone = try await StubServer.start("alone") { _ in .silence }
-        try await ClientBench.run([alone], changing: impatient) { bench in
+        let alone = try await StubServer.start("alone", outwait)
+        try await ClientBench.run([alone], time: time.source, changing: impatient) { bench in
             let write = await #expect(throws: Problem.self) { try await bench.send("POST") }
             #expect(write?.status == 504, "it may have been carried out")
             #expect(alone.calls.count == 1)

@@ -3,6 +3,7 @@ import ApusPrimitives
 import NIOCore
 import NIOHTTP1
 import NIOPosix
+import TestSupport
 
 /// A request as the called service sees it.
 struct SeenCall: Sendable {
@@ -71,9 +72,7 @@ final class StubServer: Sendable {
 
     /// An instance whose port nobody listens on.
     static func refusing(_ id: String) async throws -> ServiceInstance {
-        let server = try await start(id) { _ in .silence }
-        await server.close()
-        return server.instance()
+        ServiceInstance(service: "api", id: id, host: "127.0.0.1", port: try await freePorts(1)[0])
     }
 
     var calls: [SeenCall] { state.withLock { $0.calls } }
