@@ -1,3 +1,4 @@
+import ApusPrimitives
 import Hummingbird
 import TestSupport
 import Testing
@@ -7,7 +8,8 @@ import Testing
 /// Clients that hold a connection and do not go on.
 @Suite struct SlowClientTests {
     private static func run(
-        changing: (inout HostSettings) -> Void = { _ in }, _ body: (HostBench) async throws -> Void
+        askedForLarge: Locked<Bool> = Locked(false), changing: (inout HostSettings) -> Void = { _ in },
+        _ body: (HostBench) async throws -> Void
     ) async throws {
         try await HostBench.run(
             changing: {
@@ -19,7 +21,9 @@ import Testing
                     String(try await request.body.collect(upTo: context.maxUploadSize).readableBytes)
                 }
                 router.get("/large") { _, _ in
-                    Response(status: .ok, body: ResponseBody(byteBuffer: ByteBuffer(repeating: 0x78, count: 1 << 24)))
+                    askedForLarge.withLock { $0 = true }
+                    return Response(
+                        status: .ok, body: ResponseBody(byteBuffer: ByteBuffer(repeating: 0x78, count: 1 << 24)))
                 }
             }, body)
     }
@@ -52,24 +56,30 @@ import Testing
     }
 
     @Test func `a connection without a request is closed`() async throws {
-        try await Self.run(changing: { $0.idleTimeout = .milliseconds(100) }) { bench in
+        try await Self.run { bench in
             let silent = try await bench.connect()
             try await silent.waitUntilClosed()
             #expect(silent.received.isEmpty)
+            await silent.close()
+        }
+        try await Self.run(changing: {
+            $0.readTimeout = .seconds(60)
+            $0.idleTimeout = .milliseconds(100)
+        }) { bench in
             let kept = try await bench.connect()
             try await kept.send(HostBench.text("GET", "/livez"))
             #expect(try await kept.response().status == 200)
             try await kept.waitUntilClosed()
             await kept.close()
-            await silent.close()
         }
     }
 
     @Test func `a client that does not take its answer is cut off`() async throws {
-        try await Self.run(changing: { $0.idleTimeout = .milliseconds(200) }) { bench in
+        let asked = Locked(false)
+        try await Self.run(askedForLarge: asked, changing: { $0.idleTimeout = .milliseconds(200) }) { bench in
             let connection = try await bench.connect(reads: false)
             try await connection.send(HostBench.text("GET", "/large"))
-            try await eventually { bench.host.connections.count == 1 }
+            try await eventually { asked.withLock { $0 } }
             try await eventually { bench.host.connections.count == 0 }
             await connection.close()
         }
@@ -88,7 +98,7 @@ import Testing
     }
 
     @Test func `pipelined requests are answered in their order`() async throws {
-        try await Self.run { bench in
+        try await Self.run(changing: { $0.readTimeout = .seconds(10) }) { bench in
             let connection = try await bench.connect()
             let one = HostBench.text("POST", "/bytes", headers: "Content-Length: 2\r\n") + "ab"
             try await connection.send(one + HostBench.text("GET", "/nowhere") + one + "nonsense\r\n\r\n")

@@ -29,7 +29,10 @@ import Testing
     }
 
     private static func lines(_ connection: RawConnection) -> [String] {
-        connection.receivedText.split(separator: "\n").map(String.init)
+        // A read may end within a line.
+        connection.received.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).dropLast().map {
+            String(decoding: $0, as: UTF8.self)
+        }
     }
 
     @Test(arguments: ["", "\n", "\r\n  "])
