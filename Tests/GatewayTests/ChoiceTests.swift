@@ -69,7 +69,7 @@ import Testing
     ) async throws -> [String] {
         var servers: [ScriptedServer] = []
         for id in ["one", "two", "far"] { servers.append(try await ScriptedServer.start(id: id) { _ in .ok(id) }) }
-        let dead = try await ScriptedServer.start(id: "dead") { _ in .silence }
+        let dead = try await ScriptedServer.start(id: "dead", port: freePorts(1)[0]) { _ in .silence }
         await dead.kill()
         var route = GatewayRoute(.prefix("/api"), to: "api", maxAttempts: 4)
         route.routingHeader = header

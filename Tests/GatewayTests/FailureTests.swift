@@ -11,9 +11,7 @@ import Testing
 @Suite struct FailureTests {
     /// An instance whose port nobody listens on.
     private func deadInstance(_ id: String = "dead") async throws -> ServiceInstance {
-        let server = try await ScriptedServer.start(id: id) { _ in .hangUp }
-        await server.kill()
-        return server.instance(of: "api")
+        ServiceInstance(service: "api", id: id, host: "127.0.0.1", port: try await freePorts(1)[0])
     }
 
     private func post(_ headers: String = "", body: String = "abc") -> String {
@@ -259,7 +257,7 @@ import Testing
 
     @Test func anInstanceKilledUnderLoadCostsNoSafeRequest() async throws {
         let servers = try await ["a", "b", "c"].asyncMap { id in
-            try await ScriptedServer.start(id: id) { .ok($0.path) }
+            try await ScriptedServer.start(id: id, port: freePorts(1)[0]) { .ok($0.path) }
         }
         try await Harness.run(servers: servers) { harness in
             let answered = Locked(0)

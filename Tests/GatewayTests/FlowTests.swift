@@ -50,7 +50,8 @@ import Testing
             let sender = Task {
                 for _ in 0..<256 {
                     try await connection.send(piece)
-                    sent.withLock { $0 += piece.count }
+                    // After its answer the gateway discards whatever comes.
+                    if connection.received.isEmpty { sent.withLock { $0 += piece.count } }
                 }
             }
             // The service is the one that is late, so this is no 408.

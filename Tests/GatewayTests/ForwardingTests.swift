@@ -227,7 +227,7 @@ import Testing
                 "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nTrailer: X-Sum\r\n\r\n3\r\n\(request.bodyText)\r\n"
                     + "0\r\nX-Sum: 1\r\nContent-Length: 99\r\n\r\n")
         }
-        try await Harness.run(servers: [server]) { harness in
+        try await Harness.run(servers: [server], changing: { $0.unsafeReuseLimit = .seconds(3600) }) { harness in
             let connection = try await harness.connect()
             for _ in 0..<3 {
                 try await connection.send(

@@ -30,10 +30,12 @@ import Testing
             try await idle.send("GET /api HTTP/1.1\r\nHost: a\r\n\r\n")
             #expect(try await idle.response().bodyText == "quick")
             let partial = try await RawConnection.connect(port: port)
-            try await partial.send("GET /api HTTP/1.1\r\nHo")
+            // The answer to the first shows that the gateway has read the beginning of the second.
+            try await partial.send("GET /api HTTP/1.1\r\nHost: a\r\n\r\nGET /api HTTP/1.1\r\nHo")
+            #expect(try await partial.response().bodyText == "quick")
             let slow = try await RawConnection.connect(port: port)
             try await slow.send("GET /api/slow HTTP/1.1\r\nHost: a\r\n\r\n")
-            try await eventually { server.requests.count == 2 }
+            try await eventually { server.requests.count == 3 }
             await group.triggerGracefulShutdown()
             try await idle.waitUntilClosed()
             // A request that had begun is still answered, with the news that it was the last.
@@ -72,6 +74,7 @@ import Testing
             #expect(try await harness.get("/readyz").status == 200)
             _ = try await harness.get("/api/x")
             _ = try await harness.get("/nothing")
+            try await harness.expectQuiet()
             let text = try await harness.get("/metrics").bodyText
             #expect(
                 text.contains(

@@ -65,6 +65,8 @@ final class Harness: Sendable {
     ) async throws {
         var settings = GatewaySettings(port: 0)
         settings.eventLoopGroup = MultiThreadedEventLoopGroup.singleton.next()
+        // A loop that stalls must not make an instance unreachable.
+        settings.connectTimeout = .seconds(10)
         changing(&settings)
         let table = Locked(servers.map { $0.instance(of: "api") })
         let metrics = PrometheusRegistry(includesProcess: false)
