@@ -17,10 +17,10 @@ import Testing
 
     /// Runs `attack` while a client calls the same server; every call of it has ten seconds, and some come after the attack's end.
     private func withBystander(
-        settings: GRPCServerSettings = GRPCServerSettings(),
+        settings: GRPCServerSettings = GRPCServerSettings(), middleware: [any GRPCServerMiddleware] = [],
         _ attack: @Sendable (RawConnection, _ port: Int, GRPCServer) async throws -> Void, reads: Bool = true
     ) async throws {
-        try await withServer([Self.service], settings: settings) { port, server in
+        try await withServer([Self.service], settings: settings, middleware: middleware) { port, server in
             try await GRPCClient.with("127.0.0.1:\(port)") { client in
                 let calls = Locked(0)
                 let isOver = Locked(false)
@@ -32,6 +32,7 @@ import Testing
                             calls.withLock { $0 += 1 }
                         }
                     }
+                    try await eventually { calls.withLock { $0 } > 0 }
                     let raw = try await RawConnection.connect(port: port, reads: reads)
                     try await raw.send(RawFrames.preface + RawFrames.settings + RawFrames.settingsAck)
                     try await attack(raw, port, server)
@@ -169,16 +170,26 @@ import Testing
 
     /// It takes nothing from its socket while a stream and unary answers wait for it: in the end it is cut off.
     @Test(.timeLimit(.minutes(1))) func `a peer that never reads is cut off`() async throws {
+        final class Watch: GRPCServerMiddleware {
+            let hasBegun = Locked(false)
+
+            func began(_ head: inout GRPCRequestHead) throws {
+                if head.path == "test.Echo/Endless" { hasBegun.withLock { $0 = true } }
+            }
+
+            func ended(_ head: GRPCRequestHead, _ outcome: GRPCOutcome) {}
+        }
+        let watch = Watch()
         var settings = GRPCServerSettings()
         settings.http2.limits.stalledOutputTimeout = .milliseconds(300)
         try await withBystander(
-            settings: settings,
+            settings: settings, middleware: [watch],
             { raw, _, server in
                 let huge =
                     RawFrames.window(0, 0x7000_0000) + RawFrames.frame(4, [0, 4] + RawFrames.integer(0x7FFF_FFFF))
                 try await raw.send(huge + RawFrames.headers("/test.Echo/Endless", stream: 1))
-                // The bystander's is the other one.
-                try await eventually { server.connectionCount == 2 }
+                try await eventually { watch.hasBegun.withLock { $0 } }
+                // The bystander's stays.
                 try await eventually { server.connectionCount == 1 }
             }, reads: false)
     }

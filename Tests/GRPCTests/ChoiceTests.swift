@@ -11,6 +11,8 @@ import Testing
 @Suite struct ChoiceTests {
     private final class Counts: Sendable {
         private let counts = Locked<[String: Int]>([:])
+        /// Once it is set, the slow server also takes as long as all that happened since then.
+        let slowSince = Locked<MonotonicTime?>(nil)
 
         subscript(_ name: String) -> Int { counts.withLock { $0[name] ?? 0 } }
         var names: Set<String> { counts.withLock { Set($0.keys) } }
@@ -29,12 +31,19 @@ import Testing
         let service = GRPCService("test.Choice") { service in
             service.unary(raw: "Call") { request, _ in
                 counts.called(name)
-                if name == "slow" { try await TimeSource.continuous.sleep(for: .milliseconds(50)) }
+                if name == "slow" {
+                    let now = TimeSource.continuous.now()
+                    let since: MonotonicTime = counts.slowSince.withLock { $0 } ?? now
+                    let more: Duration = now - since
+                    try await TimeSource.continuous.sleep(for: more + .milliseconds(50))
+                }
                 return request
             }
         }
         let isDead = name == "dead"
-        let port = try await withServer([service]) { port, _ in
+        var settings = GRPCServerSettings()
+        if isDead { settings.port = try await freePorts(1)[0] }
+        let port = try await withServer([service], settings: settings) { port, _ in
             if !isDead {
                 let backend = GRPCBackend(
                     .host("127.0.0.1", port: port), weight: name == "one" ? 300 : 100,
@@ -104,7 +113,10 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1))) func `lowest latency leaves the slow one`() async throws {
+        let start = TimeSource.continuous.now()
         try await run({ $0.balancer = .lowestLatency }) { client, counts in
+            // So that it stays the slowest when a call to another one stalls.
+            counts.slowSince.withLock { $0 = start }
             try await call(client, times: 200)
             #expect(counts["slow"] < 20)
         }

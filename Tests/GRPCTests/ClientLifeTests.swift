@@ -46,7 +46,7 @@ import Testing
         async throws
     {
         let counts = Locked([0, 0, 0])
-        let lastPort = Locked(0)
+        let lastPort = try await freePorts(1)[0]
         try await withCounted(counts, 0) { first in
             try await withCounted(counts, 1) { second in
                 let client = Locked<GRPCClient?>(nil)
@@ -66,15 +66,14 @@ import Testing
                         }
                     }
                 }
-                try await withCounted(counts, 2) { third in
-                    lastPort.withLock { $0 = third }
+                try await withCounted(counts, 2, port: lastPort) { third in
                     let new = try GRPCClient(
                         [first, second, third].map { .host("127.0.0.1", port: $0) }, settings: Self.quick(.roundRobin))
                     client.withLock { $0 = new }
                     try await spread(over: [0, 1, 2])
                 }
                 try await spread(over: [0, 1])
-                try await withCounted(counts, 2, port: lastPort.withLock { $0 }) { _ in
+                try await withCounted(counts, 2, port: lastPort) { _ in
                     try await spread(over: [0, 1, 2])
                 }
                 await client.withLock { $0! }.stop()
@@ -166,6 +165,8 @@ import Testing
     func `a name with two addresses, of which one listens, is reached`(listening: String) async throws {
         var settings = GRPCServerSettings()
         settings.host = listening
+        // Nobody else has it at the other address.
+        settings.port = try await freePorts(1)[0]
         try await withServer([Self.echo], settings: settings) { port, server in
             var own = Self.quick()
             own.nameResolver = BothAddresses()

@@ -86,9 +86,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1))) func `no server: fail fast, or wait until there is one`() async throws {
-        let free = try await FakeServer.start(answer: [], closes: true)
-        let port = free.port
-        await free.stop()
+        let port = try await freePorts(1)[0]
         var settings = GRPCClientSettings()
         settings.backoff = ConnectionBackoff(initial: .milliseconds(20), maximum: .milliseconds(50))
         try await GRPCClient.with("127.0.0.1:\(port)", settings: settings) { client in

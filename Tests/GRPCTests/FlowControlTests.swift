@@ -198,16 +198,20 @@ import Testing
                 for _ in 0..<20 {
                     group.addTask {
                         let error = await #expect(throws: GRPCError.self) {
-                            try await client.unary(
-                                raw: "x.Y/Z", message, options: GRPCCallOptions(timeout: .milliseconds(500)))
+                            try await client.unary(raw: "x.Y/Z", message)
                         }
-                        #expect(error?.code == .deadlineExceeded)
+                        #expect(error?.code == .cancelled)
                     }
                 }
-                try await eventually { fake.dataBytes == 65_535 }
+                try await eventually { fake.dataBytes == 65_535 && fake.calls == 20 }
+                // Only this one has a deadline, which may pass before it is sent.
+                let late = await #expect(throws: GRPCError.self) {
+                    try await client.unary(raw: "x.Y/Z", message, options: GRPCCallOptions(timeout: .milliseconds(100)))
+                }
+                #expect(late?.code == .deadlineExceeded)
+                group.cancelAll()
                 try await group.waitForAll()
             }
-            #expect(fake.calls == 20)
         }
         #expect(fake.dataBytes == 65_535)
         await fake.stop()

@@ -143,6 +143,7 @@ import Testing
             }
             // The second passes the mark; those after it wait as well.
             try await eventually { pipe.state.withLock { $0.writers.count } == 5 }
+            try await eventually { done.withLock { $0 } > 0 }
             #expect(pipe.takeOutgoing().count == 6)
             pipe.sent(isFull: true)
             #expect(done.withLock { $0 } == 1)

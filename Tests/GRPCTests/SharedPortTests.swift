@@ -89,11 +89,10 @@ import Testing
 
     @Test(.timeLimit(.minutes(1)), arguments: [false, true])
     func `random bytes end their connection and harm nobody`(tls: Bool) async throws {
-        var hasty = GRPCServerSettings()
-        hasty.handshakeTimeout = .milliseconds(300)
-        if tls { hasty.tls = try TestCertificates.forServer(asksClients: false) }
+        var settings = GRPCServerSettings()
+        if tls { settings.tls = try TestCertificates.forServer(asksClients: false) }
         let own = try client(tls: tls)
-        try await withServer([echo], settings: hasty, otherwise: Self.http) { port, server in
+        try await withServer([echo], settings: settings, otherwise: Self.http) { port, server in
             try await GRPCClient.with("127.0.0.1:\(port)", settings: own) { client in
                 for seed in 0..<30 as Range<UInt64> {
                     var random = SeededRandom(seed: seed)
