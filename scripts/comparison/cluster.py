@@ -102,7 +102,8 @@ class Cluster:
                 if process.poll() is not None:
                     with open(f"{self.folder}/{name}.log", encoding="utf-8") as log:
                         raise Failure(f"{self.name} ended:\n{log.read()[-2000:]}")
-            return not self.run(["put", "ready", ""])[0] and not self.run(["del", "ready"])[0]
+            # A read first: a put that timed out may still count, and shift every revision of this side.
+            return not any(self.run(words)[0] for words in (["get", "ready"], ["put", "ready", ""], ["del", "ready"]))
         eventually(is_ready, f"{self.name} is ready", 60)
 
     def end(self, name):

@@ -539,7 +539,7 @@ MAIN = (keys, transactions, compaction, leases, endpoints, members, joining, wat
         snapshots)
 # Those that need servers of their own: with flags, and for so many nodes.
 OWN = (
-    ((alarms,), ("--quota-backend-bytes", str(16 << 20)), False, None),
+    ((alarms,), ("--quota-backend-bytes", str(4 << 20)), False, None),
     ((performance,), (), False, None),
     ((security,), (), True, 1),
 )
