@@ -155,7 +155,7 @@ import Testing
         let disks = Locked<[NodeID: FaultyStorage]>([:])
         let asked = Asked()
         var settings = NodeSettings.test
-        settings.raft.stalledDiskTicks = 1_000
+        settings.raft.stalledDiskTicks = 1_000_000
         let cluster = asked.cluster(
             settings: settings,
             storage: { id in

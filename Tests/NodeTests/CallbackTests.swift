@@ -104,6 +104,8 @@ import Testing
             let away = try #require(try await cluster.followers().first)
             await cluster.stop(away.id.rawValue)
             for number in 0..<200 { _ = try await cluster.whileTicking { try await leader.write("\(number)") } }
+            // Snapshots are written in the background; until one is, the log would do.
+            try await cluster.until { try await leader.status.raft.firstIndex > LogIndex(5) }
             try cluster.start(away.id.rawValue)
             _ = try await cluster.converge(200)
             for node in cluster.nodes {

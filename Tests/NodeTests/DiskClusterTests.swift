@@ -13,6 +13,9 @@ import Testing
     }
 
     private func cluster(settings: NodeSettings = .test) -> Cluster {
+        var settings = settings
+        // Ticks do not wait for the disk: one slow sync would depose the leader.
+        settings.raft.stalledDiskTicks = 1_000_000
         var options = RaftLogOptions()
         options.segmentBytes = 64 << 10
         options.snapshotReserveBytes = 64 << 10

@@ -23,8 +23,10 @@ import Testing
             _ = try await cluster.whileTicking { try await leader.write("fine") }
             for follower in try await cluster.followers() { await cluster.stop(follower.id.rawValue) }
             // It was in the leader's log before that knew that it had lost its followers.
+            let stuck = Task { try await leader.write("stuck") }
+            try await eventually { try await leader.status.waiting == 1 }
             let error = await #expect(throws: NodeError.self) {
-                try await cluster.whileTicking { try await leader.write("stuck") }
+                try await cluster.whileTicking { try await stuck.value }
             }
             #expect(error?.code == .timeout)
             #expect(error?.mayHaveHappened == true)

@@ -117,6 +117,8 @@ import Testing
         #expect(log.failure == nil)
         isFull.withLock { $0 = false }
         try await eventually { log.hasRoom }
+        // The observer is told after the change.
+        try await eventually { changes.withLock { $0.count } >= 2 }
         #expect(changes.withLock { $0 } == [false, true])
         for _ in 0..<40 {
             index += 1

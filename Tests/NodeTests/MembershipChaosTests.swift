@@ -33,7 +33,9 @@ import Testing
                 }
             }
             let (acknowledged, uncertain) = journal.withLock { ($0.acknowledged, $0.uncertain) }
-            let lines = try await cluster.converge(acknowledged.count)
+            // Uncertain lines count too: a node with as many as were acknowledged may still be behind.
+            let committed = try await cluster.whileTicking { try await cluster.nodes[0].lines() }
+            let lines = try await cluster.converge(committed.count)
             #expect(acknowledged.count > 50, "seed \(seed)")
             #expect(Set(lines).count == lines.count, "seed \(seed): doubled")
             #expect(acknowledged.isSubset(of: lines), "seed \(seed): lost")

@@ -136,6 +136,8 @@ import Testing
     @Test func `a leader that removes itself says that it did, and ends`() async throws {
         try await withCluster(Cluster()) { cluster in
             let leader = try await cluster.leader()
+            // A new leader refuses changes until it has committed in its term; a read waits for that.
+            _ = try await cluster.whileTicking { try await leader.lines() }
             try await cluster.whileTicking { try await leader.change([.remove(leader.id)]) }
             try await expectRemoved(leader.id, in: cluster)
             await cluster.stop(leader.id.rawValue)

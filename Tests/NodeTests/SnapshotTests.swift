@@ -60,6 +60,8 @@ import Testing
             // The proposal arrives, and nothing comes back until the log is cut.
             cluster.network.cut(from: leader.id, to: follower.id)
             let proposal = Task { try await follower.write("unheard of") }
+            // No ticks until then: the follower would forget its leader.
+            try await eventually { try await follower.status.waiting == 1 }
             try await cluster.until { try await leader.readLocally { $0.lines.contains("unheard of") } }
             try await write(0..<300, to: leader, in: cluster)
             try await cluster.until { try await leader.status.raft.firstIndex > LogIndex(200) }
@@ -80,6 +82,8 @@ import Testing
             // The request arrives, and the follower hears nothing until the logs are cut.
             for node in cluster.nodes { cluster.network.cut(from: node.id, to: follower.id) }
             let removal = Task { try await follower.change([.remove(leader.id)]) }
+            // No ticks until then: the follower would forget its leader.
+            try await eventually { try await follower.status.waiting == 1 }
             let others = cluster.nodes.filter { ![leader.id, follower.id].contains($0.id) }
             try await cluster.until { others.contains { $0.standing.role == .leader } }
             let next = try #require(others.first { $0.standing.role == .leader })

@@ -34,6 +34,8 @@ import Testing
             }
             _ = try await cluster.converge(40)
             for id in [1, 2] as [UInt64] {
+                // A new leader refuses changes until it has committed in its term; a read waits for that.
+                _ = try await cluster.whileTicking { try await cluster[5].lines() }
                 try await cluster.whileTicking { try await cluster[5].change([.remove(NodeID(id))]) }
                 await cluster.stop(id)
             }

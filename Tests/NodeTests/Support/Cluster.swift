@@ -127,8 +127,14 @@ final class Cluster: Sendable {
 
     /// The one that leads, and that all running nodes take for their leader.
     func leader() async throws -> Node {
-        try await until { self.agreedLeader != nil }
-        return agreedLeader!
+        // The agreement may be over at a second look.
+        let found = Locked<Node?>(nil)
+        try await until {
+            let leader = self.agreedLeader
+            found.withLock { $0 = leader }
+            return leader != nil
+        }
+        return found.withLock { $0! }
     }
 
     var agreedLeader: Node? {

@@ -32,11 +32,11 @@ final class FaultyStorage: NodeStorage {
     func hang() { held.withLock { $0 = $0 ?? [] } }
 
     func resume() {
-        let writes = held.withLock { held in
-            defer { held = nil }
-            return held ?? []
+        // Under the lock, so that no new write overtakes these.
+        held.withLock { held in
+            for write in held ?? [] { memory.append(write) }
+            held = nil
         }
-        for write in writes { memory.append(write) }
     }
 
     func append(_ write: Write) {
