@@ -74,7 +74,11 @@ import Testing
 
     @Test("The leader is told to go by a follower, which is answered before there could be an election")
     func leaderLeaves() async throws {
-        try await TestCluster.with(members: 3, { $0.electionTimeout = .seconds(4) }) { members in
+        try await TestCluster.with(members: 3) { settings in
+            settings.electionTimeout = .seconds(4)
+            // A leader steps down when a sync takes ten heartbeats.
+            settings.heartbeatInterval = .milliseconds(250)
+        } _: { members in
             _ = try await members[0].put("a", "b")
             let status: EtcdStatusResponse = try await members[0].call(
                 "\(EtcdService.maintenance)/Status", EtcdStatusRequest())

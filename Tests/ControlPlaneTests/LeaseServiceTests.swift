@@ -16,11 +16,13 @@ import Testing
     func life() async throws {
         try await TestCluster.with { members in
             let member = members[0]
+            let start = ContinuousClock.now
             let grant = try await member.grant(ttl: 100)
             #expect(grant.id > 0 && grant.ttl == 100)
             _ = try await member.put("a", "1", lease: grant.id)
             let left = try await member.timeToLive(grant.id)
-            #expect(left.grantedTtl == 100 && (98...100).contains(left.ttl) && left.keys == [Data("a".utf8)])
+            let least: Int64 = 99 - (ContinuousClock.now - start).components.seconds
+            #expect(left.grantedTtl == 100 && (least...100).contains(left.ttl) && left.keys == [Data("a".utf8)])
             let _: EtcdLeaseRevokeResponse = try await member.call(
                 "\(EtcdService.lease)/LeaseRevoke", EtcdLeaseRevokeRequest.with { $0.id = grant.id })
             #expect(try await member.value("a") == nil)
@@ -34,13 +36,14 @@ import Testing
     func expiry() async throws {
         try await TestCluster.with { members in
             let member = members[0]
-            let (short, kept) = (try await member.grant(ttl: 1), try await member.grant(ttl: 1))
+            // Longer than a busy machine stalls. Without keep-alives, `kept` would end first.
+            let (kept, short) = (try await member.grant(ttl: 3), try await member.grant(ttl: 3))
             _ = try await member.put("short", "1", lease: short.id)
             _ = try await member.put("kept", "1", lease: kept.id)
             try await member.keepAlive { alive in
                 try await eventually {
                     let seconds = try await alive(kept.id)
-                    #expect(seconds == 1)
+                    #expect(seconds == 3)
                     return try await member.value("short") == nil
                 }
                 #expect(try await member.value("kept") == "1")
@@ -97,6 +100,8 @@ import Testing
             let leader = try await members[0].server.member.node.standing.leader
             for member in members where try await member.server.member.node.id == leader { await member.stop() }
             for member in members where try await member.server.member.node.id != leader {
+                // A write waits for the new leader; a question that went to the old one fails.
+                _ = try await member.put("a", "1")
                 try await eventually { try await member.timeToLive(id).ttl >= 25 }
             }
         }

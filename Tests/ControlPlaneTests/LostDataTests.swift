@@ -53,6 +53,8 @@ import Testing
         let _: EtcdMemberRemoveResponse = try await members[0].call(
             "\(EtcdService.cluster)/MemberRemove", EtcdMemberRemoveRequest.with { $0.id = id })
         await members[2].stop()
+        // Either may answer first, so both must have applied the removal.
+        for member in members[0...1] { _ = try await member.put("a", "b") }
         try FileManager.default.removeItem(atPath: cluster.settings[2].dataFolder)
         #expect(try await refusal(cluster.settings[2]).hasPrefix("member \(id.hex) was removed from its cluster"))
         for member in members[0...1] { await member.stop() }

@@ -83,7 +83,7 @@ import Testing
     @Test(.timeLimit(.minutes(2)))
     func users() async throws {
         // Tokens that are forgotten after a moment, as old ones are.
-        let server = try await EtcdServer(.etcd(), flags: ["--auth-token-ttl", "1"])
+        let server = try await EtcdServer(.etcd(), flags: ["--auth-token-ttl", "1", "--bcrypt-cost", "4"])
         try await Self.enableAuth(server)
         var settings = EtcdClientSettings()
         settings.user = .init(name: "writer", password: "secret")

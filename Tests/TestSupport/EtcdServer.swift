@@ -16,9 +16,10 @@ public final class EtcdServer: Sendable {
     ///   - count: members of the cluster.
     ///   - clientScheme: `https` when `flags` set up TLS for clients.
     ///   - flags: beside those for names, addresses and folders.
+    ///   - waits: false for members that cannot be ready until the test has done something.
     public init(
         _ program: EtcdProgram, count: Int = 1, clientScheme: String = "http", peerScheme: String = "http",
-        flags: [String] = []
+        flags: [String] = [], waits: Bool = true
     ) async throws {
         folder = try TemporaryDirectory()
         let ports = try await freePorts(2 * count)
@@ -42,6 +43,7 @@ public final class EtcdServer: Sendable {
         }
         self.members = members
         for member in members { try member.start() }
+        guard waits else { return }
         for member in members { try await member.waitUntilReady() }
     }
 

@@ -138,7 +138,8 @@ final class Witness: Sendable {
 
     func run() async throws {
         var round = 0
-        while !state.withLock({ $0.isStopped }) {
+        // At least once: a short attack may be over before this task begins.
+        while round == 0 || !state.withLock({ $0.isStopped }) {
             let began = ContinuousClock.now
             try await check(round)
             let took = ContinuousClock.now - began

@@ -237,15 +237,15 @@ import Testing
     @Test("A cluster whose certificates had run out meets when they are renewed")
     func renewedPeers() async throws {
         let flags = try Self.flags("peer-", Self.expired, authority: Self.nodeAuthority, name: "renewed-peers")
-        let renewal = Task {
-            try await TimeSource.continuous.sleep(for: .seconds(2))
-            _ = try Self.file("renewed-peers.pem", Self.node.certificate)
-            _ = try Self.file("renewed-peers-key.pem", Self.node.key)
+        // Nobody trusts anybody, so that there is no leader and no member is ready until the renewal.
+        let server = try await EtcdServer(.apus(), count: 3, peerScheme: "https", flags: flags, waits: false)
+        // A member that is still starting would end on a certificate without its key.
+        for member in server.members {
+            try await eventually { member.log.contains("not valid now") || member.log.contains("does not accept") }
         }
-        // Nobody trusts anybody, so that there is no leader and no member is ready until then.
-        let server = try await EtcdServer(.apus(), count: 3, peerScheme: "https", flags: flags)
-        try await renewal.value
-        #expect(server.members.contains { $0.log.contains("not valid now") || $0.log.contains("does not accept") })
+        _ = try Self.file("renewed-peers.pem", Self.node.certificate)
+        _ = try Self.file("renewed-peers-key.pem", Self.node.key)
+        for member in server.members { try await member.waitUntilReady() }
         let client = try AttackedServer.client(port: server.members[2].clientPort)
         try await Self.put(client)
         await client.stop()

@@ -40,13 +40,15 @@ import Testing
                     Bool.random(using: &random)
                         ? [field << 3, 1] : [field << 3 | 1] + [UInt8](repeating: 7, count: 8)
                 }
-            case .deepNesting: return Self.nested(20_000)
+            case .deepNesting: return Self.deep
             case .manyFields:
                 return [[UInt8]](repeating: [field << 3 | 2, 0], count: 20_000).flatMap { $0 }
             case .badText: return (1...4 as ClosedRange<UInt8>).flatMap { [$0 << 3 | 2, 2, 0xFF, 0xFE] }
             case .random: return random.bytes(below: 200)
             }
         }
+
+        private static let deep: [UInt8] = nested(20_000)
 
         /// Transactions in transactions; in messages of other kinds their fields mean something else.
         static func nested(_ depth: Int) -> [UInt8] {
@@ -84,8 +86,10 @@ import Testing
         var isHarmlessByChance: Bool { !path.hasSuffix("/Alarm") && !path.hasSuffix("/MemberAdd") }
     }
 
-    private static func call(_ client: GRPCClient, _ method: Method, _ bytes: [UInt8]) async -> GRPCCode {
-        let options = GRPCCallOptions(timeout: .seconds(6))
+    private static func call(_ client: GRPCClient, _ method: Method, _ bytes: [UInt8], within limit: Duration) async
+        -> GRPCCode
+    {
+        let options = GRPCCallOptions(timeout: limit)
         do {
             if method.takesStream || method.path.hasSuffix("Snapshot") || method.path.hasSuffix("Observe") {
                 try await client.stream(raw: method.path, options: options) { call in
@@ -132,7 +136,8 @@ import Testing
         var calls = 0
         for flaw in Flaw.allCases where flaw.isHopeless || method.isHarmlessByChance {
             let bytes = flaw.message(&random)
-            let code = await call(client, method, bytes)
+            // A refusal must come, however busy the member is; what it understood may wait for ever.
+            let code = await call(client, method, bytes, within: .seconds(flaw.isHopeless ? 60 : 6))
             calls += 1
             if flaw.isHopeless {
                 #expect(code == .invalidArgument, "seed \(seed): \(flaw) at \(method.path)")

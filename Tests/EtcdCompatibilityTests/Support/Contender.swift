@@ -8,8 +8,9 @@ enum Contender {
 
     static func program() throws -> EtcdProgram { try isEtcd ? .etcd() : .apus() }
 
-    /// Passwords are not what is measured here.
-    static let flags = ["--bcrypt-cost", "4", "--log-level", "error"]
+    /// Passwords are not what is measured here. Ours steps down when a sync takes ten heartbeats, which begins all leases
+    /// anew and so changes their order.
+    static let flags = ["--bcrypt-cost", "4", "--log-level", "error", "--heartbeat-interval", "200"]
 
     /// How many members a cluster has where a test takes one of each.
     static let nodes = [1]

@@ -59,7 +59,9 @@ def leases(c):
 
 
 def watches(c):
-    events, cancel = c.watch_prefix("w/", prev_kv=True)
+    # From a revision: the client does not tell when a watch is there.
+    start = int(c.status()["header"]["revision"]) + 1
+    events, cancel = c.watch_prefix("w/", prev_kv=True, start_revision=start)
     threading.Timer(0.3, lambda: [c.put("w/a", "1"), c.put("w/a", "2"), c.delete("w/a")]).start()
     found = [next(events) for _ in range(3)]
     cancel()
@@ -70,7 +72,7 @@ def watches(c):
     equal(next(events)["kv"]["value"], b"1", "from the past")
     cancel()
     threading.Timer(0.3, lambda: c.put("w/once", "x")).start()
-    equal(c.watch_once("w/once", timeout=10)["kv"]["value"], b"x", "once")
+    equal(c.watch_once("w/once", timeout=10, start_revision=start)["kv"]["value"], b"x", "once")
     fails(c.watch_once, WatchTimedOut, "w/never", timeout=1)
 
 

@@ -96,8 +96,9 @@ def watches(c):
     c.put("w/b", "x")
     equal(done.wait(10), True, "a callback")
     c.cancel_watch(watch_id)
-    threading.Timer(0.2, lambda: c.put("w/once", "x")).start()
-    equal(c.watch_once("w/once", timeout=10).value, b"x", "once")
+    # From its revision: nothing tells when this watch is there.
+    once = c.put("w/once", "x").header.revision
+    equal(c.watch_once("w/once", timeout=10, start_revision=once).value, b"x", "once")
     fails(c.watch_once, etcd3.exceptions.WatchTimedOut, "w/never", timeout=1)
     c.compact(revision + 1)
     events, cancel = c.watch("w/a", start_revision=revision)
