@@ -60,6 +60,8 @@ extension Driver {
                 driver.storage.keep(driver.raft.snapshotsInUse)
                 driver.metrics.snapshotTaken()
                 done(nil)
+                // What was applied meanwhile may be the last for a long time.
+                driver.takeSnapshotIfDue()
             case .failure(let error):
                 driver.nextNeededSnapshot = driver.now + Self.ticksAfterFailedSnapshot
                 driver.logger.error(
