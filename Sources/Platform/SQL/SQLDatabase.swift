@@ -5,17 +5,27 @@
 public protocol SQLDatabase: Sendable {
     /// Runs `body` on one consistent snapshot of committed data. A write in it throws `readOnly`.
     ///
-    /// - Throws: what `body` throws, `SQLError`, or `CancellationError` when cancelled before `body` began.
+    /// `body` is run again when the connection to a server breaks.
+    ///
+    /// - Throws: what `body` throws, `SQLError`, or `CancellationError`.
     func read<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T
 
     /// Runs `body` as one serializable transaction, durable once this returns and rolled back when `body` throws.
     ///
     /// `body` runs off the cooperative pool and may be run again from its beginning after it was rolled back (a commit
     /// shared with others failed, or an engine met a serialization conflict), so it must touch nothing but the
-    /// connection. Once it began, cancellation waits for its end: the outcome is never in doubt.
+    /// connection. Once it began, cancellation either rolls it back or has no effect: it leaves no outcome in doubt.
     ///
-    /// - Throws: what `body` throws, `SQLError`, or `CancellationError` when cancelled before `body` began.
+    /// - Throws: what `body` throws, `SQLError`, or `CancellationError`.
     func transaction<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T
+
+    /// A `read` of one short statement. A server gets those that wait at the same time in one round trip.
+    func query(_ query: SQLQuery) async throws -> [SQLRow]
+
+    /// A `transaction` of one short statement. Those that wait at the same time share a round trip and a commit.
+    ///
+    /// - Returns: the number of rows that it inserted, updated or deleted.
+    @discardableResult func execute(_ query: SQLQuery) async throws -> Int
 
     /// Applies those of `migrations` that the database does not have yet, in order, all in one transaction.
     ///
@@ -23,6 +33,16 @@ public protocol SQLDatabase: Sendable {
     ///
     /// - Throws: `SQLError`: `unknownMigration`, `migrationOrder`, or what a migration throws.
     func migrate(_ migrations: [SQLMigration]) async throws
+}
+
+extension SQLDatabase {
+    public func query(_ query: SQLQuery) async throws -> [SQLRow] {
+        try await read { try $0.query(query) }
+    }
+
+    @discardableResult public func execute(_ query: SQLQuery) async throws -> Int {
+        try await transaction { try $0.execute(query) }
+    }
 }
 
 /// The database inside one read or transaction.
@@ -36,9 +56,19 @@ public protocol SQLConnection {
 
     /// The number of rows inserted, updated or deleted by the statement itself (not by its triggers).
     @discardableResult func execute(_ query: SQLQuery) throws -> Int
+
+    /// Inserts many rows in the engine's fastest way: `COPY` on PostgreSQL.
+    ///
+    /// - Throws: `SQLError`: as an `INSERT`; `misuse` for a name that is no identifier, or a row without a value for each column.
+    func insert(_ rows: [[SQLValue]], into table: String, columns: [String]) throws
 }
 
 extension SQLConnection {
+    public func insert(_ rows: [[SQLValue]], into table: String, columns: [String]) throws {
+        let target = try SQLQuery.target(of: rows, table: table, columns: columns)
+        for row in rows { try execute("INSERT INTO \(target) VALUES (\(list: row))") }
+    }
+
     /// The only row, or nil when there is none.
     ///
     /// - Throws: `SQLError.Code.misuse` when there are several.

@@ -21,6 +21,17 @@ public struct SQLError: Error, Sendable, CustomStringConvertible {
         public static let busy = Code(rawValue: "busy")
         /// More callers wait already than the database's bound allows.
         public static let overloaded = Code(rawValue: "overloaded")
+        /// The transaction lost against others, by serialization failures or deadlocks, each time that it was run.
+        public static let conflict = Code(rawValue: "conflict")
+        /// The server cannot be reached, is starting or stopping, or has no free connection. Nothing was committed.
+        public static let unavailable = Code(rawValue: "unavailable")
+        /// The server ended the statement: `statement_timeout`, or an administrator. Nothing was committed.
+        public static let interrupted = Code(rawValue: "interrupted")
+        /// The server went away during the commit, and could not tell afterwards whether it took place. Repeat only what is
+        /// idempotent, or look first.
+        public static let outcomeUnknown = Code(rawValue: "outcomeUnknown")
+        /// The user of the connection lacks a privilege.
+        public static let permissionDenied = Code(rawValue: "permissionDenied")
         /// A write inside `read`, or a file that may not be written.
         public static let readOnly = Code(rawValue: "readOnly")
         public static let corrupt = Code(rawValue: "corrupt")
@@ -53,7 +64,7 @@ public struct SQLError: Error, Sendable, CustomStringConvertible {
 
     /// What the caller may do about it.
     public enum Retry: Sendable, Hashable {
-        /// The same call will fail again.
+        /// The same call will fail again; after `outcomeUnknown` it may take effect twice.
         case never
         /// Somebody was in the way: run the whole transaction again.
         case soon
@@ -75,10 +86,12 @@ public struct SQLError: Error, Sendable, CustomStringConvertible {
         self.cause = cause
     }
 
+    package static let usedTooLate = SQLError(.misuse, "the connection was used after its transaction ended")
+
     public var retry: Retry {
         switch code {
-        case .busy, .overloaded: .soon
-        case .full, .ioError, .cannotOpen, .readOnly: .afterRepair
+        case .busy, .overloaded, .conflict, .unavailable, .interrupted: .soon
+        case .full, .ioError, .cannotOpen, .readOnly, .permissionDenied: .afterRepair
         default: .never
         }
     }

@@ -26,23 +26,25 @@ public struct SQLMigration: Sendable {
 
 extension SQLDatabase {
     public func migrate(_ migrations: [SQLMigration]) async throws {
-        var attempt = 1
-        while true {
-            do {
-                return try await transaction { try SQLMigration.apply(migrations, on: $0) }
-            } catch let error as SQLError where error.code == .busy && attempt < SQLMigration.maxAttempts {
-                // Another instance is at it, and its migration takes longer than the busy timeout.
-                attempt += 1
-            }
+        try await SQLMigration.whileOthersMigrate {
+            try await transaction { try SQLMigration.apply(migrations, on: $0) }
         }
     }
 }
 
 extension SQLMigration {
-    /// With SQLite's busy timeout of five seconds: a minute.
+    /// With a busy timeout of five seconds: a minute.
     static let maxAttempts = 12
 
-    static func apply(_ migrations: [SQLMigration], on connection: any SQLConnection) throws {
+    /// Another instance may be at it, with a migration that takes longer than the busy timeout.
+    package static func whileOthersMigrate(_ migrate: () async throws -> Void) async throws {
+        for _ in 1..<maxAttempts {
+            do { return try await migrate() } catch let error as SQLError where error.code == .busy {}
+        }
+        try await migrate()
+    }
+
+    package static func apply(_ migrations: [SQLMigration], on connection: any SQLConnection) throws {
         try connection.execute(
             """
             CREATE TABLE IF NOT EXISTS apus_migrations (

@@ -7,6 +7,8 @@
 /// Whatever is interpolated is bound as a parameter. Only `\(raw:)`, for the name of a table or column, enters the
 /// text, and refuses anything but a plain identifier. One query is one statement.
 public struct SQLQuery: Sendable {
+    package static let emptyList = "SELECT NULL WHERE 1 = 0"
+
     /// The text with `?` for each binding.
     public private(set) var sql: String
     /// Where those are in it, in bytes.
@@ -55,6 +57,19 @@ public struct SQLQuery: Sendable {
             throw SQLError(error.code, error.message, sql: sql)
         }
     }
+
+    /// `table (columns)`, once it is known that `rows` fit.
+    package static func target(of rows: [[SQLValue]], table: String, columns: [String]) throws(SQLError) -> SQLQuery {
+        let target: SQLQuery = "\(raw: table) (\(names: columns))"
+        try target.validate()
+        for (index, row) in rows.enumerated() {
+            guard row.count == columns.count else {
+                throw SQLError(.misuse, "row \(index) has \(row.count) values for \(columns.count) columns of \(table)")
+            }
+            for value in row { try value.validate() }
+        }
+        return target
+    }
 }
 
 extension SQLQuery: ExpressibleByStringInterpolation {
@@ -101,7 +116,7 @@ extension SQLQuery: ExpressibleByStringInterpolation {
         /// Binds each value, separated by commas: `id IN (\(list: ids))`. An empty list matches nothing.
         public mutating func appendInterpolation(list values: some Collection<some SQLBindable>) {
             query.isReusable = false
-            if values.isEmpty { appendLiteral("SELECT NULL WHERE 1 = 0") }
+            if values.isEmpty { appendLiteral(SQLQuery.emptyList) }
             for (index, value) in values.enumerated() {
                 if index > 0 { appendLiteral(", ") }
                 appendInterpolation(value)
@@ -114,6 +129,14 @@ extension SQLQuery: ExpressibleByStringInterpolation {
             appendLiteral(identifier)
             if !Self.isIdentifier(identifier) {
                 query.failure = query.failure ?? SQLError(.misuse, "not an identifier in \\(raw:)")
+            }
+        }
+
+        /// Names, separated by commas, each as by `\(raw:)`.
+        public mutating func appendInterpolation(names: [String]) {
+            for (index, name) in names.enumerated() {
+                if index > 0 { appendLiteral(", ") }
+                appendInterpolation(raw: name)
             }
         }
 

@@ -31,17 +31,9 @@ final class SQLiteConnection: SQLConnection {
     }
 
     private func run<T>(_ query: SQLQuery, _ body: (Statement, FirstWord, Database) throws -> T) throws -> T {
-        guard let database else { throw SQLError(.misuse, "the connection was used after its transaction ended") }
-        guard failure == nil else {
-            throw SQLError(.transactionFailed, "an earlier statement of this transaction failed", sql: query.sql)
-        }
-        try query.validate()
+        guard let database else { throw SQLError.usedTooLate }
+        let word = try query.admit(afterFailure: failure != nil)
         let sql = query.sql
-        let word = FirstWord(of: sql)
-        if word.isTransactionControl {
-            throw SQLError(
-                .misuse, "transaction control statements are not allowed; use transaction(_:)", sql: query.sql)
-        }
         do {
             let isKept = query.isReusable || texts.admits(sql)
             return try body(
@@ -65,43 +57,5 @@ struct SQLiteKeptTexts: Sendable {
         // Beyond ASCII, texts can be equal as strings and differ for SQLite.
         guard sql.utf8.count <= Self.maxBytes, sql.utf8.allSatisfy({ $0 < 0x80 }) else { return false }
         return texts.withLock { $0.contains(sql) || $0.count < Self.maxCount && $0.insert(sql).inserted }
-    }
-}
-
-/// The keyword that a statement begins with.
-private struct FirstWord {
-    private static let usual = ["SELECT", "UPDATE", "INSERT", "DELETE"]
-
-    let word: String
-
-    /// These would take the transaction away from whoever commits it.
-    var isTransactionControl: Bool {
-        switch word {
-        case "BEGIN", "START", "COMMIT", "END", "ROLLBACK", "SAVEPOINT", "RELEASE", "ATTACH", "DETACH", "VACUUM": true
-        default: false
-        }
-    }
-
-    var isSchemaChange: Bool { word == "CREATE" || word == "DROP" || word == "ALTER" }
-
-    init(of sql: String) {
-        // The usual statements need no look at characters, which costs as much as running them.
-        if let usual = Self.usual.first(where: { sql.utf8.starts(with: $0.utf8) }) {
-            word = usual
-            return
-        }
-        var rest = sql[...]
-        while true {
-            rest = rest.drop { $0.isWhitespace || $0 == ";" }
-            if rest.hasPrefix("--") {
-                rest = rest.drop { !$0.isNewline }
-            } else if rest.hasPrefix("/*") {
-                guard let end = rest.firstRange(of: "*/") else { break }
-                rest = rest[end.upperBound...]
-            } else {
-                break
-            }
-        }
-        word = rest.prefix { $0.isLetter }.uppercased()
     }
 }

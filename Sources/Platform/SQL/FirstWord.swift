@@ -1,0 +1,55 @@
+/// The keyword that a statement begins with.
+package struct FirstWord {
+    private static let usual = ["SELECT", "UPDATE", "INSERT", "DELETE"]
+
+    package let word: String
+
+    /// These would take the transaction away from whoever commits it.
+    var isTransactionControl: Bool {
+        switch word {
+        case "BEGIN", "START", "COMMIT", "END", "ROLLBACK", "ABORT", "SAVEPOINT", "RELEASE", "ATTACH", "DETACH",
+            "VACUUM":
+            true
+        default: false
+        }
+    }
+
+    package var isSchemaChange: Bool { word == "CREATE" || word == "DROP" || word == "ALTER" }
+
+    init(of sql: String) {
+        // The usual statements need no look at characters, which costs as much as running them.
+        if let usual = Self.usual.first(where: { sql.utf8.starts(with: $0.utf8) }) {
+            word = usual
+            return
+        }
+        var rest = sql[...]
+        while true {
+            rest = rest.drop { $0.isWhitespace || $0 == ";" }
+            if rest.hasPrefix("--") {
+                rest = rest.drop { !$0.isNewline }
+            } else if rest.hasPrefix("/*") {
+                guard let end = rest.firstRange(of: "*/") else { break }
+                rest = rest[end.upperBound...]
+            } else {
+                break
+            }
+        }
+        word = rest.prefix { $0.isLetter }.uppercased()
+    }
+}
+
+extension SQLQuery {
+    /// What every engine checks before it runs a statement.
+    @discardableResult
+    package func admit(afterFailure: Bool = false) throws(SQLError) -> FirstWord {
+        guard !afterFailure else {
+            throw SQLError(.transactionFailed, "an earlier statement of this transaction failed", sql: sql)
+        }
+        try validate()
+        let word = FirstWord(of: sql)
+        guard !word.isTransactionControl else {
+            throw SQLError(.misuse, "transaction control statements are not allowed; use transaction(_:)", sql: sql)
+        }
+        return word
+    }
+}
