@@ -92,13 +92,24 @@ import Testing
         let found = try await store.claim(["trip"], limit: 1, excluding: [], at: now, until: now + 1_000)
         let claimed = try #require(found.sagas.first)
         let token = claimed.fencingToken
-        try await store.renew(until: now + 60_000)
+        try await store.renew(["s1"], until: now + 60_000)
         let saved = try await store.save(claimed.record, token: token, claim: .kept, keptUntil: now + 1_000)
         #expect(saved)
         let later = try await store.claim(["trip"], limit: 1, excluding: [], at: now + 30_000, until: now + 90_000)
         #expect(later.sagas.isEmpty)
         let old = try await store.save(claimed.record, token: token - 1, claim: .kept, keptUntil: now + 90_000)
         #expect(!old)
+    }
+
+    @Test func `a claim whose answer was lost is left to expire`() async throws {
+        let bench = try await Bench()
+        let coordinator = bench.coordinator()
+        for id in ["known", "lost"] { try await coordinator.start(bench.world.saga(), id: id, state: Trip()) }
+        let (store, now) = (coordinator.store, bench.now)
+        _ = try await store.claim(["trip"], limit: 2, excluding: [], at: now, until: now + 1_000)
+        try await store.renew(["known"], until: now + 60_000)
+        let later = try await store.claim(["trip"], limit: 2, excluding: [], at: now + 30_000, until: now + 90_000)
+        #expect(later.sagas.map(\.record.id) == ["lost"])
     }
 
     @Test func endedSagasAreDeletedAfterTheRetentionAndOthersAreNot() async throws {

@@ -41,11 +41,12 @@ extension SagaCoordinator {
                 "resumed sagas of an earlier run",
                 metadata: ["claims": "\(taken.claims)", "stuck": "\(taken.stuck)", "owner": "\(owner)"])
         }
+        let hasExpired = Locked(false)
         try await withThrowingDiscardingTaskGroup { group in
-            group.addTask { try await self.renewClaims() }
+            group.addTask { try await self.renewClaims(hasExpired) }
             group.addTask { await self.keepHouse() }
             // A child that throws cancels the group, and not this task.
-            while !isStopping, !Task.isCancelled, !group.isCancelled {
+            while !isStopping, !Task.isCancelled, !hasExpired.withLock({ $0 }) {
                 let wakes = await startDue(in: &group)
                 await waitForNews(until: wakes)
             }
@@ -120,7 +121,7 @@ extension SagaCoordinator {
         }
     }
 
-    private func renewClaims() async throws {
+    private func renewClaims(_ hasExpired: Locked<Bool>) async throws {
         var valid = time.now() + settings.claimTTL
         while !Task.isCancelled {
             do {
@@ -131,13 +132,14 @@ extension SagaCoordinator {
             let start = time.now()
             do {
                 if start < valid {
-                    try await store.renew(until: wallClock() + claimMilliseconds)
+                    try await store.renew(active.withLock { $0.ids.sorted() }, until: wallClock() + claimMilliseconds)
                     valid = start + settings.claimTTL
                 }
             } catch {
                 logger.warning("cannot renew saga claims", metadata: ["error": "\(error)"])
             }
             if time.now() >= valid, !Task.isCancelled {
+                hasExpired.withLock { $0 = true }
                 announceNews()
                 throw ClaimsExpired()
             }

@@ -119,15 +119,13 @@ struct SagaStore: Sendable {
                 WHERE id = \(record.id) AND token = \(token) AND run = \(run)
                 """
         }
-        return try await database.transaction { try $0.execute(query) == 1 }
+        return try await database.execute(query) == 1
     }
 
-    /// Puts off the expiry of every claim of this run.
-    func renew(until expiry: Int64) async throws {
-        _ = try await database.transaction { connection in
-            try connection.execute(
-                "UPDATE apus_sagas SET due_at_ms = \(expiry) WHERE owner = \(owner) AND run = \(run)")
-        }
+    /// Puts off the expiry of these claims. Others of this run were committed without an answer, and are left to expire.
+    func renew(_ ids: [String], until expiry: Int64) async throws {
+        try await database.execute(
+            "UPDATE apus_sagas SET due_at_ms = \(expiry) WHERE run = \(run) AND id IN (\(list: ids))")
     }
 
     /// Gives up the claims of this run, so that another may go on at once.
