@@ -208,12 +208,13 @@ house.platform(
 house.adapter(
     "Etcd", on: ["Primitives", "Channels", "Resilience", "KV", "GRPC", "EtcdAPI", "Coordination"],
     using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf])
+house.adapter("Postgres", on: ["Primitives", "Resilience", "SQL"], using: [.deque])
 
 house.app(
     "Shop", product: "shop",
     on: [
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
-        "Gateway", "Transactions", "Etcd",
+        "Gateway", "Transactions", "Storage", "Etcd", "Postgres",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .configuration, .crypto, .cryptoExtras, .httpTypes, .hummingbird,
@@ -270,6 +271,9 @@ house.support("SQLConformance", on: ["Primitives", "SQL"])
 house.tests("Bcrypt", on: ["Primitives", "Bcrypt"])
 house.tests("Bolt", on: ["Primitives", "Bolt"], support: ["TestSupport"])
 house.tests("SQL", on: ["Primitives", "SQL"], support: ["SQLConformance", "TestSupport"], using: [.grdb])
+house.tests(
+    "Postgres", on: ["Primitives", "Resilience", "SQL", "Postgres"], support: ["SQLConformance", "TestSupport"],
+    except: ["cut_commit.py"])
 house.support("DiskSimulation", on: ["Primitives", "Storage"])
 house.support("CoordinationConformance", on: ["Primitives", "KV", "Coordination", "TestSupport"])
 house.tests(
@@ -304,7 +308,7 @@ house.tests(
     using: [
         .argumentParser, .asyncHTTPClient, .crypto, .hummingbird, .jwtKit, .lifecycle, .logging, .nioCore, .nioHTTP1,
         .nioPosix,
-    ])
+    ], except: ["Released"])
 house.preloaded("AttackClock")
 house.program(
     "Attack", product: "attack", on: ["Primitives", "Resilience", "KV", "GRPC", "EtcdAPI"],

@@ -56,6 +56,12 @@ let package = Package(
             ],
             path: "RPC", swiftSettings: settings),
         .executableTarget(
+            name: "sql-benchmark",
+            dependencies: [
+                .product(name: "ApusPostgres", package: "apus"), .product(name: "ApusSQL", package: "apus"),
+            ],
+            path: "SQL", swiftSettings: settings),
+        .executableTarget(
             name: "raftlog",
             dependencies: [
                 .product(name: "ApusNode", package: "apus"),

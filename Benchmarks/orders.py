@@ -20,6 +20,7 @@ import urllib.request
 from programs import HERE, build_go, build_swift, cpu_seconds, free_port, median
 
 WARM_UP_SECONDS = 4
+RESTOCK = "UPDATE products SET initial = initial + 100000000, available = available + 100000000"
 
 
 def build_commit(commit):
@@ -31,7 +32,7 @@ def build_commit(commit):
     return build_swift("shop", folder)
 
 
-def prepare(shop, data):
+def prepare(shop, data, server):
     """Waits until the shop is open, then makes signing up cheap and the stock endless."""
     opening = ""
     for line in shop.stdout:
@@ -43,12 +44,17 @@ def prepare(shop, data):
         request = urllib.request.Request(f"{dashboard}/internal/settings/user/{key}", b'{"value":%d}' % value,
                                          {"Content-Type": "application/json"}, method="PUT")
         urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request).close()
-    with contextlib.closing(sqlite3.connect(os.path.join(data, "inventory.db"))) as database, database:
-        database.execute("UPDATE products SET initial = initial + 100000000, available = available + 100000000")
+    if server:
+        subprocess.run(["psql", "-Xq", server, "-c", "SET search_path = shop_inventory; " + RESTOCK], check=True)
+    else:
+        with contextlib.closing(sqlite3.connect(os.path.join(data, "inventory.db"))) as database, database:
+            database.execute(RESTOCK)
 
 
-def measure(program, buyers, arguments):
+def measure(program, buyers, arguments, server=None, more=()):
+    """`server` is the URL of an empty PostgreSQL database; `more` has the flags of each of several processes."""
     with tempfile.TemporaryDirectory() as data:
+        place = ["--data", data] + (["--database", server] if server else [])
         with contextlib.ExitStack() as stack:
             def start(*command):
                 process = stack.enter_context(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
@@ -61,12 +67,14 @@ def measure(program, buyers, arguments):
                 return [*map(int, load.stdout.readline().split()), cpu_seconds(shop.pid), time.monotonic()]
 
             port = free_port()
-            shop = start(program, "run", "--port", str(port), "--data", data)
-            prepare(shop, data)
+            shop = start(program, "run", "--port", str(port), *place, *(more[0] if more else ()))
+            prepare(shop, data, server)
+            for flags in more[1:]:
+                start(program, "run", *place, *flags).stdout.readline()
             load = start(buyers, f"http://127.0.0.1:{port}", str(arguments.buyers))
             counts(0)
             first, last = counts(WARM_UP_SECONDS), counts(arguments.seconds)
-        subprocess.run([program, "audit", "--data", data], check=True, stdout=subprocess.DEVNULL)
+        subprocess.run([program, "audit", *place], check=True, stdout=subprocess.DEVNULL)
     orders, requests, refused, cpu, seconds = (end - begin for begin, end in zip(first, last))
     return {"rate": orders / seconds, "cpu": cpu * 1000 / orders, "requests": requests / orders, "refused": refused}
 

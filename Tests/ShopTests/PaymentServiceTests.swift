@@ -245,19 +245,4 @@ import Testing
         #expect(try vault.seal(number, for: "a") != sealed)
         #expect(vault.fingerprint(number) == vault.fingerprint(number))
     }
-
-    @Test func `instances that start together share one key file`() async throws {
-        let folder = try TemporaryDirectory()
-        let path = folder.file("payment.key")
-        let keys = try await withThrowingTaskGroup(of: SymmetricKey.self) { group in
-            for _ in 0..<8 { group.addTask { try CardVault.loadOrCreateKey(path: path) } }
-            return try await group.reduce(into: []) { $0.append($1) }
-        }
-        #expect(keys.allSatisfy { $0 == keys[0] })
-        let attributes = try FileManager.default.attributesOfItem(atPath: path)
-        #expect((attributes[.posixPermissions] as? NSNumber)?.intValue == 0o600)
-        #expect(try FileManager.default.contentsOfDirectory(atPath: folder.path).count == 1)
-        try Data([1, 2]).write(to: folder.url.appending(path: "payment.key"))
-        #expect(throws: CardVault.KeyFileError.self) { try CardVault.loadOrCreateKey(path: path) }
-    }
 }

@@ -49,11 +49,12 @@ struct ServiceBench: Sendable {
         let directory = ServiceDirectory(store: store, logger: logger)
         let controls = ShopControls(store: store, allowsFaults: true, logger: logger)
         let client = PeerClient(ServiceClient(directory: directory), controls: controls)
+        let data = try await ServiceData.open(parts, at: .folder(folder.url), keys: folder.url, logger: logger)
         var hosts: [ShopPart: ServiceHost] = [:]
         for part in parts {
             let platform = ShopPlatform(
                 instance: ShopInstance(part: part, id: "\(part.rawValue)-1"), store: store, directory: directory,
-                client: client, data: folder.url, clock: clock.clock, logger: logger,
+                client: client, stored: data[part], clock: clock.clock, logger: logger,
                 controls: controls)
             hosts[part] = try await part.makeHost(platform)
         }

@@ -42,7 +42,7 @@ public struct ForeignProgram: Sendable {
         return program
     }
 
-    private func process() -> Process {
+    func process() -> Process {
         let process = Process()
         process.executableURL = URL(filePath: "/usr/bin/env")
         process.arguments = words

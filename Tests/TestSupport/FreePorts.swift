@@ -5,7 +5,7 @@ import NIOPosix
 /// Ports of the loopback that are free now, for servers that are started again, or know each other's before any has started.
 ///
 /// Below those that the system gives to outgoing connections, which would otherwise take one between its choice and its use,
-/// and no port twice.
+/// and no port twice: its twin in UDP stays bound, which tells the tests of other processes.
 public func freePorts(_ count: Int) async throws -> [Int] {
     var ports: [Int] = []
     while ports.count < count {
@@ -14,6 +14,9 @@ public func freePorts(_ count: Int) async throws -> [Int] {
             return next
         }
         guard
+            (try? await DatagramBootstrap(group: MultiThreadedEventLoopGroup.singleton).bind(
+                host: "127.0.0.1", port: port
+            ).get()) != nil,
             let channel = try? await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
                 .bind(host: "127.0.0.1", port: port).get()
         else { continue }

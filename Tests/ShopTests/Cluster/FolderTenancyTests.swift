@@ -37,10 +37,10 @@ struct FolderTenancyTests {
     @Test func anAuditIsRefusedWhileAnyProcessRuns() async throws {
         let folder = try TemporaryDirectory()
         let tenancy = try await FolderTenancy(folder.url, instances: ["order-1"])
-        let running = await #expect(throws: AuditCopy.Failure.self) { try await AuditCopy(of: folder.url) }
+        let running = await #expect(throws: DataFailure.self) { try await AuditCopy(of: folder.url) }
         #expect(running?.description.contains("a shop is running on") == true)
         tenancy.end()
-        let empty = await #expect(throws: AuditCopy.Failure.self) { try await AuditCopy(of: folder.url) }
+        let empty = await #expect(throws: DataFailure.self) { try await AuditCopy(of: folder.url) }
         #expect(empty?.description.contains("it has no user.db") == true)
     }
 }

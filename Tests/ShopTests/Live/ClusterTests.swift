@@ -40,11 +40,14 @@ extension LiveTests {
             try await checkEnd(of: cluster)
         }
 
-        /// The same with a control plane that is there already; and nothing is left when the starter itself is killed.
+        /// The same with servers that are there already; and nothing is left when the starter itself is killed.
         @Test(.timeLimit(.minutes(5)))
-        func itRunsOnEtcd() async throws {
+        func `it runs on etcd and PostgreSQL`() async throws {
             let etcd = try await EtcdServer(.etcd(), count: 3)
-            let cluster = try await LiveCluster(arguments: ["--endpoints", etcd.endpointList])
+            let server = try await PostgresServer()
+            let cluster = try await LiveCluster(arguments: [
+                "--endpoints", etcd.endpointList, "--database", server.url(),
+            ])
             #expect(cluster.nodes.isEmpty)
             try await load(cluster, "cluster on etcd") { record in
                 let leader = etcd.members[try await Self.leader(of: etcd.endpoints)]
@@ -54,13 +57,16 @@ extension LiveTests {
                     try leader.start()
                     try await leader.waitUntilReady()
                 }
+                try await server.kill()
+                try await server.start()
                 for member in ["order-1", "payment-2", "gateway-1"] {
                     try await record.waitForAnswers(10)
                     try await cluster.kill(member)
                 }
             }
             _ = try await cluster.end(SIGKILL)
-            try await checkEnd(of: cluster)
+            try await checkEnd(of: cluster, "--database", server.url())
+            try await server.stop()
         }
 
         /// Customers at both gateways order while `body` runs; then what they were promised is checked.
@@ -118,9 +124,9 @@ extension LiveTests {
         }
 
         /// No process is left, and the books are right.
-        private func checkEnd(of cluster: LiveCluster) async throws {
+        private func checkEnd(of cluster: LiveCluster, _ flags: String...) async throws {
             try await eventually { cluster.processes.allSatisfy { kill($0, 0) != 0 } }
-            let audit = try await LiveShop.run(["audit", "--data", cluster.data])
+            let audit = try await LiveShop.run(["audit", "--data", cluster.data] + flags)
             #expect(audit.status == 0, "\(audit.output)")
         }
 

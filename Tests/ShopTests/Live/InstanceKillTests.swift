@@ -38,7 +38,7 @@ extension LiveTests {
             }
             try await client.shutdown()
             await shop.close()
-            let books = try await Books(await AuditCopy(of: settings.data))
+            let books = try await Books(at: settings.location)
             #expect(books.discrepancies() == [])
         }
 

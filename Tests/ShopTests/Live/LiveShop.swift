@@ -122,7 +122,8 @@ final class LiveShop: Sendable {
 
     /// Runs `shop audit` on the data.
     func audit() async throws -> (status: Int32, output: String) {
-        try await Self.run(["audit", "--data", data])
+        try await Self.run(
+            ["audit", "--data", data], environment: ProcessInfo.processInfo.environment.merging(environment) { $1 })
     }
 
     static func run(

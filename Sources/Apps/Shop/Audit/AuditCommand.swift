@@ -11,33 +11,24 @@ struct AuditCommand: AsyncParsableCommand {
             order; every order is confirmed or cancelled; every reservation has an order; every saga is finished; no \
             Idempotency-Key has two orders; no cart is lost.
 
-            Stop the shop first: while orders are being processed, the databases disagree, so the audit refuses to run. \
+            With --database it reads one snapshot, and leaves out the open orders of a running shop. On files, stop the \
+            shop first. \
             After a crash you can run it at once; it then lists the orders that the next start will complete.
 
             Exit status: 0 if the data is consistent; 1 if it is not; 2 if it cannot be read (no such folder, a shop is \
             running on it, or a file is too damaged); 64 for an invalid flag.
             """)
 
-    @Option(
-        help: ArgumentHelp(
-            "The data folder.", discussion: "Environment: SHOP_DATA. Default: ./shop-data.", valueName: "folder"))
-    var data: String?
+    @OptionGroup var source: DataOptions
 
     /// The most findings that are printed, each on a line.
     static let maxPrinted = 1000
 
     func run() async throws {
-        let environment = ProcessInfo.processInfo.environment
-        let settings = try RunSettings(
-            flags: .init(data: data), environment: environment.filter { $0.key == "SHOP_DATA" })
-        let books: Books
-        do {
-            books = try await Books(await AuditCopy(of: settings.data))
-        } catch {
-            StandardError.print("shop audit: \(error)")
-            throw ExitCode(2)
-        }
-        print("Audit of \(settings.data.path(percentEncoded: false))\n\n\(books.report)")
+        let location = try source.settings().location
+        let books = try await reportingFailure(status: 2) { try await Books(at: location) }
+        print("Audit of \(location)\n\n\(books.report)")
+        if let count = books.ordersLeftOut { print("The shop is running. Open orders, which were left out: \(count).") }
         let findings = books.discrepancies()
         guard !findings.isEmpty else {
             print("The data is consistent.")

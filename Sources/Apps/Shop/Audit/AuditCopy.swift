@@ -6,38 +6,27 @@ import Foundation
 /// Right after a crash a database is its file and the log beside it, and opening it would write the log back. The copy
 /// takes both, and is opened instead.
 final class AuditCopy: Sendable {
-    enum File: String, CaseIterable, Sendable {
-        case user = "user.db"
-        case cart = "cart.db"
-        case inventory = "inventory.db"
-        case payment = "payment.db"
-        case order = "order.db"
-    }
-
-    /// The books cannot be opened at all, which is no finding about them.
-    struct Failure: Error, CustomStringConvertible {
-        let description: String
-    }
+    private static let parts: [ShopPart] = [.user, .cart, .inventory, .payment, .order]
 
     private let folder: URL
-    private let databases: [File: SQLiteDatabase]
+    let sites: [DataSite]
 
-    /// - Throws: `Failure`, with a line for a person.
+    /// - Throws: `DataFailure`, with a line for a person.
     init(of data: URL) async throws {
         let path = data.path(percentEncoded: false)
         var isFolder: ObjCBool = false
         guard FileManager.default.fileExists(atPath: path, isDirectory: &isFolder), isFolder.boolValue else {
-            throw Failure(description: "there is no folder \(path)")
+            throw DataFailure("there is no folder \(path)")
         }
         // Held until everything is copied: a shop that began to write in between would leave a copy of two moments.
         let lock = try await Self.lock(data)
         defer { withExtendedLifetime(lock) {} }
-        let missing = File.allCases.filter {
-            !FileManager.default.fileExists(atPath: data.appending(path: $0.rawValue).path(percentEncoded: false))
+        let missing = Self.parts.filter {
+            !FileManager.default.fileExists(atPath: data.appending(path: $0.databaseFile).path(percentEncoded: false))
         }
         guard missing.isEmpty else {
-            let names = missing.map(\.rawValue).joined(separator: ", ")
-            throw Failure(description: "\(path) is not the data folder of a complete shop: it has no \(names)")
+            let names = missing.map(\.databaseFile).joined(separator: ", ")
+            throw DataFailure("\(path) is not the data folder of a complete shop: it has no \(names)")
         }
         folder = FileManager.default.temporaryDirectory.appending(
             path: "shop-audit-\(UUID().uuidString)", directoryHint: .isDirectory)
@@ -45,24 +34,19 @@ final class AuditCopy: Sendable {
             // Customers' data: nobody else on the machine may read the copy.
             try FileManager.default.createDirectory(
                 at: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: NSNumber(value: 0o700)])
-            databases = try Self.open(data, in: folder)
-        } catch let failure as Failure {
+            sites = try await Self.open(data, in: folder)
+        } catch let failure as DataFailure {
             try? FileManager.default.removeItem(at: folder)
             throw failure
         } catch {
             try? FileManager.default.removeItem(at: folder)
-            throw Failure(description: "cannot open the databases of \(path): \(error)")
+            throw DataFailure("cannot open the databases of \(path): \(error)")
         }
     }
 
     deinit {
-        for database in databases.values { database.close() }
+        for site in sites { site.close() }
         try? FileManager.default.removeItem(at: folder)
-    }
-
-    func database(_ file: File) -> SQLiteDatabase {
-        guard let database = databases[file] else { preconditionFailure("every file was opened") }
-        return database
     }
 
     /// Keeps shops off the folder; one that nobody has run in yet stays as it is.
@@ -73,29 +57,28 @@ final class AuditCopy: Sendable {
             // Another audit has it for a moment.
             return try await FileLock(path, .alone, isOwner: false)
         } catch let held as FileLock.Held {
-            throw Failure(
-                description: "a shop is running on \(data.path(percentEncoded: false)) (process \(held.owner)) and "
+            throw DataFailure(
+                "a shop is running on \(data.path(percentEncoded: false)) (process \(held.owner)) and "
                     + "processing orders; stop it first")
         } catch {
-            throw Failure(description: "cannot lock \(path): \(error)")
+            throw DataFailure("cannot lock \(path): \(error)")
         }
     }
 
-    private static func open(_ data: URL, in folder: URL) throws -> [File: SQLiteDatabase] {
-        var databases: [File: SQLiteDatabase] = [:]
-        for file in File.allCases {
-            for name in [file.rawValue, file.rawValue + "-wal"] {
+    private static func open(_ data: URL, in folder: URL) async throws -> [DataSite] {
+        var sites: [DataSite] = []
+        for part in parts {
+            for name in [part.databaseFile, part.databaseFile + "-wal"] {
                 let source = data.appending(path: name)
                 guard FileManager.default.fileExists(atPath: source.path(percentEncoded: false)) else { continue }
                 try FileManager.default.copyItem(at: source, to: folder.appending(path: name))
             }
             do {
-                databases[file] = try SQLiteDatabase(
-                    path: folder.appending(path: file.rawValue).path(percentEncoded: false))
-            } catch {
-                throw Failure(description: "cannot open \(file.rawValue): \(error)")
+                sites.append(try await DataSite(part, at: .folder(folder), for: .maintenance))
+            } catch let failure as DataFailure {
+                throw DataFailure("cannot open \(part.databaseFile): \(failure.cause ?? failure)")
             }
         }
-        return databases
+        return sites
     }
 }

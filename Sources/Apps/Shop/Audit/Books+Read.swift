@@ -2,24 +2,47 @@ import ApusSQL
 
 extension Books {
     /// Reads what all services have written down.
-    init(_ copy: AuditCopy) async throws {
-        for file in AuditCopy.File.allCases {
+    init(at location: DataLocation) async throws {
+        if case .folder(let folder) = location, let books = try await Books(AuditCopy(of: folder)) {
+            self = books
+            return
+        }
+        self.init()
+        let sites = try await ShopSites(startingAt: location)
+        defer { sites.close() }
+        var isRunning = false
+        for site in sites.all where site.part == .order && site.isOnServer {
+            // A coordinator polls, so it always has a connection.
+            isRunning = try await !site.database.query(
+                "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND application_name = \(site.part.schema)"
+            ).isEmpty
+        }
+        try await sites.atOneMoment { try await read($0, $1) }
+        if isRunning { leaveOutOpenOrders() }
+    }
+
+    /// Nil when the data of a service has moved away.
+    private init?(_ copy: AuditCopy) async throws {
+        defer { withExtendedLifetime(copy) {} }
+        for site in copy.sites {
             do {
-                try await read(file, copy.database(file))
+                guard try await site.database.read({ try site.residence($0)?.state }) ?? .live == .live else {
+                    return nil
+                }
+                try await read(site, site.database)
             } catch {
-                throw AuditCopy.Failure(description: "cannot read \(file.rawValue): \(error)")
+                throw DataFailure("cannot read \(site.part.databaseFile): \(error)")
             }
         }
     }
 
-    private mutating func read(_ file: AuditCopy.File, _ database: SQLiteDatabase) async throws {
-        let verdicts = try await database.read { connection in
-            try connection.query("PRAGMA quick_check").map { try $0.decode(at: 0, as: String.self) }
+    private mutating func read(_ site: DataSite, _ database: any SQLDatabase) async throws {
+        for row in site.isOnServer ? [] : try await database.query("PRAGMA quick_check") {
+            let verdict: String = try row.decode(at: 0)
+            if verdict != "ok" { damages.append(Discrepancy(subject: "file \(site.part.databaseFile)", text: verdict)) }
         }
-        for verdict in verdicts where verdict != "ok" {
-            damages.append(Discrepancy(subject: "file \(file.rawValue)", text: verdict))
-        }
-        switch file {
+        switch site.part {
+        case .auth, .dashboard, .gateway: break
         case .user: try await readUsers(database)
         case .inventory: try await readInventory(database)
         case .payment: try await readPayments(database)
@@ -28,13 +51,13 @@ extension Books {
         }
     }
 
-    private mutating func readUsers(_ database: SQLiteDatabase) async throws {
+    private mutating func readUsers(_ database: any SQLDatabase) async throws {
         users = try await database.read { connection in
             Set(try connection.query("SELECT id FROM users").map { try $0.decode("id", as: String.self) })
         }
     }
 
-    private mutating func readInventory(_ database: SQLiteDatabase) async throws {
+    private mutating func readInventory(_ database: any SQLDatabase) async throws {
         (products, reservations) = try await database.read { connection in
             let products = try connection.query("SELECT * FROM products ORDER BY position, id").map { row in
                 Product(
@@ -53,7 +76,7 @@ extension Books {
         }
     }
 
-    private mutating func readPayments(_ database: SQLiteDatabase) async throws {
+    private mutating func readPayments(_ database: any SQLDatabase) async throws {
         (charges, ledger) = try await database.read { connection in
             let charges = try connection.query("SELECT order_id, state FROM charges ORDER BY order_id").map { row in
                 Charge(orderID: try row.decode("order_id"), state: try row.decode("state"))
@@ -67,7 +90,7 @@ extension Books {
         }
     }
 
-    private mutating func readCarts(_ database: SQLiteDatabase) async throws {
+    private mutating func readCarts(_ database: any SQLDatabase) async throws {
         checkouts = try await database.read { connection in
             let lines = try Self.lines("checkout_lines", in: connection)
             return try connection.query("SELECT order_id, user_id, state FROM checkouts ORDER BY order_id").map { row in
@@ -79,7 +102,7 @@ extension Books {
         }
     }
 
-    private mutating func readOrders(_ database: SQLiteDatabase) async throws {
+    private mutating func readOrders(_ database: any SQLDatabase) async throws {
         (orders, sagas) = try await database.read { connection in
             let lines = try Self.lines("order_lines", in: connection)
             var totals: [String: Int64] = [:]

@@ -1,4 +1,4 @@
-/// What the services of a stopped shop have written down, side by side, to see whether they agree.
+/// What the services of a shop have written down, side by side, to see whether they agree.
 struct Books: Sendable {
     struct Product: Sendable, Equatable {
         let id: String
@@ -67,6 +67,8 @@ struct Books: Sendable {
     var users: Set<String> = []
     /// What the databases said about their own files, by file.
     var damages: [Discrepancy] = []
+    /// How many were being processed, in a shop that is running.
+    var ordersLeftOut: Int?
 }
 
 /// A place where two books, or a book and its own sum, disagree.

@@ -9,7 +9,7 @@ enum AuthHost {
         let config = platform.config()
         let client = platform.client
         let service = AuthService(
-            database: try await platform.openDatabase(AuthService.migrations), revocations: platform.store,
+            database: platform.data.database, revocations: platform.store,
             tunables: Tunables(config), clock: platform.clock
         ) { request in
             try await client.call(UserRPC.verify, request, of: .user)

@@ -35,9 +35,7 @@ extension AuthStore {
     }
 
     func deleteSigningKeys(_ ids: [String]) async throws {
-        try await database.transaction { connection in
-            _ = try connection.execute("DELETE FROM signing_keys WHERE id IN (\(list: ids))")
-        }
+        try await database.execute("DELETE FROM signing_keys WHERE id IN (\(list: ids))")
     }
 
     private static func keys(_ connection: any SQLConnection) throws -> [StoredKey] {

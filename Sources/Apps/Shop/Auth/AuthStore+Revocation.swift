@@ -37,17 +37,13 @@ extension AuthStore {
     }
 
     func markPublished(_ sessionID: String) async throws {
-        try await database.transaction { connection in
-            _ = try connection.execute("UPDATE sessions SET is_published = 1 WHERE id = \(sessionID)")
-        }
+        try await database.execute("UPDATE sessions SET is_published = 1 WHERE id = \(sessionID)")
     }
 
     /// Publishes every revocation anew that still matters: for a coordination store that has lost what it knew.
     func forgetPublications(now: Int64) async throws {
-        try await database.transaction { connection in
-            _ = try connection.execute(
-                "UPDATE sessions SET is_published = 0 WHERE revoked_at IS NOT NULL AND access_expires_at > \(now)")
-        }
+        try await database.execute(
+            "UPDATE sessions SET is_published = 0 WHERE revoked_at IS NOT NULL AND access_expires_at > \(now)")
     }
 
     /// Deletes at most `limit` sessions that no token can use any more.

@@ -3,11 +3,11 @@ import ApusRPC
 
 /// Builds an instance of the cart service.
 enum CartHost {
-    static func make(_ platform: ShopPlatform) async throws -> ServiceHost {
+    static func make(_ platform: ShopPlatform) -> ServiceHost {
         let verifier = TokenVerifier.make(platform)
         let client = platform.client
         let service = CartService(
-            database: try await platform.openDatabase(CartService.migrations), clock: platform.clock,
+            database: platform.data.database, clock: platform.clock,
             display: platform.policy(ShopPolicies.cartPrices, ShopPolicies.display)
         ) { ids in
             try await client.call(InventoryRPC.products, ids, of: .inventory).products

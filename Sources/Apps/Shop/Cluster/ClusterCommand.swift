@@ -59,6 +59,9 @@ struct ClusterCommand: AsyncParsableCommand {
             valueName: "origin,…"))
     var corsOrigins: String?
 
+    @OptionGroup(title: "PostgreSQL")
+    var database: DatabaseOptions
+
     @OptionGroup(title: "Control plane")
     var controlPlane: ControlPlaneOptions
 
@@ -74,19 +77,14 @@ struct ClusterCommand: AsyncParsableCommand {
 
     func run() async throws {
         let settings = try settings()
-        do {
-            try await ClusterProcess.run(settings)
-        } catch let failure as StartFailure {
-            StandardError.print("shop cluster: \(failure)")
-            throw ExitCode(1)
-        }
+        try await reportingFailure { try await ClusterProcess.run(settings) }
     }
 
     private func settings() throws -> ClusterSettings {
         try ClusterSettings(
             flags: .init(
                 host: host, port: port, data: data, logLevel: logLevel, corsOrigins: corsOrigins,
-                controlPlane: controlPlane.given),
+                controlPlane: controlPlane.given, database: database.given),
             apus: apus, environment: ProcessInfo.processInfo.environment)
     }
 }

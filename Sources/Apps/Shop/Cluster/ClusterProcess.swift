@@ -21,6 +21,12 @@ enum ClusterProcess {
         defer { withExtendedLifetime(lock) {} }
         let logs = common.data.appending(path: "logs")
         let plan = try await plan(settings)
+        if common.database != nil {
+            // A mistake is told here once, and not in twelve logs.
+            let opened = try await ServiceData.open(
+                ShopPart.stored, at: common.location, keys: common.keyFolder, logger: logger)
+            for data in opened.values { data.database.close() }
+        }
         do {
             try FileManager.default.createDirectory(at: logs, withIntermediateDirectories: true)
         } catch {

@@ -4,7 +4,7 @@ import ApusSQL
 import Hummingbird
 import Logging
 
-/// Answers 503 where a database says that the same request may work a moment later.
+/// Tells callers whether to try again after a database has failed: 503 if nothing was done, 502 if nobody knows.
 struct DatabaseProblems: RouterMiddleware, RPCMiddleware {
     typealias Context = ServiceContext
 
@@ -24,8 +24,21 @@ struct DatabaseProblems: RouterMiddleware, RPCMiddleware {
     }
 
     private func answer(to error: any Error, _ logger: Logger) -> any Error {
-        guard (error as? SQLError)?.retry == .soon else { return error }
-        logger.warning("the database is busy", metadata: ["error": "\(error)"])
-        return Problem.busy("The database of this service is busy.", policy: "database", retryAfterSeconds: 1)
+        guard let failure = error as? SQLError, failure.retry != .never || failure.code == .outcomeUnknown else {
+            return error
+        }
+        logger.log(
+            level: failure.retry == .soon ? .warning : .error, "the database failed", metadata: ["error": "\(error)"])
+        return switch failure.retry {
+        case .soon:
+            Problem.busy(
+                "The database of this service is busy or unavailable.", policy: "database", retryAfterSeconds: 1)
+        case .afterRepair:
+            Problem.busy("The database of this service needs repair.", policy: "database", retryAfterSeconds: 5)
+        case .never:
+            Problem.badGateway(
+                "The database failed during a commit, which may have taken place. Retry with the same Idempotency-Key, or check first."
+            )
+        }
     }
 }

@@ -73,13 +73,9 @@ struct InventoryStore: Sendable {
 
     /// Those of `ids` that exist, in no particular order.
     func products(ids: [String]) async throws -> [Product] {
-        try await database.read { connection in
-            try connection.query(
-                """
-                SELECT id, name, description, price, currency, available FROM products WHERE id IN (\(list: ids))
-                """
-            ).map(Self.product)
-        }
+        try await database.query(
+            "SELECT id, name, description, price, currency, available FROM products WHERE id IN (\(list: ids))"
+        ).map(Self.product)
     }
 
     private static func product(_ row: SQLRow) throws -> Product {

@@ -13,7 +13,7 @@ struct RunCommand: AsyncParsableCommand {
             flight are completed, and open orders continue at the next start.
 
             All state is in the data folder: a database for each service, and the registry. After a crash, start the \
-            shop on the same folder, and it resumes.
+            shop on the same folder, and it resumes. With --database, the rows are on PostgreSQL instead.
 
             Exit status: 0 after a signal; 1 if it cannot start (the port or the folder is in use, the folder is not \
             writable, or a file is damaged; one line says which); 64 for an invalid flag.
@@ -90,6 +90,17 @@ struct RunCommand: AsyncParsableCommand {
             valueName: "origin,…"))
     var corsOrigins: String?
 
+    @Option(
+        help: ArgumentHelp(
+            "The address on which the services listen, and other hosts call them.",
+            discussion:
+                "They trust every caller: use a private network. Environment: SHOP_INTERNAL_HOST. Default: 127.0.0.1.",
+            valueName: "address"))
+    var internalHost: String?
+
+    @OptionGroup(title: "PostgreSQL")
+    var database: DatabaseOptions
+
     @OptionGroup(title: "Control plane")
     var controlPlane: ControlPlaneOptions
 
@@ -121,7 +132,8 @@ struct RunCommand: AsyncParsableCommand {
         try RunSettings(
             flags: .init(
                 host: host, port: port, data: data, only: only, instances: instances, number: number,
-                logLevel: logLevel, corsOrigins: corsOrigins, controlPlane: controlPlane.given),
+                logLevel: logLevel, corsOrigins: corsOrigins, controlPlane: controlPlane.given,
+                database: database.given, internalHost: internalHost),
             environment: ProcessInfo.processInfo.environment)
     }
 }

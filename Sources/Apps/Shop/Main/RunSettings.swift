@@ -1,5 +1,6 @@
 import ApusCoordination
 import ApusGateway
+import ApusPostgres
 import ApusPrimitives
 import ArgumentParser
 import Foundation
@@ -11,6 +12,13 @@ struct RunSettings: Sendable, Equatable {
     /// 0 takes any free port.
     var port = 8080
     var data = URL(filePath: "shop-data", directoryHint: .isDirectory)
+    /// Nil keeps the rows in the data folder.
+    var database: PostgresAddress?
+    var replicas: [PostgresAddress] = []
+    /// Nil keeps the key files in the data folder.
+    var keys: URL?
+    /// Where the services listen, and what they register.
+    var internalHost = "127.0.0.1"
     var parts = Set(ShopPart.allCases)
     var instances = InstancePlan()
     var logLevel = Logger.Level.notice
@@ -34,6 +42,8 @@ struct RunSettings: Sendable, Equatable {
         var logLevel: String?
         var corsOrigins: String?
         var controlPlane = ControlPlaneAccess.Given()
+        var database = DatabaseOptions.Given()
+        var internalHost: String?
     }
 
     init() {}
@@ -56,6 +66,13 @@ struct RunSettings: Sendable, Equatable {
         if let (text, name) = Self.pick(flags.data, "--data", environment, "SHOP_DATA", exactly: true) {
             guard !text.isEmpty else { throw ValidationError("\(name): the path of a folder is missing") }
             data = URL(filePath: text, directoryHint: .isDirectory)
+        }
+        try read(flags.database, environment)
+        if let (text, name) = Self.pick(flags.internalHost, "--internal-host", environment, "SHOP_INTERNAL_HOST") {
+            guard text.wholeMatch(of: /[\w.:\-]{1,253}/) != nil, !["0.0.0.0", "::"].contains(text) else {
+                throw ValidationError("\(name): '\(text)' is not an address at which others can reach this host")
+            }
+            internalHost = text
         }
         if let (text, name) = Self.pick(flags.only, "--only", environment, "SHOP_ONLY") {
             parts = try Self.parts(text, from: name)

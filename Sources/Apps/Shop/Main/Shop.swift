@@ -8,8 +8,11 @@ struct Shop: AsyncParsableCommand {
         abstract: "An order platform on Apus: six services, a gateway and a dashboard.",
         discussion: """
             `shop` alone starts all of it in one process and prints how to place an order; `shop cluster` starts it as \
-            many processes. `shop audit` checks the books of a data folder. `shop help run` and so on tell more.
+            many processes. `shop audit` checks the books. `shop help run` and so on tell more.
             """,
-        subcommands: [RunCommand.self, ClusterCommand.self, AuditCommand.self],
+        subcommands: [
+            RunCommand.self, ClusterCommand.self, AuditCommand.self, MoveCommand.self, BackupCommand.self,
+            RestoreCommand.self,
+        ],
         defaultSubcommand: RunCommand.self)
 }

@@ -15,6 +15,7 @@ struct ShopApplication: Sendable {
     let members: [ShopMember]
     let gateway: Gateway?
     private let tenancy: FolderTenancy?
+    private let data: [ShopPart: ServiceData]
 
     /// Opens what is in the data folder and builds every part.
     init(_ settings: RunSettings, clock: WallClock = .system, logger: Logger) async throws {
@@ -28,15 +29,17 @@ struct ShopApplication: Sendable {
             // Whoever registered in this store ran in a process that is gone: what its ports are now, nobody knows.
             _ = try await store.delete(DeleteRangeRequest(.prefix(ServiceInstance.keyPrefix)))
         }
+        data = try await ServiceData.open(
+            settings.parts, at: settings.location, keys: settings.keyFolder, logger: logger)
         directory = ServiceDirectory(store: store, logger: logger)
         controls = ShopControls(store: store, allowsFaults: settings.allowsFaults, logger: logger)
         let client = PeerClient(ServiceClient(directory: directory), controls: controls)
         var members: [ShopMember] = []
         for part in ShopPart.services where settings.parts.contains(part) {
             for name in settings.names(of: part) {
-                let instance = ShopInstance(part: part, id: name)
+                let instance = ShopInstance(part: part, id: name, host: settings.internalHost)
                 let platform = ShopPlatform(
-                    instance: instance, store: store, directory: directory, client: client, data: settings.data,
+                    instance: instance, store: store, directory: directory, client: client, stored: data[part],
                     clock: clock, logger: logger, controls: controls)
                 members.append(ShopMember(instance, host: try await part.makeHost(platform)))
             }
@@ -61,6 +64,7 @@ struct ShopApplication: Sendable {
     /// Lets go of the data folder, after the end of all services.
     func close() async {
         if let store = store as? EmbeddedStore { await store.close() }
+        for data in data.values { data.database.close() }
         tenancy?.end()
     }
 

@@ -6,17 +6,17 @@ enum ShopFolder {
     /// Makes the folder if it is not there. Customers' data: nobody else on the machine may read it.
     ///
     /// - Throws: `StartFailure`.
-    static func prepare(_ folder: URL) throws {
+    static func prepare(_ folder: URL, flag: String = "--data") throws {
         let path = folder.path(percentEncoded: false)
         do {
             try FileManager.default.createDirectory(
                 at: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: NSNumber(value: 0o700)])
         } catch {
-            throw StartFailure(description: "cannot create the data folder \(path): \(reason(error)); see --data")
+            throw StartFailure(description: "cannot create the data folder \(path): \(reason(error)); see \(flag)")
         }
         guard access(path, R_OK | W_OK | X_OK) == 0 else {
             let reason = String(cString: strerror(errno))
-            throw StartFailure(description: "the data folder \(path) is not writable: \(reason); see --data")
+            throw StartFailure(description: "the data folder \(path) is not writable: \(reason); see \(flag)")
         }
     }
 

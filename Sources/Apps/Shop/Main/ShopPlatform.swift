@@ -3,43 +3,27 @@ import ApusHosting
 import ApusObservability
 import ApusRPC
 import ApusResilience
-import ApusSQL
-import Foundation
 import Hummingbird
 import Logging
 import ServiceLifecycle
 
-/// What an instance of a service is built from. Its factory opens the service's database, makes the routes and returns
-/// the host that serves them.
+/// What an instance of a service is built from. Its factory makes the routes and returns the host that serves them.
 struct ShopPlatform: Sendable {
     let instance: ShopInstance
     let store: any CoordinationStore
     let directory: ServiceDirectory
     /// Calls other services by name.
     let client: PeerClient
-    /// The folder that holds each service's database file.
-    let data: URL
+    /// Nil for a part without a database.
+    let stored: ServiceData?
     let clock: WallClock
     let logger: Logger
     /// What the operator may change while the process runs; each instance adds its own.
     let controls: ShopControls
 
-    /// The path of a file in the data folder: `platform.file("payment.key")`.
-    func file(_ name: String) -> String {
-        data.appending(path: name).path(percentEncoded: false)
-    }
-
-    /// The database of this service, `user.db` for the service `user`, with its schema up to date. Instances share the
-    /// file.
-    func openDatabase(_ migrations: [SQLMigration]) async throws -> SQLiteDatabase {
-        let path = file("\(instance.service).db")
-        do {
-            let database = try SQLiteDatabase(path: path)
-            try await database.migrate(migrations)
-            return database
-        } catch {
-            throw StartFailure(description: "cannot open the database \(path): \(error)")
-        }
+    var data: ServiceData {
+        guard let stored else { preconditionFailure("\(instance.service) has no database") }
+        return stored
     }
 
     /// The live settings of this service, in the namespace of its name. It is a `Service`: hand it to `host`.

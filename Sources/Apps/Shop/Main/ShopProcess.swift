@@ -21,6 +21,11 @@ enum ShopProcess {
         let logger = Logger(label: "shop")
         if settings.parts.contains(.gateway) { try await checkAddress(settings.host, settings.port) }
         do {
+            try await checkAddress(settings.internalHost, 0)
+        } catch {
+            throw StartFailure(description: "--internal-host: \(error)")
+        }
+        do {
             let shop = try await ShopApplication(settings, logger: logger)
             var configuration = ServiceGroupConfiguration(
                 services: shop.services + [Announcer(shop: shop, settings: settings)],

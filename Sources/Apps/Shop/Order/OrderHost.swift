@@ -6,8 +6,8 @@ import Hummingbird
 
 /// Builds an instance of the order service.
 enum OrderHost {
-    static func make(_ platform: ShopPlatform) async throws -> ServiceHost {
-        let database = try await platform.openDatabase(OrderStore.migrations + SagaCoordinator.migrations)
+    static func make(_ platform: ShopPlatform) -> ServiceHost {
+        let database = platform.data.database
         let store = OrderStore(database: database)
         let peers = OrderPeers(calling: platform.client)
         let saga = OrderSaga.definition(OrderSteps(peers: peers, store: store, clock: platform.clock))
@@ -24,7 +24,7 @@ enum OrderHost {
         let config = platform.config()
         let service = OrderService(
             store: store, peers: peers, coordinator: coordinator, saga: saga,
-            fingerprint: try CardFingerprint(file: platform.file("order.key")), clock: platform.clock,
+            fingerprint: CardFingerprint(key: platform.data.key), clock: platform.clock,
             settings: { OrderSettings(config) })
         let verifier = TokenVerifier.make(platform)
         let routes = OrderRoutes(service: service) { try await verifier.caller(of: $0).userID }

@@ -42,12 +42,9 @@ extension OrderStore {
 
     /// How many orders have no end yet, counted no further than `limit`.
     func pendingCount(upTo limit: Int) async throws -> Int {
-        try await database.read { connection in
-            try connection.queryValue(
-                """
-                SELECT COUNT(*) FROM (SELECT id FROM orders WHERE status = 'pending' LIMIT \(limit)) AS open
-                """) ?? 0
-        }
+        try await database.query(
+            "SELECT COUNT(*) FROM (SELECT id FROM orders WHERE status = 'pending' LIMIT \(limit)) AS open"
+        )[0].decode(at: 0)
     }
 
     static func find(

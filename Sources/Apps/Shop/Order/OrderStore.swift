@@ -104,13 +104,11 @@ struct OrderStore: Sendable {
 
     /// Writes down that the order was refused, before anything is undone for it: it never goes forward again.
     func note(_ refusal: OrderRefusal, for id: String) async throws {
-        try await database.transaction { connection in
-            _ = try connection.execute(
-                """
-                UPDATE orders SET reason = COALESCE(reason, \(refusal.reason))
-                WHERE id = \(id) AND status = 'pending'
-                """)
-        }
+        try await database.execute(
+            """
+            UPDATE orders SET reason = COALESCE(reason, \(refusal.reason))
+            WHERE id = \(id) AND status = 'pending'
+            """)
     }
 
     /// The refusal that was noted; nil when there was none.

@@ -34,34 +34,4 @@ struct CardVault: Sendable {
         let code = HMAC<SHA256>.authenticationCode(for: Array(number.digits.utf8), using: fingerprinting)
         return Base64URL.encode(Array(code).prefix(16))
     }
-
-    /// The key in the file at `path`, made there first if need be, readable by its owner only.
-    ///
-    /// Several instances may start at once: the file appears complete or not at all, and the first one wins.
-    static func loadOrCreateKey(path: String) throws -> SymmetricKey {
-        if let key = try load(path: path) { return key }
-        let draft = "\(path).\(Base64URL.encode(Secrets.randomBytes(9)))"
-        let created = FileManager.default.createFile(
-            atPath: draft, contents: Data(Secrets.randomBytes(32)), attributes: [.posixPermissions: 0o600])
-        guard created else { throw KeyFileError(path: path, reason: "cannot be written") }
-        defer { unlink(draft) }
-        guard link(draft, path) == 0 || errno == EEXIST else {
-            throw KeyFileError(path: path, reason: String(cString: strerror(errno)))
-        }
-        guard let key = try load(path: path) else { throw KeyFileError(path: path, reason: "has disappeared") }
-        return key
-    }
-
-    private static func load(path: String) throws -> SymmetricKey? {
-        guard let data = FileManager.default.contents(atPath: path) else { return nil }
-        guard data.count == 32 else { throw KeyFileError(path: path, reason: "does not have 32 bytes") }
-        return SymmetricKey(data: data)
-    }
-
-    struct KeyFileError: Error, CustomStringConvertible {
-        let path: String
-        let reason: String
-
-        var description: String { "the key file \(path) \(reason)" }
-    }
 }

@@ -66,27 +66,23 @@ extension PaymentStore {
     }
 
     func keep(_ card: StoredCard) async throws {
-        try await database.transaction { connection in
-            _ = try connection.execute(
-                """
-                INSERT INTO cards (token_digest, sealed_number, last_four, fingerprint, expires_at)
-                VALUES (\(card.tokenDigest), \(card.sealedNumber), \(card.lastFour), \(card.fingerprint),
-                    \(card.expiresAt))
-                """)
-        }
+        try await database.execute(
+            """
+            INSERT INTO cards (token_digest, sealed_number, last_four, fingerprint, expires_at)
+            VALUES (\(card.tokenDigest), \(card.sealedNumber), \(card.lastFour), \(card.fingerprint),
+                \(card.expiresAt))
+            """)
     }
 
     /// Forgets at most `limit` cards whose time has come.
     ///
     /// - Returns: how many were forgotten.
     func forgetExpiredCards(now: Int64, limit: Int) async throws -> Int {
-        try await database.transaction { connection in
-            try connection.execute(
-                """
-                DELETE FROM cards WHERE token_digest IN
-                    (SELECT token_digest FROM cards WHERE expires_at <= \(now) ORDER BY expires_at LIMIT \(limit))
-                """)
-        }
+        try await database.execute(
+            """
+            DELETE FROM cards WHERE token_digest IN
+                (SELECT token_digest FROM cards WHERE expires_at <= \(now) ORDER BY expires_at LIMIT \(limit))
+            """)
     }
 
     /// The sum of the ledger, or of one order's entries.

@@ -2,11 +2,11 @@ import ApusHosting
 
 /// Builds an instance of the user service.
 enum UserHost {
-    static func make(_ platform: ShopPlatform) async throws -> ServiceHost {
+    static func make(_ platform: ShopPlatform) -> ServiceHost {
         let config = platform.config()
         let verifier = TokenVerifier.make(platform)
         let service = UserService(
-            database: try await platform.openDatabase(UserService.migrations), tunables: Tunables(config),
+            database: platform.data.database, tunables: Tunables(config),
             clock: platform.clock)
         let routes = UserRoutes(service: service, verifier: verifier)
         return platform.host(services: [config, verifier.revocations], rpc: UserRPC.serving(service)) {

@@ -66,9 +66,7 @@ struct UserStore: Sendable {
     /// Replaces a hash, unless it has been replaced by another one meanwhile.
     func replacePasswordHash(of userID: String, from old: PasswordHash, to new: PasswordHash) async throws {
         let (old, new) = (old.encoded, new.encoded)
-        try await database.transaction { connection in
-            _ = try connection.execute(
-                "UPDATE users SET password_hash = \(new) WHERE id = \(userID) AND password_hash = \(old)")
-        }
+        try await database.execute(
+            "UPDATE users SET password_hash = \(new) WHERE id = \(userID) AND password_hash = \(old)")
     }
 }

@@ -1,0 +1,135 @@
+import ApusSQL
+import Foundation
+
+/// One attempt at a job, and at those that share its transaction.
+///
+/// They run one after the other, so each is as serializable as alone. When one fails, all are rolled back and run again alone.
+final class PostgresBatch {
+    static let maxCount = 128
+    /// From then on a pipeline lets others pass.
+    private static let slow = Duration.milliseconds(20)
+    /// Ending a statement costs its connection, so a short one is left to finish.
+    private static let worthCancelling = Duration.milliseconds(100)
+
+    /// Nil once it has given up its place.
+    private(set) var lane: PostgresLane?
+    private let route: PostgresJob.Route
+    private let session: PostgresSession
+    private let pool: PostgresPool
+    private var jobs: [PostgresJob] = []
+    private var error: (any Error)?
+
+    init(_ route: PostgresJob.Route, on session: PostgresSession, of pool: PostgresPool) {
+        (self.route, lane, self.session, self.pool) = (route, route.lane, session, pool)
+    }
+
+    /// - Returns: the jobs that are to run again; the others wait for `answer`.
+    func run(beginningWith first: PostgresJob) -> [PostgresJob] {
+        pool.expire()
+        guard admit(first) else { return [] }
+        do {
+            if let id = try work() { try commit(id) }
+            return []
+        } catch {
+            self.error = error
+            return session.isBroken && (error as? SQLError)?.code == .outcomeUnknown ? [] : recover()
+        }
+    }
+
+    func answer() {
+        for job in jobs { job.caller.answer(error) }
+    }
+
+    private func admit(_ job: PostgresJob) -> Bool {
+        guard !job.isCancelled, job.hasBegun || job.caller.begin() else {
+            job.caller.answer(CancellationError())
+            return false
+        }
+        jobs.append(job)
+        jobs[jobs.count - 1].hasBegun = true
+        return true
+    }
+
+    private func admitCompanion() -> Bool {
+        guard route.shares, let lane, jobs.count < Self.maxCount else { return false }
+        while let job = pool.companion(in: lane) {
+            if admit(job) { return true }
+        }
+        return false
+    }
+
+    /// - Returns: the ID of the transaction that is to be committed.
+    private func work() throws -> String? {
+        // What follows the work is not for a caller to cancel.
+        let patience = session.givesUp
+        session.givesUp = givesUp
+        defer { session.givesUp = patience }
+        let id = route.writes ? try session.beginWriting(inTurn: route.lane == .turn) : nil
+        var replies: [(reply: PostgresReply, keep: (PostgresReply) -> Void)] = []
+        repeat {
+            repeat {
+                switch jobs[jobs.count - 1].work {
+                case .statement(let query, let keep): replies.append((try session.queue(query), keep))
+                case .body(let body): try body(session)
+                }
+            } while admitCompanion()
+            if route.writes || !replies.isEmpty { try session.roundTrip() }
+        } while route.writes && admitCompanion()
+        for (reply, keep) in replies { keep(reply) }
+        return try id?.rows[0].decode(at: 0, as: String.self)
+    }
+
+    private func givesUp(after waited: Duration) -> Bool {
+        guard waited > Self.slow else { return false }
+        if lane?.isPipelined == true, let lane = lane.take() { pool.leave(lane) }
+        pool.expire()
+        return waited > Self.worthCancelling && jobs.contains(where: \.isCancelled)
+    }
+
+    private func commit(_ id: String) throws {
+        let doubt = PostgresSession.Doubt(
+            transaction: id, process: session.pq.backendPID(session.handle), run: session.server.run)
+        do {
+            try session.commit()
+        } catch  where session.isBroken {
+            switch outcome(of: doubt) {
+            case .committed: break
+            case .rolledBack: throw error
+            case .unknown:
+                throw SQLError(
+                    .outcomeUnknown, "the server went away during the commit; repeat it only if it is idempotent",
+                    cause: error)
+            }
+        }
+    }
+
+    private func outcome(of doubt: PostgresSession.Doubt) -> PostgresSession.Outcome {
+        let end = ContinuousClock.now + pool.target.settings.busyTimeout
+        repeat {
+            if let outcome = try? PostgresSession(pool.target).outcome(of: doubt) { return outcome }
+            Thread.sleep(forTimeInterval: 0.1)
+        } while ContinuousClock.now < end
+        return .unknown
+    }
+
+    /// The session's failure decides, since a body may have wrapped it in an error of its own.
+    private func recover() -> [PostgresJob] {
+        let (failure, wasShared) = (session.failure, jobs.count > 1)
+        if wasShared { error = failure ?? error }
+        if (failure?.cause as? PostgresError)?.isStalePlan == true { _ = session.lose() }
+        session.rollBack()
+        // The winner may still be flushing its commit.
+        if failure?.code == .conflict { usleep(.random(in: 0...500 << min(jobs[0].conflicts, 5))) }
+        var again: [PostgresJob] = []
+        jobs.removeAll { job in
+            if session.isBroken, job.isCancelled {
+                job.caller.answer(CancellationError())
+            } else {
+                guard let next = job.again(after: failure, wasShared: wasShared) else { return false }
+                again.append(next)
+            }
+            return true
+        }
+        return again
+    }
+}

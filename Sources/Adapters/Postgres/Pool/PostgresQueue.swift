@@ -1,0 +1,39 @@
+import DequeModule
+
+/// The jobs that wait, and how many connections serve each lane.
+struct PostgresQueue {
+    private var jobs = PostgresLane.allCases.map { _ in Deque<PostgresJob>() }
+    private var room = PostgresLane.allCases.map(\.width)
+
+    var count: Int { jobs.reduce(0) { $0 + $1.count } }
+
+    mutating func append(_ job: PostgresJob) { jobs[job.route.lane.rawValue].append(job) }
+
+    mutating func putBack(_ returned: [PostgresJob]) {
+        for job in returned.reversed() { jobs[job.route.lane.rawValue].prepend(job) }
+    }
+
+    /// The oldest job of the lanes that have room. It takes a place in its lane, until `leave`.
+    mutating func enter() -> PostgresJob? {
+        let ready = jobs.indices.filter { room[$0] > 0 && !jobs[$0].isEmpty }
+        guard let lane = ready.min(by: { jobs[$0][0].submitted < jobs[$1][0].submitted }) else { return nil }
+        room[lane] -= 1
+        return jobs[lane].removeFirst()
+    }
+
+    mutating func leave(_ lane: PostgresLane) { room[lane.rawValue] += 1 }
+
+    /// The next job of a lane, if it may join those that are running there.
+    mutating func companion(in lane: PostgresLane) -> PostgresJob? {
+        jobs[lane.rawValue].first?.route.shares == true ? jobs[lane.rawValue].removeFirst() : nil
+    }
+
+    /// Removes those at the head of each lane for which `isDue` holds.
+    mutating func remove(while isDue: (PostgresJob) -> Bool) -> [PostgresJob] {
+        var removed: [PostgresJob] = []
+        for lane in jobs.indices {
+            while let job = jobs[lane].first, isDue(job) { removed.append(jobs[lane].removeFirst()) }
+        }
+        return removed
+    }
+}

@@ -1,0 +1,72 @@
+import ApusSQL
+import Foundation
+
+/// Where a PostgreSQL server is, and how to log in. Printing it shows no password.
+///
+/// What it leaves out, libpq takes from the service file, the `PG…` variables and `~/.pgpass`.
+public struct PostgresAddress: Sendable, Hashable, CustomStringConvertible {
+    let options: [String: String]
+
+    init(options: [String: String]) {
+        self.options = options
+    }
+
+    /// - Parameter text: as `psql` takes it: `postgres://user:password@host:5432/database?sslmode=verify-full`, or
+    ///   `host=… dbname=…`. Of several hosts, the one that accepts writes is used.
+    /// - Throws: `SQLError`: `misuse` when it does not parse, `cannotOpen` without libpq.
+    public init(_ text: String) throws {
+        let pq = try LibPQ.shared.get()
+        var flaw: UnsafeMutablePointer<CChar>?
+        options = pq.takeOptions(pq.conninfoParse(text.trimmingCharacters(in: .whitespacesAndNewlines), &flaw))
+        defer { pq.freemem(flaw) }
+        // libpq's other messages quote the whole text, with its password.
+        if let flaw,
+            let name = String(cString: flaw).firstMatch(
+                of: /^invalid (?:URI query parameter:|connection option) "(\w+)"/)
+        {
+            throw SQLError(.misuse, "the address has the unknown parameter '\(name.1)'")
+        }
+        // An unescaped character cuts a password in two, and a half would show up in errors as host or port.
+        let ports = (options["port"] ?? "").split(separator: ",")
+        guard flaw == nil, options["host"]?.contains("@") != true, ports.allSatisfy({ UInt16($0) != nil }) else {
+            throw SQLError(
+                .misuse,
+                "the address is not of the form postgres://user:password@host:5432/database; in a password, write @ as "
+                    + "%40, / as %2F and % as %25")
+        }
+    }
+
+    /// `DATABASE_URL`; without it, the `PG…` variables alone.
+    ///
+    /// - Throws: as `init(_:)`.
+    public static func fromEnvironment() throws -> PostgresAddress {
+        try PostgresAddress(ProcessInfo.processInfo.environment["DATABASE_URL"] ?? "")
+    }
+
+    /// All of it as a URL, with the password: for another process, not for a log.
+    public var secretURL: String {
+        let pairs = options.map { "\($0)=\($1.addingPercentEncoding(withAllowedCharacters: .alphanumerics) ?? "")" }
+        return "postgres://?" + pairs.sorted().joined(separator: "&")
+    }
+
+    public var description: String {
+        func part(_ before: String, _ key: String, _ after: String = "") -> String {
+            options[key].map { before + $0 + after } ?? ""
+        }
+        return [
+            "postgres://", part("", "user", "@"), part("", "host"), part(":", "port"), part("/", "dbname"),
+            part("?service=", "service"),
+        ].joined()
+    }
+
+    /// With limits where libpq would wait for hours for a host that has vanished.
+    func options(isReplica: Bool) -> [String: String] {
+        var defaults = [
+            "fallback_application_name": ProcessInfo.processInfo.processName, "tcp_user_timeout": "20000",
+            "keepalives_idle": "10", "keepalives_interval": "3", "keepalives_count": "3",
+        ]
+        if getenv("PGCONNECT_TIMEOUT") == nil { defaults["connect_timeout"] = "5" }
+        if getenv("PGTARGETSESSIONATTRS") == nil, !isReplica { defaults["target_session_attrs"] = "primary" }
+        return defaults.merging(options) { $1 }.merging(["client_encoding": "UTF8"]) { $1 }
+    }
+}

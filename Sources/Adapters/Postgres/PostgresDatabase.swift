@@ -1,0 +1,101 @@
+public import ApusSQL
+
+/// `SQLDatabase` on PostgreSQL 13 or later, through a pool of connections with a thread each.
+///
+/// A transaction that meets a serialization failure, a deadlock or a broken connection is run again. Cancelling a call ends its
+/// statement on the server, unless the commit has been sent.
+public final class PostgresDatabase: SQLDatabase {
+    public struct Settings: Sendable {
+        /// Where the tables are: up to 63 lowercase letters, digits and `_`. `migrate` creates it. Nil: the server's `search_path`.
+        public var schema: String?
+        /// To each server, at least 1. Each `listen` has one more.
+        public var maxConnections = 10
+        /// Calls that may wait; more are `overloaded`.
+        public var maxWaiting = 10_000
+        /// How long a call may wait for a connection and for further attempts (`busy`, `conflict`), and a commit for its answer.
+        public var maxWait: Duration = .seconds(30)
+        /// How long a statement waits for a lock (`busy`), unless the server has a `lock_timeout`; and how long an unanswered
+        /// commit waits for the server to come back (`outcomeUnknown`).
+        public var busyTimeout: Duration = .seconds(5)
+        /// An unused connection is closed after this time.
+        public var maxIdle: Duration = .seconds(60)
+        /// Whether the transactions of the schema run one at a time, over all processes, and share commits, as on SQLite. Faster
+        /// where most of them would conflict; slower where they are independent, or one is long.
+        public var writesTakeTurns = false
+        /// Streaming replicas, which serve `read` whenever they have all that was committed before it began.
+        public var replicas: [PostgresAddress] = []
+        /// Set on each connection, such as `["statement_timeout": "2s"]`.
+        public var parameters: [String: String] = [:]
+
+        public init() {}
+    }
+
+    /// Of the primary, completed with what libpq has found in the environment and in files.
+    public let address: PostgresAddress
+
+    let pool: PostgresPool
+    private let replicas: PostgresReplicas
+
+    /// Connects, so that a mistake shows now. A replica may be down.
+    ///
+    /// - Throws: `SQLError`: `cannotOpen`, `permissionDenied` or `unavailable`, with the setting to check; `misuse`.
+    public init(_ address: PostgresAddress, settings: Settings = Settings()) async throws {
+        if let schema = settings.schema, schema.wholeMatch(of: /[a-z_][a-z0-9_]{0,62}/) == nil {
+            throw SQLError(.misuse, "schema: '\(schema)' is not 1 to 63 lowercase letters, digits and _")
+        }
+        guard settings.maxConnections >= 1 else { throw SQLError(.misuse, "maxConnections: must be at least 1") }
+        let pool = PostgresPool(PostgresTarget(address: address, settings: settings))
+        self.pool = pool
+        do {
+            var options = try await pool.run { $0.pq.takeOptions($0.pq.conninfo($0.handle)) }
+            options["service"] = nil
+            self.address = PostgresAddress(options: options)
+            replicas = try await PostgresReplicas(of: pool)
+        } catch {
+            pool.close()
+            throw error
+        }
+    }
+
+    public func read<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
+        if let value = try await replicas.read(body) { return value }
+        return try await pool.run { try $0.reading(body) }
+    }
+
+    public func transaction<T: Sendable>(
+        _ body: @escaping @Sendable (any SQLConnection) throws -> T
+    ) async throws -> T {
+        let inTurn = pool.target.settings.writesTakeTurns
+        return try await pool.run(.init(lane: inTurn ? .turn : .open, writes: true, shares: inTurn)) {
+            try PostgresConnection.lend($0, to: body)
+        }
+    }
+
+    public func query(_ query: SQLQuery) async throws -> [SQLRow] {
+        try await pool.run(query, .init(lane: .queries, shares: true)) { $0.rows }
+    }
+
+    @discardableResult public func execute(_ query: SQLQuery) async throws -> Int {
+        let lane: PostgresLane = pool.target.settings.writesTakeTurns ? .turn : .statements
+        return try await pool.run(query, .init(lane: lane, writes: true, shares: true)) { $0.changedRows }
+    }
+
+    public func migrate(_ migrations: [SQLMigration]) async throws {
+        let schema = pool.target.settings.schema
+        try await SQLMigration.whileOthersMigrate {
+            try await pool.run(.init(lane: .turn, writes: true)) { session in
+                // IF NOT EXISTS would need the right to create it, even where it exists.
+                if let schema, try session.run("SELECT FROM pg_namespace WHERE nspname = \(schema)").rows.isEmpty {
+                    try session.run("CREATE SCHEMA \"\(raw: schema)\"")
+                }
+                try PostgresConnection.lend(session) { try SQLMigration.apply(migrations, on: $0) }
+            }
+        }
+    }
+
+    /// Refuses what waits and what comes later (`closed`). What runs is completed; then its connection is closed.
+    public func close() {
+        pool.close()
+        replicas.close()
+    }
+}

@@ -1,0 +1,78 @@
+import ApusSQL
+import Foundation
+
+/// What the server reported: the `cause` of an `SQLError`.
+public struct PostgresError: Error, Sendable, Hashable {
+    /// Five characters, from appendix A of PostgreSQL's manual.
+    public let sqlState: String
+    /// The name of the constraint that was violated.
+    public let constraint: String?
+    /// The function of the server that raised it. Unlike the message, it is never translated.
+    let routine: String?
+
+    /// A table has changed under a prepared statement.
+    var isStalePlan: Bool { sqlState == "0A000" && routine == "RevalidateCachedQuery" }
+
+    /// Other types of parameters may fit.
+    var isAboutTypes: Bool { ["42804", "42883", "42P18", "42725", "42846"].contains(sqlState) }
+
+    var code: SQLError.Code {
+        switch (sqlState, sqlState.prefix(2)) {
+        case ("23505", _): .uniqueViolation
+        case ("23503", _): .foreignKeyViolation
+        case ("23514", _): .checkViolation
+        case ("23502", _): .notNullViolation
+        case (_, "23"), ("P0001", _): .constraintViolation
+        case ("40001", _), ("40P01", _): .conflict
+        case ("55P03", _): .busy
+        case ("57014", _): .interrupted
+        case ("25006", _): .readOnly
+        case ("42501", _): .permissionDenied
+        case ("53100", _): .full
+        case (_, "53"): .overloaded
+        case (_, "54"): .tooBig
+        case (_, "58"): .ioError
+        case ("XX001", _), ("XX002", _): .corrupt
+        case (_, "22"): .invalidValue
+        case ("42804", _): .typeMismatch
+        // Several statements in one text; the wrong number of values.
+        case ("42601", _) where routine == "exec_parse_message", ("08P01", _), (_, "25"): .misuse
+        case (_, "42"), (_, "3F"), (_, "0A"): .invalidStatement
+        default: .unknown
+        }
+    }
+}
+
+extension SQLError {
+    private static let whenFull = "raise max_connections, or lower the size of the pools"
+
+    /// libpq has no code for a failed connection, only its text.
+    private static let refusals: [(sign: String, code: Code, advice: String)] = [
+        ("password", .cannotOpen, "check the user and password in the address, PGPASSWORD or ~/.pgpass"),
+        ("too many", .unavailable, whenFull),
+        ("connection slots", .unavailable, whenFull),
+        ("pg_hba.conf", .cannotOpen, "check sslmode, and the server's pg_hba.conf"),
+        ("certificate", .cannotOpen, "check the host name, sslrootcert, sslcert and sslmode"),
+        ("does not support SSL", .cannotOpen, "check sslmode"),
+        ("permission denied for", .cannotOpen, "grant the user CONNECT on the database"),
+        ("role \"", .cannotOpen, "check the user in the address, or PGUSER"),
+        ("authentication", .cannotOpen, "check the user in the address, or PGUSER"),
+        ("does not exist", .cannotOpen, "create the database, or check its name in the address or PGDATABASE"),
+        ("service ", .cannotOpen, "check PGSERVICE and PGSERVICEFILE"),
+        ("invalid ", .cannotOpen, "check the address and the PG… variables"),
+        ("standby", .unavailable, "the address must include the primary"),
+    ]
+
+    var isServerFull: Bool { message.hasSuffix(Self.whenFull) }
+
+    init(connectingTo address: PostgresAddress, failure: String) {
+        // With sslmode=prefer a refusal is reported twice; indented lines are libpq's own advice.
+        var lines: [Substring] = []
+        for line in failure.split(separator: "\n") where !line.hasPrefix("\t") && !lines.contains(line) {
+            lines.append(line)
+        }
+        let known = failure.contains("translate host") ? nil : Self.refusals.first { failure.contains($0.sign) }
+        let advice = known?.advice ?? "check the host and port, and that the server is running"
+        self.init(known?.code ?? .unavailable, "\(address): \(lines.joined(separator: "; ")); \(advice)")
+    }
+}

@@ -1,0 +1,48 @@
+import ApusSQL
+
+/// The connection handed to one body; useless once the body has ended.
+final class PostgresConnection: SQLConnection {
+    private var session: PostgresSession?
+
+    /// - Throws: also the error of a statement that `body` has swallowed.
+    static func lend<T>(_ session: PostgresSession, to body: (any SQLConnection) throws -> T) throws -> T {
+        let connection = PostgresConnection()
+        connection.session = session
+        defer { connection.session = nil }
+        let value = try body(connection)
+        if let failure = session.failure { throw failure }
+        return value
+    }
+
+    /// Also refuses what would take the session away from its pool.
+    @discardableResult
+    static func admit(_ query: SQLQuery, afterFailure: Bool = false) throws(SQLError) -> FirstWord {
+        let first = try query.admit(afterFailure: afterFailure)
+        switch first.word {
+        case "COPY": throw SQLError(.misuse, "use insert(_:into:columns:) for COPY", sql: query.sql)
+        case "LISTEN": throw SQLError(.misuse, "use listen(to:_:) for LISTEN", sql: query.sql)
+        case "PREPARE", "DEALLOCATE", "DISCARD", "RESET":
+            throw SQLError(.misuse, "\(first.word) is not allowed on a pooled connection", sql: query.sql)
+        default: return first
+        }
+    }
+
+    func query(_ query: SQLQuery) throws -> [SQLRow] { try run(query).rows }
+
+    func execute(_ query: SQLQuery) throws -> Int { try run(query).changedRows }
+
+    func insert(_ rows: [[SQLValue]], into table: String, columns: [String]) throws {
+        guard let session else { throw SQLError.usedTooLate }
+        let command: SQLQuery = "COPY \(try SQLQuery.target(of: rows, table: table, columns: columns)) FROM STDIN"
+        try command.admit(afterFailure: session.failure != nil)
+        if !rows.isEmpty { try session.copy(rows, by: command.sql) }
+    }
+
+    private func run(_ query: SQLQuery) throws -> PostgresReply {
+        guard let session else { throw SQLError.usedTooLate }
+        let first = try Self.admit(query, afterFailure: session.failure != nil)
+        let reply = try session.run(query)
+        if first.isSchemaChange { try session.forgetStatements() }
+        return reply
+    }
+}

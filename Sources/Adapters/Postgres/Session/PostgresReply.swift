@@ -1,0 +1,84 @@
+import ApusSQL
+import Foundation
+
+/// The server's answer to one command; empty until the session has made its round trip.
+final class PostgresReply {
+    /// Of `ExecStatusType`.
+    enum Status: Int32 {
+        case copyIn = 4
+        case error = 7
+        case sync = 10
+    }
+
+    var result: LibPQ.Handle?
+    private let pq: LibPQ
+    private let sql: String?
+
+    init(_ pq: LibPQ, sql: String? = nil, result: LibPQ.Handle? = nil) {
+        (self.pq, self.sql, self.result) = (pq, sql, result)
+    }
+
+    deinit { pq.clear(result) }
+
+    var status: Status? { Status(rawValue: pq.resultStatus(result)) }
+
+    /// Such as `COMMIT` or `INSERT 0 3`.
+    var tag: String { pq.cmdStatus(result).map { String(cString: $0) } ?? "" }
+
+    var changedRows: Int {
+        let words = tag.utf8.split(separator: UInt8(ascii: " ")).map { String(Substring($0)) }
+        return ["UPDATE", "INSERT", "DELETE", "MERGE"].contains(words.first) ? words.last.flatMap { Int($0) } ?? 0 : 0
+    }
+
+    var rows: [SQLRow] {
+        let places = 0..<pq.nfields(result)
+        let columns = places.map { String(cString: pq.fname(result, $0)) }
+        return (0..<pq.ntuples(result)).map { row in SQLRow(columns: columns, values: places.map { value(row, $0) }) }
+    }
+
+    /// `unavailable` when the connection has ended with it.
+    var error: SQLError? {
+        guard status == .error else { return nil }
+        guard let state = field("C"), var message = field("M") else {
+            return SQLError(.unavailable, "the connection to the server was lost", sql: sql)
+        }
+        let cause = PostgresError(sqlState: state, constraint: field("n"), routine: field("R"))
+        // These messages quote the value, and errors end up in logs.
+        if cause.code == .invalidValue { message.replace(/(?s)".*"/, with: "…") }
+        return SQLError(field("V") == "ERROR" ? cause.code : .unavailable, message, sql: sql, cause: cause)
+    }
+
+    /// - Parameter letter: from "Error and Notice Message Fields" in PostgreSQL's manual.
+    private func field(_ letter: Unicode.Scalar) -> String? {
+        pq.resultErrorField(result, Int32(letter.value)).map { String(cString: $0) }
+    }
+
+    private func value(_ row: Int32, _ column: Int32) -> SQLValue {
+        guard pq.getisnull(result, row, column) == 0 else { return .null }
+        let start = pq.getvalue(result, row, column)
+        let bytes = UnsafeRawBufferPointer(start: start, count: Int(pq.getlength(result, row, column)))
+        var text: String { String(decoding: bytes, as: UTF8.self) }
+        switch PostgresType(rawValue: pq.ftype(result, column)) {
+        case .bool: return .integer(bytes.first == UInt8(ascii: "t") ? 1 : 0)
+        case .int2, .int4, .int8, .oid: return .integer(strtoll(start, nil, 10))
+        case .float4, .float8: return Double(text).flatMap { $0.isNaN ? nil : .real($0) } ?? .text(text)
+        case .numeric: return Self.number(text, isStored: pq.ftable(result, column) != 0)
+        case .bytea:
+            // `\x` and hexadecimal digits.
+            func digit(_ place: Int) -> UInt8 { (bytes[place] & 15) + (bytes[place] >> 6) * 9 }
+            return .blob(stride(from: 2, to: bytes.count - 1, by: 2).map { digit($0) << 4 | digit($0 + 1) })
+        default: return .text(text)
+        }
+    }
+
+    /// As SQLite has a `NUMERIC`, a sum or an average; but text where a whole or stored number would lose digits.
+    private static func number(_ text: String, isStored: Bool) -> SQLValue {
+        let parts = text.split(separator: ".")
+        if parts.count == 1 || parts[1].allSatisfy({ $0 == "0" }) {
+            return Int64(parts[0]).map(SQLValue.integer) ?? .text(text)
+        }
+        let digits = text.filter(\.isNumber).trimmingCharacters(in: ["0"]).count
+        guard let number = Double(text), !isStored || digits <= 15 else { return .text(text) }
+        return .real(number)
+    }
+}

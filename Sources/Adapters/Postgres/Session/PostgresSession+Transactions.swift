@@ -1,0 +1,84 @@
+import ApusSQL
+
+extension PostgresSession {
+    /// A transaction whose commit got no answer.
+    struct Doubt {
+        let transaction: String
+        let process: Int32
+        let run: String
+    }
+
+    enum Outcome {
+        case committed, rolledBack, unknown
+    }
+
+    /// Runs `body` on one snapshot. Its end is only queued, and travels with whatever comes next.
+    func reading<T>(_ body: (any SQLConnection) throws -> T) throws -> T {
+        try queue(command: "BEGIN")
+        isInTransaction = true
+        let value = try PostgresConnection.lend(self, to: body)
+        try queue(command: "COMMIT")
+        isInTransaction = false
+        return value
+    }
+
+    /// - Parameter inTurn: waits for the other transactions of the schema that take turns, in any process.
+    /// - Returns: the reply that will have the transaction's ID.
+    func beginWriting(inTurn: Bool) throws -> PostgresReply {
+        try queue(command: "BEGIN ISOLATION LEVEL SERIALIZABLE, READ WRITE")
+        isInTransaction = true
+        guard inTurn else { return try queue("SELECT pg_current_xact_id()") }
+        // A snapshot from before the wait would be stale. So the session takes the lock, and hands it to a new transaction.
+        let key = server.turnKey
+        try queue("SELECT pg_advisory_lock(\(key))")
+        try queue(command: "COMMIT AND CHAIN")
+        return try queue("SELECT pg_current_xact_id(), pg_advisory_xact_lock(\(key)), pg_advisory_unlock(\(key))")
+    }
+
+    func commit() throws {
+        let reply = try queue(command: "COMMIT")
+        try roundTrip()
+        isInTransaction = false
+        guard reply.tag == "COMMIT" else {
+            throw SQLError(.transactionFailed, "the server rolled the transaction back")
+        }
+    }
+
+    /// Leaves the session fit for the next transaction, or broken.
+    func rollBack() {
+        // An error in what is still queued would make the server skip the rollback.
+        if !isBroken { try? roundTrip() }
+        guard !isBroken else { return }
+        do {
+            try queue(command: "ROLLBACK")
+            try queue(command: "SELECT pg_advisory_unlock_all()")
+            try roundTrip()
+            (isInTransaction, failure) = (false, nil)
+        } catch {
+            _ = lose()
+        }
+    }
+
+    /// Nil while it has not ended.
+    func outcome(of doubt: Doubt) throws -> Outcome? {
+        let row: SQLRow
+        do {
+            row = try run("SELECT pg_xact_status(\(doubt.transaction)), current_setting('synchronous_standby_names')")
+                .rows[0]
+        } catch let error as SQLError where (error.cause as? PostgresError)?.sqlState == "22023" {
+            // The ID is "in the future": nothing of the transaction has reached this server's log.
+            return .rolledBack
+        }
+        let status: String? = try row.decode(at: 0)
+        if status == "aborted" { return .rolledBack }
+        guard server.run == doubt.run else { return .unknown }
+        // Committed here does not mean that a synchronous standby has it.
+        if status == "committed" { return try row.decode(at: 1) == "" ? .committed : .unknown }
+        try run(
+            """
+            SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+            WHERE pid = \(doubt.process) AND backend_xid = xid(CAST(\(doubt.transaction) AS xid8))
+            """)
+        return nil
+    }
+}

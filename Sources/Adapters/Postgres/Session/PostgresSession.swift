@@ -1,0 +1,120 @@
+import ApusSQL
+import Foundation
+
+/// One connection in pipeline mode: commands are queued, and `roundTrip` sends them and waits for their replies.
+///
+/// It blocks, and belongs to one thread.
+final class PostgresSession {
+    /// How often `givesUp` is asked.
+    private static let tickMilliseconds: Int32 = 10
+
+    let pq: LibPQ
+    let handle: LibPQ.Handle
+    var server = ServerFacts()
+    var statements = PreparedStatements()
+    var isInTransaction = false
+    var isListening = false
+    /// Asked while the server keeps the session waiting, with the time waited. On true, the command and the session are ended.
+    var givesUp: (Duration) -> Bool
+    /// Why the current transaction cannot go on.
+    var failure: SQLError?
+    private(set) var isBroken = false
+    private var pending: [PostgresReply] = []
+
+    /// - Throws: `SQLError`: `unavailable`, or `cannotOpen` for what needs a person.
+    init(_ target: PostgresTarget) throws {
+        pq = try LibPQ.shared.get()
+        guard let handle = pq.connect(target.address.options(isReplica: target.isReplica)) else {
+            throw SQLError(.unavailable, "no memory for a connection")
+        }
+        self.handle = handle
+        givesUp = { $0 > target.settings.maxWait }
+        guard pq.status(handle) == 0 else {
+            throw SQLError(connectingTo: target.address, failure: String(cString: pq.errorMessage(handle)))
+        }
+        // libpq would print notices, such as "already exists, skipping", to standard error.
+        _ = pq.setNoticeProcessor(handle, { _, _ in }, nil)
+        guard pq.setnonblocking(handle, 1) == 0, pq.enterPipelineMode(handle) == 1 else { throw lose() }
+        try setUp(target)
+    }
+
+    deinit { pq.finish(handle) }
+
+    var hasQueued: Bool { !pending.isEmpty }
+
+    /// Queues a command without parameters, which is not worth preparing.
+    @discardableResult
+    func queue(command: String) throws -> PostgresReply {
+        try queued(pq.sendQueryParams(handle, command, 0, nil, nil, nil, nil, 0), sql: command)
+    }
+
+    /// - Parameter status: what a `PQsend…` function returned.
+    func queued(_ status: Int32, sql: String) throws -> PostgresReply {
+        guard status == 1 else { throw lose() }
+        let reply = PostgresReply(pq, sql: sql)
+        pending.append(reply)
+        return reply
+    }
+
+    /// - Throws: the error of the first command that failed; the server skips those after it.
+    func roundTrip() throws {
+        guard hasQueued else { return }
+        defer { pending.removeAll(keepingCapacity: true) }
+        guard pq.pipelineSync(handle) == 1 else { throw lose() }
+        let began = ContinuousClock.now
+        var first: SQLError?
+        for reply in pending {
+            let error = try receive(reply, since: began)
+            first = first ?? error
+        }
+        guard PostgresReply(pq, result: try nextResult(since: began)).status == .sync else { throw lose() }
+        if let first { throw fail(first) }
+    }
+
+    /// - Returns: the error of the command, if the session outlives it.
+    func receive(_ reply: PostgresReply, since began: ContinuousClock.Instant) throws -> SQLError? {
+        reply.result = try nextResult(since: began)
+        let error = reply.error
+        if let error, error.code == .unavailable { throw lose(error) }
+        if reply.status != .copyIn { pq.clear(try nextResult(since: began)) }
+        return error
+    }
+
+    private func nextResult(since began: ContinuousClock.Instant) throws -> LibPQ.Handle? {
+        while pq.isBusy(handle) == 1 { try wait(since: began) }
+        return pq.getResult(handle)
+    }
+
+    /// Writes and reads what the socket allows, for one tick at most.
+    func wait(since began: ContinuousClock.Instant, tick: Int32 = tickMilliseconds) throws {
+        let unsent = pq.flush(handle)
+        guard unsent >= 0 else { throw lose() }
+        var socket = pollfd(fd: pq.socket(handle), events: Int16(unsent == 1 ? POLLIN | POLLOUT : POLLIN), revents: 0)
+        poll(&socket, 1, tick)
+        guard pq.consumeInput(handle) == 1 else { throw lose() }
+        guard givesUp(.now - began) else { return }
+        cancelCommand()
+        throw lose(SQLError(.unavailable, "the server did not answer in time"))
+    }
+
+    /// The request needs a new connection, which may hang; and it may arrive late, so this session takes no further command.
+    private func cancelCommand() {
+        let (pq, address) = (pq, UInt(bitPattern: pq.getCancel(handle)))
+        Thread.detachNewThread {
+            let request = LibPQ.Handle(bitPattern: address)
+            var message = [CChar](repeating: 0, count: 256)
+            _ = pq.cancel(request, &message, 256)
+            pq.freeCancel(request)
+        }
+    }
+
+    func fail(_ error: SQLError) -> SQLError {
+        failure = error
+        return error
+    }
+
+    func lose(_ error: SQLError = SQLError(.unavailable, "the connection to the server was lost")) -> SQLError {
+        isBroken = true
+        return fail(error)
+    }
+}

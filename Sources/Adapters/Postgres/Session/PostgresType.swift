@@ -1,0 +1,35 @@
+import ApusSQL
+
+/// Built-in types, by their OID in `pg_type`.
+enum PostgresType: UInt32 {
+    /// The server infers it from the statement.
+    case unspecified = 0
+    case bool = 16
+    case bytea = 17
+    case int8 = 20
+    case int2 = 21
+    case int4 = 23
+    case text = 25
+    case oid = 26
+    case float4 = 700
+    case float8 = 701
+    case numeric = 1700
+
+    /// Text is left open, so that it also serves for dates, UUIDs, JSON and exact numbers.
+    init(of value: SQLValue) {
+        switch value {
+        case .null, .text: self = .unspecified
+        case .integer: self = .int8
+        case .real: self = .float8
+        case .blob: self = .bytea
+        }
+    }
+
+    /// What to prepare a statement with, until the server accepts it: an integer may be meant for a `BOOLEAN` or a function of
+    /// 32 bits, and nothing tells the type in `$1 IS NULL`.
+    static func attempts(_ types: [PostgresType]) -> [[PostgresType]] {
+        let inferred = types.map { $0 == .int8 ? .unspecified : $0 }
+        let explicit = types.map { $0 == .unspecified ? .text : $0 }
+        return [types] + [inferred, explicit].filter { $0 != types }
+    }
+}

@@ -1,0 +1,72 @@
+import ApusPostgres
+import ApusSQL
+import Foundation
+
+/// The open database of one service at one location, whether its rows are still there or not.
+final class DataSite: Sendable, CustomStringConvertible {
+    enum Purpose {
+        case serving
+        /// An audit, a move, a backup.
+        case maintenance
+    }
+
+    /// The twelve processes of a cluster stay below half of PostgreSQL's default `max_connections`.
+    private static let maxConnections = 4
+
+    let part: ShopPart
+    let location: DataLocation
+    let purpose: Purpose
+    let database: any SQLDatabase
+    let close: @Sendable () -> Void
+
+    /// - Parameter creates: whether a missing file is created.
+    init(_ part: ShopPart, at location: DataLocation, for purpose: Purpose, creates: Bool = false) async throws {
+        (self.part, self.purpose) = (part, purpose)
+        switch location {
+        case .folder(let folder):
+            let path = folder.appending(path: part.databaseFile).path(percentEncoded: false)
+            guard creates || FileManager.default.fileExists(atPath: path) else {
+                throw DataFailure(
+                    "\(location) is not the data folder of a complete shop: it has no \(part.databaseFile)")
+            }
+            do {
+                let file = try SQLiteDatabase(path: path)
+                (self.location, database, close) = (location, file, file.close)
+            } catch {
+                throw DataFailure("cannot open the database \(path): \(error)", cause: error)
+            }
+        case .server(let address, let replicas):
+            var settings = PostgresDatabase.Settings()
+            settings.schema = part.schema
+            settings.maxConnections = Self.maxConnections
+            // New orders meet on the last page of each index, and on the rows of popular products. A move also relies on it.
+            settings.writesTakeTurns = true
+            switch purpose {
+            case .serving:
+                settings.replicas = replicas
+                settings.parameters = ["application_name": part.schema]
+            case .maintenance:
+                settings.parameters = ["statement_timeout": "0", "idle_in_transaction_session_timeout": "10min"]
+            }
+            let server = try await PostgresDatabase(address, settings: settings)
+            (self.location, database, close) = (.server(server.address), server, server.close)
+        }
+    }
+
+    var isOnServer: Bool { if case .server = location { true } else { false } }
+
+    var description: String { isOnServer ? "\(location), schema \(part.schema)" : "\(location)\(part.databaseFile)" }
+
+    func tables(_ connection: any SQLConnection) throws -> [String] {
+        try connection.query(
+            isOnServer
+                ? "SELECT tablename FROM pg_tables WHERE schemaname = \(part.schema)"
+                : "SELECT name FROM sqlite_master WHERE type = 'table' AND name NOT LIKE 'sqlite%'"
+        ).map { try $0.decode(at: 0) }
+    }
+
+    /// Whether no service has ever had data here.
+    func isVacant(_ connection: any SQLConnection) throws -> Bool {
+        try tables(connection).allSatisfy { $0 == "apus_migrations" }
+    }
+}

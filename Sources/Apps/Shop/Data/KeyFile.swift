@@ -1,0 +1,78 @@
+import ApusSQL
+import ApusStorage
+import Foundation
+
+/// The key of a service: 32 bytes that stay out of its database, so that a copy of that gives no card away.
+///
+/// Data that is not next to its key remembers the key's digest, so that no host works with another one.
+struct KeyFile: Sendable {
+    private static let length = 32
+
+    let path: String
+    private let folder: DiskFolder
+
+    init(of part: ShopPart, in folder: URL) {
+        self.folder = DiskFolder(path: folder.path(percentEncoded: false))
+        path = folder.appending(path: "\(part.rawValue).key").path(percentEncoded: false)
+    }
+
+    static func digest(_ key: [UInt8]) -> String { Secrets.digest(Base64URL.encode(key)) }
+
+    /// Nil when there is no file.
+    func read() throws -> [UInt8]? {
+        guard FileManager.default.fileExists(atPath: path) else { return nil }
+        let file = try DiskFile(path, .read)
+        guard try file.size() == Self.length else {
+            throw DataFailure("\(path) is not a key of \(Self.length) bytes; restore it from a backup")
+        }
+        return try file.read(at: 0, count: Self.length)
+    }
+
+    /// - Parameter digest: nil takes any key.
+    func read(matching digest: String?) throws -> [UInt8] {
+        let advice = "copy it from a host of this shop or from a backup, or name its folder with --keys"
+        guard let key = try read() else { throw DataFailure("there is no \(path); \(advice)") }
+        guard digest == nil || digest == Self.digest(key) else {
+            throw DataFailure("\(path) is not the key of this data; \(advice)")
+        }
+        return key
+    }
+
+    /// The key in the file, which is created first if need be (mode 0600). Of several that do so at once, one wins.
+    @discardableResult
+    func readOrCreate(_ new: [UInt8] = Secrets.randomBytes(length)) throws -> [UInt8] {
+        if let key = try read() { return key }
+        try ShopFolder.prepare(URL(filePath: folder.path), flag: "--keys")
+        let draft = try DiskFile("\(path).\(UUID().uuidString)", .replace)
+        defer { unlink(draft.path) }
+        try draft.write(new, at: 0)
+        try draft.sync()
+        // A hard link fails where a rename would replace.
+        guard link(draft.path, path) == 0 || errno == EEXIST else {
+            throw DiskError(operation: "create", path: path, number: errno)
+        }
+        try folder.sync()
+        return try read(matching: nil)
+    }
+
+    /// The key that the data of `site` is written with.
+    func key(for site: DataSite) async throws -> [UInt8] {
+        if let digest = try await site.database.read({ try site.keyDigest($0) }) { return try read(matching: digest) }
+        let own = Self.digest(try readOrCreate())
+        guard site.isOnServer else { return try read(matching: own) }
+        return try read(matching: await site.database.transaction { try site.keyDigest(orRecord: own, $0) })
+    }
+}
+
+extension DataSite {
+    func keyDigest(_ connection: any SQLConnection) throws -> String? {
+        try tables(connection).contains("shop_key") ? connection.queryValue("SELECT digest FROM shop_key") : nil
+    }
+
+    func keyDigest(orRecord digest: String, _ connection: any SQLConnection) throws -> String {
+        if let known = try keyDigest(connection) { return known }
+        try connection.execute("CREATE TABLE IF NOT EXISTS shop_key (digest TEXT NOT NULL)")
+        try connection.execute("INSERT INTO shop_key VALUES (\(digest))")
+        return digest
+    }
+}

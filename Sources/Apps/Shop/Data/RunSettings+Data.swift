@@ -1,0 +1,30 @@
+import ApusPostgres
+import ArgumentParser
+import Foundation
+
+extension RunSettings {
+    var location: DataLocation { database.map { .server($0, replicas: replicas) } ?? .folder(data) }
+    var keyFolder: URL { keys ?? data }
+
+    /// The same for another process; not as flags, which would show the passwords to every user.
+    var databaseEnvironment: [String: String] {
+        [
+            "SHOP_DATABASE": database?.secretURL, "SHOP_KEYS": keys?.path(percentEncoded: false),
+            "SHOP_REPLICAS": replicas.isEmpty ? nil : replicas.map(\.secretURL).joined(separator: " "),
+        ].compactMapValues { $0 }
+    }
+
+    mutating func read(_ flags: DatabaseOptions.Given, _ environment: [String: String]) throws {
+        if let (text, name) = Self.pick(flags.database, "--database", environment, "SHOP_DATABASE") {
+            database = try DataLocation.address(text, from: name)
+        }
+        let listed = (environment["SHOP_REPLICAS"] ?? "").split(whereSeparator: \.isWhitespace).map(String.init)
+        let (texts, name) = flags.replicas.isEmpty ? (listed, "SHOP_REPLICAS") : (flags.replicas, "--replica")
+        guard texts.isEmpty || database != nil else { throw ValidationError("\(name): a replica needs --database") }
+        replicas = try texts.map { try DataLocation.address($0, from: name) }
+        if let (text, name) = Self.pick(flags.keys, "--keys", environment, "SHOP_KEYS", exactly: true) {
+            guard !text.isEmpty else { throw ValidationError("\(name): the path of a folder is missing") }
+            keys = URL(filePath: text, directoryHint: .isDirectory)
+        }
+    }
+}

@@ -1,0 +1,76 @@
+import ApusSQL
+import Foundation
+import TestSupport
+import Testing
+
+@testable import ApusPostgres
+
+struct PostgresOpeningTests {
+    @Test func `a refusal names what to check, in one line without the password`() async throws {
+        let server = try await PostgresServer.shared
+        try await server.sql(
+            """
+            CREATE USER ada PASSWORD 'right secret'; CREATE USER bo PASSWORD 'secret' CONNECTION LIMIT 0;
+            CREATE SCHEMA theirs;
+            """)
+        let ada = server.url(as: "ada:right%20secret")
+        let cases: [(String, SQLError.Code, String)] = [
+            (server.url(as: "ada:wrong-secret"), .cannotOpen, "PGPASSWORD"),
+            (server.url("nowhere"), .cannotOpen, #""nowhere" does not exist; create the database"#),
+            (server.url(as: "bo:secret"), .unavailable, "max_connections"),
+            (server.url() + "?sslmode=require", .cannotOpen, "check sslmode"),
+            (server.url() + "?sslmode=yes", .cannotOpen, "invalid sslmode"),
+            (ada + "?pool=3", .misuse, "unknown parameter 'pool'"),
+            (server.url(as: "ada:top@secret"), .misuse, "%40"), (server.url(as: "ada:secret/top"), .misuse, "%2F"),
+            (server.url(as: "ada:100%secret"), .misuse, "%25"),
+            ("mysql://ada:secret@127.0.0.1/x?a=b", .misuse, "postgres://"),
+            ("postgres://127.0.0.1:\(try await freePorts(1)[0])", .unavailable, "that the server is running"),
+            (ada, .permissionDenied, "permission denied for database postgres"),
+        ]
+        for (address, code, words) in cases {
+            let error = try #require(await failure { try await server.open(at: address) })
+            #expect(error.code == code && error.message.contains(words), "\(error)")
+            #expect(!error.message.contains("secret") && !error.message.contains("\n"), "\(error)")
+        }
+        let foreign = try await failure { try await server.open(at: ada) { $0.schema = "theirs" } }
+        #expect(foreign?.message.contains("grant ada USAGE on the schema theirs") == true)
+        try await server.sql("ALTER SCHEMA theirs OWNER TO ada")
+        try await server.open(at: " \(ada)\r\n") { $0.schema = "theirs" }.close()
+    }
+
+    @Test func `an old server and a missing library are named`() async throws {
+        let old = try await failure { try ServerFacts.check(version: 120_022, of: PostgresAddress("host=db")) }
+        #expect(old?.message == "postgres://db: the server is PostgreSQL 12; version 13 or later is needed")
+        #expect(try await failure { try LibPQ(file: "libpq.so.0") }?.message.contains("libpq5") == true)
+    }
+
+    @Test func `an address survives the way to another process`() throws {
+        let address = try PostgresAddress(#"host=a,b port=1,2 user=zoë password='p@ss w/&=%\'' dbname=shop"#)
+        #expect(try PostgresAddress(address.secretURL) == address)
+        #expect("\(address)" == "postgres://zoë@a,b:1,2/shop")
+    }
+
+    @Test func `the certificate is checked as sslmode says`() async throws {
+        let server = try await PostgresServer()
+        for (name, text) in [
+            ("server.crt", TestCertificates.server), ("server.key", TestCertificates.serverKey),
+            ("ours.crt", TestCertificates.authority), ("other.crt", TestCertificates.stranger),
+            ("postgresql.auto.conf", "ssl = on"),
+        ] {
+            try await server.run("umask 077; cat > \(name)", input: text + "\n")
+        }
+        try await server.stop()
+        try await server.start()
+        func address(_ name: String, _ root: String) -> String {
+            "host=\(name) hostaddr=127.0.0.1 port=\(server.port) user=postgres sslmode=verify-full sslrootcert=\(server.folder)/\(root).crt"
+        }
+        let database = try await server.open(at: address("localhost", "ours"))
+        defer { database.close() }
+        #expect(try await database.number("SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()") == 1)
+        let large = String(repeating: "x", count: 8 << 20)
+        #expect(try await database.query("SELECT \(large)")[0].values == [.text(large)])
+        for wrong in [address("elsewhere", "ours"), address("localhost", "other")] {
+            #expect(try await failure { try await server.open(at: wrong) }?.message.contains("sslrootcert") == true)
+        }
+    }
+}

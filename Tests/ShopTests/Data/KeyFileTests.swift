@@ -1,0 +1,26 @@
+import Foundation
+import TestSupport
+import Testing
+
+@testable import shop
+
+struct KeyFileTests {
+    @Test func `instances that start together make one key, which only its owner may read`() async throws {
+        let folder = try TemporaryDirectory()
+        let file = KeyFile(of: .order, in: folder.url)
+        let keys = try await withThrowingTaskGroup(of: [UInt8].self) { group in
+            for _ in 0..<16 { group.addTask { try file.readOrCreate() } }
+            return try await group.reduce(into: Set<[UInt8]>()) { $0.insert($1) }
+        }
+        #expect(try keys == [file.readOrCreate()])
+        let attributes = try FileManager.default.attributesOfItem(atPath: file.path)
+        #expect((attributes[.posixPermissions] as? NSNumber)?.intValue == 0o600)
+        #expect(try FileManager.default.contentsOfDirectory(atPath: folder.path) == ["order.key"])
+    }
+
+    @Test func `a damaged key is refused`() throws {
+        let folder = try TemporaryDirectory()
+        try Data([1, 2, 3]).write(to: folder.url.appending(path: "payment.key"))
+        #expect(throws: DataFailure.self) { try KeyFile(of: .payment, in: folder.url).readOrCreate() }
+    }
+}

@@ -1,0 +1,98 @@
+import Foundation
+import TestSupport
+import Testing
+
+@testable import shop
+
+extension LiveTests {
+    /// Processes that share nothing but PostgreSQL, a control plane, and a copy of the keys.
+    struct HostsTests {
+        private let shop: String
+        private let folder: TemporaryDirectory
+
+        init() throws {
+            (shop, folder) = (try BuiltProgram.url("shop").path, try TemporaryDirectory())
+        }
+
+        @Test(.timeLimit(.minutes(5)))
+        func `orders go through both of two hosts`() async throws {
+            let hosts = [try await Namespace(.net), try await Namespace(.net)]
+            try await hosts[0].run("ip link add eth0 type veth peer name eth0 netns \(hosts[1].process)")
+            for (host, number) in zip(hosts, 1...) {
+                try await host.run("ip addr add 10.98.0.\(number)/24 dev eth0; ip link set eth0 up; ip link set lo up")
+            }
+            let (server, plane) = (try await PostgresServer(host: "10.98.0.1", in: hosts[0]), "http://10.98.0.1:2379")
+            let node = try BackgroundProgram(
+                hosts[0].entrance + [
+                    BuiltProgram.url("apus").path, "server", "--data-dir", folder.file("node"), "--listen-client-urls",
+                    plane,
+                    "--advertise-client-urls", plane,
+                ])
+            // Neither has all services, so each order crosses the wire.
+            func command(_ number: Int, _ parts: String) -> [String] {
+                hosts[number - 1].entrance + [
+                    shop, "run", "--only", "gateway,order,payment,\(parts)", "--number", "\(number)", "--data",
+                    folder.file("\(number)"),
+                    "--host", "10.98.0.\(number)", "--internal-host", "10.98.0.\(number)", "--endpoints", plane,
+                    "--database", server.url(),
+                ]
+            }
+            let first = try BackgroundProgram(command(1, "user,cart"))
+            try await first.wait(for: "order-1    http://10.98.0.1:")
+            let keyless = try await ForeignProgram(command(2, "auth,inventory")).outcome()
+            #expect(keyless.status == 1 && keyless.output.contains("payment.key; copy it from a host"), "\(keyless)")
+            try await ForeignProgram(["sh", "-c", "cp -p 1/*.key 2/"], in: folder.url).run()
+            let second = try BackgroundProgram(command(2, "auth,inventory"))
+            try await second.wait(for: "order-2      http://10.98.0.2:")
+            for number in 1...2 {
+                let journey = OpeningMessage.journey(url: "http://10.98.0.\(number):8080").replacing(
+                    "curl ", with: "curl --noproxy '*' --retry 5 ")
+                try await hosts[2 - number].run(journey)
+                try await eventually {
+                    try await server.sql("SELECT COUNT(*) FROM shop_order.orders WHERE status = 'confirmed'")
+                        == "\(number)"
+                }
+            }
+            for program in [second, first, node] { #expect(try await program.end() == 0, "\(program.output)") }
+            #expect(try await hosts[1].run("'\(shop)' audit --database \(server.url())").contains("is consistent"))
+        }
+
+        @Test(.timeLimit(.minutes(5)))
+        func `ten processes that start together migrate once, however they are told the server`() async throws {
+            let server = try await PostgresServer.shared
+            let url = try await server.newDatabase()
+            let name = try #require(URL(string: url)).lastPathComponent
+            try "[shop]\r\nhost=127.0.0.1\r\nport=\(server.port)\r\nuser=postgres\r\ndbname=\(name)\r\n"
+                .write(toFile: folder.file("services"), atomically: false, encoding: .utf8)
+            let ways = [
+                ["DATABASE_URL=\(url)"],
+                ["DATABASE_URL=", "PGSERVICEFILE=\(folder.file("services"))", "PGSERVICE=shop"],
+                [
+                    "DATABASE_URL=", "PGHOST=127.0.0.1", "PGPORT=\(server.port)", "PGUSER=postgres",
+                    "PGDATABASE=\(name)",
+                ],
+            ]
+            let programs = try (0..<10).map {
+                try BackgroundProgram(
+                    ways[$0 % 3] + [
+                        shop, "run", "--only", "inventory,payment", "--database", "postgres://", "--data",
+                        folder.file("\($0)"),
+                        "--keys", folder.file("keys"),
+                    ])
+            }
+            for program in programs { try await program.wait(for: "Part of the shop is running") }
+            #expect(
+                try await server.sql("SELECT COUNT(*) FROM shop_inventory.products", at: url)
+                    == "\(Catalogue.entries.count)")
+            let other = folder.file("other")
+            try KeyFile(of: .payment, in: URL(filePath: other)).readOrCreate()
+            try await LiveShop.expect(
+                1, "is not the key of this data", "run", "--only", "payment", "--data", other, "--database", url)
+            for command in ["run", "cluster"] {
+                try await LiveShop.expect(
+                    1, ": --database: postgres://", command, "--port", "0", "--data", other, "--database",
+                    server.url("nowhere"))
+            }
+        }
+    }
+}

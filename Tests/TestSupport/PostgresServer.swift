@@ -1,0 +1,105 @@
+import ApusPrimitives
+import Foundation
+
+/// A real PostgreSQL on a free port, in a folder of its own; both end with this value or this process.
+///
+/// It is the one on the `PATH`, else Debian's newest. The user `postgres` needs no password; all others do.
+public final class PostgresServer: Sendable {
+    /// For tests that do it no harm.
+    public static var shared: PostgresServer { get async throws { try await first.value } }
+
+    private static let first = Task { try await PostgresServer() }
+    private static let path = #"PATH=$PATH:$(ls -dv /usr/lib/postgresql/*/bin | tail -1); export LC_ALL=C"#
+
+    public let host: String
+    public let port: Int
+    public let folder: String
+    private let launcher: [String]
+    private let namespace: Namespace?
+    private let life = Pipe()
+    private let program = Locked<BackgroundProgram?>(nil)
+
+    /// - Parameters:
+    ///   - settings: lines of `postgresql.conf`.
+    ///   - primary: makes this one its streaming replica.
+    ///   - disk: the folder above its own.
+    public init(
+        _ settings: [String] = [], replicating primary: PostgresServer? = nil, host: String = "127.0.0.1",
+        in namespace: Namespace? = nil, disk: String = "/tmp"
+    ) async throws {
+        (self.host, self.namespace) = (host, namespace)
+        port = try await freePorts(1)[0]
+        folder = "\(disk)/apus-\(UUID().uuidString)"
+        // PostgreSQL refuses to run as root.
+        let user = getuid() == 0 ? ["setpriv", "--reuid=nobody", "--regid=65534", "--clear-groups"] : []
+        launcher = (namespace?.entrance ?? []) + user
+        let sweeper = ForeignProgram(words("cat; pg_ctl stop -D . -m immediate >/dev/null 2>&1 || :; rm -rf \(folder)"))
+            .process()
+        sweeper.standardInput = life
+        try sweeper.run()
+        if let primary {
+            try await run("pg_basebackup -D . -R -N -c fast -d \(primary.url())")
+        } else {
+            let initdb = "initdb -D . -U postgres -A trust -E UTF8 -N --wal-segsize=1"
+            try await run("\(initdb) --locale-provider=icu --icu-locale=en || \(initdb)")
+        }
+        let rules = ["all postgres samenet trust", "replication postgres samenet trust", "all all samenet md5"]
+        try await run("cat > pg_hba.conf", input: rules.map { "host \($0)\n" }.joined())
+        let own = [
+            "listen_addresses = '\(host)'", "port = \(port)", "unix_socket_directories = ''", "shared_buffers = 16MB",
+            "dynamic_shared_memory_type = mmap", "wal_keep_size = 64MB",
+        ]
+        try await run("cat >> postgresql.conf", input: (own + settings).joined(separator: "\n") + "\n")
+        try await start()
+    }
+
+    deinit {
+        // Killed, it would leave its shared memory behind.
+        if let program = program.withLock({ $0 }) { Task { try await program.end(SIGQUIT) } }
+        try? life.fileHandleForWriting.close()
+    }
+
+    public func url(_ database: String = "postgres", as user: String = "postgres") -> String {
+        "postgres://\(user)@\(host):\(port)/\(database)"
+    }
+
+    /// - Returns: its URL.
+    public func newDatabase() async throws -> String {
+        let name = "d\(UInt64.random(in: 0 ... .max))"
+        try await sql("CREATE DATABASE \(name)")
+        return url(name)
+    }
+
+    /// Runs statements with `psql`.
+    @discardableResult
+    public func sql(_ text: String, at address: String? = nil) async throws -> String {
+        try await run("psql -XAtq -v ON_ERROR_STOP=1 \(address ?? url())", input: text).trimmingCharacters(
+            in: .newlines)
+    }
+
+    /// Runs a shell script in its folder, as its user.
+    @discardableResult
+    public func run(_ script: String, input: String = "") async throws -> String {
+        try await ForeignProgram(words(script)).run(input: input)
+    }
+
+    public func start() async throws {
+        let started = try BackgroundProgram(words("exec postgres -D ."))
+        program.withLock { $0 = started }
+        try await started.wait(for: "ready to accept")
+    }
+
+    /// A fast shutdown.
+    public func stop() async throws { try await program.withLock { $0 }?.end(SIGINT) }
+
+    /// `kill -9` of all its processes.
+    public func kill() async throws {
+        guard let running = program.withLock({ $0 }) else { return }
+        try await run("kill -STOP \(running.id); pkill -KILL -P \(running.id) || :")
+        try await running.end(SIGKILL)
+    }
+
+    private func words(_ script: String) -> [String] {
+        launcher + ["sh", "-ec", "\(Self.path); mkdir -p -m 700 \(folder); cd \(folder); \(script)"]
+    }
+}
