@@ -62,6 +62,20 @@ import Testing
         }
     }
 
+    @Test func `a commit that waits for its standby stays invisible, and a silent server is left`() async throws {
+        let server = try await PostgresServer(["synchronous_standby_names = 'absent'"])
+        try await server.sql("SET synchronous_commit = local; CREATE TABLE items (id BIGINT)")
+        var settings = PostgresDatabase.Settings()
+        (settings.maxWait, settings.maxSilence, settings.busyTimeout) = (.seconds(3), .seconds(1), .milliseconds(300))
+        let database = try await PostgresDatabase(PostgresAddress(server.url()), settings: settings)
+        defer { database.close() }
+        async let silence = failure { try await database.query("SELECT pg_sleep(600)") }
+        #expect(
+            try await failure { try await database.execute("INSERT INTO items VALUES (1)") }?.code == .outcomeUnknown)
+        #expect(try await silence?.retry == .soon)
+        #expect(try await server.sql("SELECT COUNT(*) FROM items") == "0")
+    }
+
     @Test func `it goes on when a full disk has room again`() async throws {
         let (mounts, disk) = (try await Namespace(.mount), try TemporaryDirectory())
         defer { withExtendedLifetime(disk) {} }

@@ -21,7 +21,7 @@ struct PostgresOpeningTests {
             (server.url() + "?sslmode=require", .cannotOpen, "check sslmode"),
             (server.url() + "?sslmode=yes", .cannotOpen, "invalid sslmode"),
             (ada + "?pool=3", .misuse, "unknown parameter 'pool'"),
-            (server.url(as: "ada:top@secret"), .misuse, "%40"), (server.url(as: "ada:secret/top"), .misuse, "%2F"),
+            (server.url(as: "ada:top@secret"), .misuse, "%40"), (server.url(as: "ada:12/secret"), .misuse, "%2F"),
             (server.url(as: "ada:100%secret"), .misuse, "%25"),
             ("mysql://ada:secret@127.0.0.1/x?a=b", .misuse, "postgres://"),
             ("postgres://127.0.0.1:\(try await freePorts(1)[0])", .unavailable, "that the server is running"),

@@ -49,7 +49,9 @@ struct ServiceBench: Sendable {
         let directory = ServiceDirectory(store: store, logger: logger)
         let controls = ShopControls(store: store, allowsFaults: true, logger: logger)
         let client = PeerClient(ServiceClient(directory: directory), controls: controls)
-        let data = try await ServiceData.open(parts, at: .folder(folder.url), keys: folder.url, logger: logger)
+        var settings = RunSettings()
+        (settings.parts, settings.data) = (Set(parts), folder.url)
+        let data = try await ServiceData.open(settings, logger: logger)
         var hosts: [ShopPart: ServiceHost] = [:]
         for part in parts {
             let platform = ShopPlatform(

@@ -28,7 +28,9 @@ public struct PostgresAddress: Sendable, Hashable, CustomStringConvertible {
         }
         // An unescaped character cuts a password in two, and a half would show up in errors as host or port.
         let ports = (options["port"] ?? "").split(separator: ",")
-        guard flaw == nil, options["host"]?.contains("@") != true, ports.allSatisfy({ UInt16($0) != nil }) else {
+        guard flaw == nil, !text.contains(/:\/\/[^\/?]*\/[^?]*@/), options["host"]?.contains("@") != true,
+            ports.allSatisfy({ UInt16($0) != nil })
+        else {
             throw SQLError(
                 .misuse,
                 "the address is not of the form postgres://user:password@host:5432/database; in a password, write @ as "
@@ -48,6 +50,8 @@ public struct PostgresAddress: Sendable, Hashable, CustomStringConvertible {
         let pairs = options.map { "\($0)=\($1.addingPercentEncoding(withAllowedCharacters: .alphanumerics) ?? "")" }
         return "postgres://?" + pairs.sorted().joined(separator: "&")
     }
+
+    package var withoutPassword: PostgresAddress { PostgresAddress(options: options.filter { $0.key != "password" }) }
 
     public var description: String {
         func part(_ before: String, _ key: String, _ after: String = "") -> String {

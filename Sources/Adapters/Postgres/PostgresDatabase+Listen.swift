@@ -18,15 +18,12 @@ extension PostgresDatabase {
         guard (1...63).contains(channel.utf8.count), !channel.utf8.contains(0) else {
             throw SQLError(.misuse, "the name of a channel has 1 to 63 bytes")
         }
-        var target = pool.target
-        target.settings.maxConnections = 1
-        // The one job waits for as long as the channel is quiet.
-        let own = PostgresPool(target)
+        let own = PostgresPool(pool.target)
         defer { own.close() }
         while true {
             var events: [Event] = []
             do {
-                events = try await own.run { try self.events(of: channel, on: $0) }
+                events = try await own.run(.init(lane: .open, isPatient: true)) { try self.events(of: channel, on: $0) }
             } catch let error as SQLError where error.retry == .soon && !pool.isClosed {
                 try await Task.sleep(for: .milliseconds(250))
             }

@@ -17,6 +17,9 @@ public final class PostgresDatabase: SQLDatabase {
         /// How long a statement waits for a lock (`busy`), unless the server has a `lock_timeout`; and how long an unanswered
         /// commit waits for the server to come back (`outcomeUnknown`).
         public var busyTimeout: Duration = .seconds(5)
+        /// How long a statement may go without an answer before its connection counts as broken; migrations are exempt. Nil
+        /// leaves it to the caller's cancellation: a server that hangs cannot enforce its `statement_timeout`.
+        public var maxSilence: Duration?
         /// An unused connection is closed after this time.
         public var maxIdle: Duration = .seconds(60)
         /// Whether the transactions of the schema run one at a time, over all processes, and share commits, as on SQLite. Faster
@@ -83,7 +86,7 @@ public final class PostgresDatabase: SQLDatabase {
     public func migrate(_ migrations: [SQLMigration]) async throws {
         let schema = pool.target.settings.schema
         try await SQLMigration.whileOthersMigrate {
-            try await pool.run(.init(lane: .turn, writes: true)) { session in
+            try await pool.run(.init(lane: .turn, writes: true, isPatient: true)) { session in
                 // IF NOT EXISTS would need the right to create it, even where it exists.
                 if let schema, try session.run("SELECT FROM pg_namespace WHERE nspname = \(schema)").rows.isEmpty {
                     try session.run("CREATE SCHEMA \"\(raw: schema)\"")

@@ -22,6 +22,9 @@ struct TransferTests {
 
     @Test func `a row that does not fit stops a move, which then continues`() async throws {
         let url = try await PostgresServer.shared.newDatabase()
+        try await LiveShop.expect(1, "use `shop move`", "run", "--port", "0", "--data", data, "--database", url)
+        try await LiveShop.expect(
+            64, "begin a URL with", "move", "--from", data, "--to", url.replacing("://", with: "//"))
         let cart = try await site(.cart, data).database
         // One more than a page; SQLite stores a blob in any column, and PostgreSQL makes text of it.
         let rows = (0...TableCopy.pageRows).map { [SQLValue.text("user \($0)"), .integer(1)] }

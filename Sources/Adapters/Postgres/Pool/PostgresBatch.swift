@@ -83,6 +83,7 @@ final class PostgresBatch {
         guard waited > Self.slow else { return false }
         if lane?.isPipelined == true, let lane = lane.take() { pool.leave(lane) }
         pool.expire()
+        if let limit = pool.target.settings.maxSilence, waited > limit, !route.isPatient { return true }
         return waited > Self.worthCancelling && jobs.contains(where: \.isCancelled)
     }
 

@@ -38,6 +38,8 @@ struct PostgresJob: Sendable {
         var writes = false
         /// Whether it may run in one transaction with others of its lane.
         var shares = false
+        /// Whether it is exempt from `maxSilence`.
+        var isPatient = false
     }
 
     struct Caller: Sendable {

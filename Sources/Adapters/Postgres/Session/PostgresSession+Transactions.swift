@@ -36,6 +36,8 @@ extension PostgresSession {
     }
 
     func commit() throws {
+        isCommitting = true
+        defer { isCommitting = false }
         let reply = try queue(command: "COMMIT")
         try roundTrip()
         isInTransaction = false
@@ -77,7 +79,8 @@ extension PostgresSession {
         try run(
             """
             SELECT pg_terminate_backend(pid) FROM pg_stat_activity
-            WHERE pid = \(doubt.process) AND backend_xid = xid(CAST(\(doubt.transaction) AS xid8))
+            WHERE pid = \(doubt.process) AND state = 'idle in transaction'
+                AND backend_xid = xid(CAST(\(doubt.transaction) AS xid8))
             """)
         return nil
     }

@@ -13,6 +13,8 @@ final class PostgresSession {
     var server = ServerFacts()
     var statements = PreparedStatements()
     var isInTransaction = false
+    /// Cancelled while it waits for a synchronous standby, a commit would become visible without it.
+    var isCommitting = false
     var isListening = false
     /// Asked while the server keeps the session waiting, with the time waited. On true, the command and the session are ended.
     var givesUp: (Duration) -> Bool
@@ -93,7 +95,7 @@ final class PostgresSession {
         poll(&socket, 1, tick)
         guard pq.consumeInput(handle) == 1 else { throw lose() }
         guard givesUp(.now - began) else { return }
-        cancelCommand()
+        if !isCommitting { cancelCommand() }
         throw lose(SQLError(.unavailable, "the server did not answer in time"))
     }
 

@@ -10,13 +10,8 @@ extension Books {
         self.init()
         let sites = try await ShopSites(startingAt: location)
         defer { sites.close() }
-        var isRunning = false
-        for site in sites.all where site.part == .order && site.isOnServer {
-            // A coordinator polls, so it always has a connection.
-            isRunning = try await !site.database.query(
-                "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND application_name = \(site.part.schema)"
-            ).isEmpty
-        }
+        // A coordinator polls, so it always has a connection.
+        let isRunning = try await sites.all.first { $0.part == .order }?.clients().isEmpty == false
         try await sites.atOneMoment { try await read($0, $1) }
         if isRunning { leaveOutOpenOrders() }
     }

@@ -23,8 +23,7 @@ enum ClusterProcess {
         let plan = try await plan(settings)
         if common.database != nil {
             // A mistake is told here once, and not in twelve logs.
-            let opened = try await ServiceData.open(
-                ShopPart.stored, at: common.location, keys: common.keyFolder, logger: logger)
+            let opened = try await ServiceData.open(common, logger: logger)
             for data in opened.values { data.database.close() }
         }
         do {

@@ -13,6 +13,10 @@ enum DataLocation: Sendable, Equatable, CustomStringConvertible {
     /// - Parameter name: of the flag or variable, for errors.
     init(_ text: String, from name: String) throws {
         guard !text.isEmpty else { throw ValidationError("\(name): a folder or a postgres:// URL is missing") }
+        // A mistyped URL must not become a folder that is named after its password.
+        guard text.contains(/^[.\/]|:\/\/|=/) || !text.contains(/@|:\d+\/|^postgres(?:ql)?(?::|\/\/)/) else {
+            throw ValidationError("\(name): begin a URL with postgres://, and such a path with ./")
+        }
         self =
             text.contains(/^\s*[\w+:]+:\/|\b(?:host|dbname|service)=/)
             ? .server(try Self.address(text, from: name)) : .folder(URL(filePath: text, directoryHint: .isDirectory))

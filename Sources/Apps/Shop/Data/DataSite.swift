@@ -44,7 +44,9 @@ final class DataSite: Sendable, CustomStringConvertible {
             switch purpose {
             case .serving:
                 settings.replicas = replicas
-                settings.parameters = ["application_name": part.schema]
+                // A process that hangs while it has the turn stops the writes of all others.
+                settings.parameters = ["application_name": part.schema, "idle_in_transaction_session_timeout": "5s"]
+                settings.maxSilence = .seconds(20)
             case .maintenance:
                 settings.parameters = ["statement_timeout": "0", "idle_in_transaction_session_timeout": "10min"]
             }
@@ -56,6 +58,17 @@ final class DataSite: Sendable, CustomStringConvertible {
     var isOnServer: Bool { if case .server = location { true } else { false } }
 
     var description: String { isOnServer ? "\(location), schema \(part.schema)" : "\(location)\(part.databaseFile)" }
+
+    /// For each connection by which the service works here, whether it comes from another host than this one.
+    func clients() async throws -> [Bool] {
+        guard isOnServer else { return [] }
+        return try await database.query(
+            """
+            SELECT COALESCE(client_addr <> inet_client_addr() AND client_addr NOT IN ('127.0.0.1', '::1'), FALSE)
+            FROM pg_stat_activity WHERE datname = current_database() AND application_name = \(part.schema)
+            """
+        ).map { try $0.decode(at: 0) }
+    }
 
     func tables(_ connection: any SQLConnection) throws -> [String] {
         try connection.query(

@@ -1,4 +1,6 @@
+import ApusPostgres
 import ApusSQL
+import Foundation
 
 /// The one row that says whether a service's data is in use at a site. A site that was never part of a move has none.
 ///
@@ -47,6 +49,8 @@ extension DataSite {
 
     /// Writes the row, and puts the tables out of use.
     func park(_ tables: [String], as residence: Residence, _ connection: any SQLConnection) throws {
+        // The row may hold a password.
+        if !isOnServer { for suffix in ["", "-wal"] { chmod(description + suffix, 0o600) } }
         for table in tables {
             try connection.execute("ALTER TABLE \(raw: table) RENAME TO \(raw: Self.parked + table)")
         }
@@ -68,7 +72,7 @@ extension DataSite {
         do {
             for _ in 0..<Self.maxMoves {
                 guard let pointer = try await site.pointer(after: previous) else { return site }
-                let next = try await DataSite(part, at: DataLocation(pointer.other, from: "\(site)"), for: purpose)
+                let next = try await open(DataLocation(pointer.other, from: "\(site)"))
                 if site !== self { site.close() }
                 (site, previous) = (next, pointer)
             }
@@ -85,6 +89,18 @@ extension DataSite {
         defer { if found !== self { close() } }
         found = try await current()
         return found ?? self
+    }
+
+    private func open(_ location: DataLocation) async throws -> DataSite {
+        do {
+            return try await DataSite(part, at: location, for: purpose)
+        } catch let error as SQLError where error.code == .cannotOpen {
+            // The password may have changed since the move, and be in the environment now.
+            guard case .server(let address, _) = location,
+                let site = try? await DataSite(part, at: .server(address.withoutPassword), for: purpose)
+            else { throw SQLError(.cannotOpen, "the data has moved to \(error.message), or give --database") }
+            return site
+        }
     }
 
     /// Nil when the data is in use here.

@@ -8,16 +8,13 @@ struct ServiceData: Sendable {
     /// Empty for a service that has none.
     let key: [UInt8]
 
-    /// - Parameter keys: the folder of the key files.
     /// - Throws: `StartFailure`.
-    static func open(
-        _ parts: some Collection<ShopPart>, at location: DataLocation, keys: URL, logger: Logger
-    ) async throws -> [ShopPart: ServiceData] {
+    static func open(_ settings: RunSettings, logger: Logger) async throws -> [ShopPart: ServiceData] {
+        let location = settings.location
         var opened: [ShopPart: ServiceData] = [:]
         do {
-            for part in ShopPart.stored where parts.contains(part) {
-                let site = try await DataSite(part, at: location, for: .serving, creates: true).orWhereverItWent()
-                opened[part] = try await open(site, keys: keys, logger: logger)
+            for part in ShopPart.stored where settings.parts.contains(part) {
+                opened[part] = try await open(site(of: part, settings), keys: settings.keyFolder, logger: logger)
             }
             return opened
         } catch {
@@ -26,6 +23,26 @@ struct ServiceData: Sendable {
             let setting = if case .server = location { "--database" } else { "--data \(location)" }
             throw StartFailure(description: "\(setting): \(error.message)")
         }
+    }
+
+    /// A flag that is added or forgotten must not begin a second, empty shop.
+    private static func site(of part: ShopPart, _ settings: RunSettings) async throws -> DataSite {
+        let (folder, note) = (settings.data.path, settings.data.appending(path: "on-postgresql"))
+        let hasFile = FileManager.default.fileExists(atPath: "\(folder)/\(part.databaseFile)")
+        if settings.database == nil, !hasFile, let server = try? String(contentsOf: note, encoding: .utf8) {
+            throw DataFailure(
+                "the shop of \(folder) has its data in \(server); set --database, or choose another folder with --data")
+        }
+        let site = try await DataSite(part, at: settings.location, for: .serving, creates: true).orWhereverItWent()
+        guard site.isOnServer else { return site }
+        if hasFile, try await site.database.read({ try site.isVacant($0) }) {
+            site.close()
+            throw DataFailure(
+                "--database: \(site.location) is empty, and \(folder) has the data of a shop; use `shop move`, or choose "
+                    + "another folder with --data")
+        }
+        if !hasFile { try Data(site.location.description.utf8).write(to: note) }
+        return site
     }
 
     private static func open(_ site: DataSite, keys: URL, logger: Logger) async throws -> ServiceData {

@@ -44,7 +44,12 @@ final class ServiceDatabase: SQLDatabase {
 
     private func leave(_ used: DataSite) async throws {
         guard site.withLock({ $0 === used }) else { return }
-        let found = try await used.current()
+        let found: DataSite
+        do {
+            found = try await used.current()
+        } catch let failure as DataFailure {
+            throw SQLError(.cannotOpen, failure.description)
+        }
         guard found !== used else { return }
         site.withLock { site in
             guard site != nil else { return found }

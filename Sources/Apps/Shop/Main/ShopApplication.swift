@@ -29,8 +29,7 @@ struct ShopApplication: Sendable {
             // Whoever registered in this store ran in a process that is gone: what its ports are now, nobody knows.
             _ = try await store.delete(DeleteRangeRequest(.prefix(ServiceInstance.keyPrefix)))
         }
-        data = try await ServiceData.open(
-            settings.parts, at: settings.location, keys: settings.keyFolder, logger: logger)
+        data = try await ServiceData.open(settings, logger: logger)
         directory = ServiceDirectory(store: store, logger: logger)
         controls = ShopControls(store: store, allowsFaults: settings.allowsFaults, logger: logger)
         let client = PeerClient(ServiceClient(directory: directory), controls: controls)

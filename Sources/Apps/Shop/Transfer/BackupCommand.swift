@@ -39,6 +39,11 @@ struct BackupCommand: AsyncParsableCommand {
             try BackupFolder.copyRegistry(from: settings.data, to: draft)
             try BackupFolder(url: draft).seal(as: destination)
             print("\(rows) rows were copied to \(destination.path) and verified.")
+            if try BackupFolder.registryFiles(in: destination).isEmpty {
+                print(
+                    "Settings are not included: \(settings.data.path) has no registry. For a control plane, use `apus ctl snapshot save`."
+                )
+            }
         }
     }
 

@@ -10,7 +10,8 @@ struct MoveCommand: AsyncParsableCommand {
             Moves one service after the other. Its writes pause while its rows are copied and compared; then its running \
             instances continue at the new place. If a move is interrupted, the shop goes on; run it again to complete it.
 
-            The keys and the registry stay in the data folder.
+            The keys and the registry stay in the data folder. Running processes must be of this version, and able to \
+            use the address that is given here.
 
             Exit status: 0 if all data is at the new place; 1 if not (one line says why); 64 for an invalid flag.
 
@@ -53,6 +54,11 @@ struct MoveCommand: AsyncParsableCommand {
             for (_, move) in moves { try await move.announce() }
             for (part, move) in moves { try await run(move, of: part) }
             print("The data of all services is in \(targets.all[0].location).")
+            if case .folder(let folder) = target, try KeyFile(of: .payment, in: folder).read() == nil {
+                print(
+                    "Before you start the shop there, copy payment.key, order.key and coordination/ from its old data folder."
+                )
+            }
         }
     }
 

@@ -25,6 +25,10 @@ struct ServiceMove {
             return nil
         }
         try await target.database.read { try Self.checkRoom(at: target, for: known, $0) }
+        if !target.isOnServer, try await source.clients().contains(true) {
+            throw DataFailure(
+                "\(source.part) runs on another host, which cannot reach \(target.location); stop it there first")
+        }
         (self.source, self.target, copy) = (source, target, try await TableCopy(of: source.part))
         try await copy.checkVersion(of: source.database)
         if source.part.hasKey, digest == nil, let keys {
