@@ -31,6 +31,9 @@ public final class ChannelExecutor: TaskExecutor, @unchecked Sendable {
     private var whenOver: [UnsafeContinuation<Void, Never>] = []
     /// How many threads a wake could reach.
     private let resting = Atomic<Int>(0)
+    /// Foreign threads in `enqueue`. The runtime does not retain the executor for them, and their job may be the one that shuts it
+    /// down and frees it: so the last worker waits for them.
+    private let visitors = Atomic<Int>(0)
     private let over = Atomic<Bool>(false)
 
     /// Starts the threads. They run until `shutdown`.
@@ -64,12 +67,18 @@ public final class ChannelExecutor: TaskExecutor, @unchecked Sendable {
         let job = UnownedJob(job)
         if let worker = ExecutorThread.worker, worker.executor === self {
             worker.append(job)
-        } else if foreign.append(job) {
-            if resting.load(ordering: .sequentiallyConsistent) > 0 { wake() }
-        } else {
+        } else if !acceptForeign(job) {
             // The threads are gone. A task that prefers this executor still has to go on somewhere.
             globalConcurrentExecutor.enqueue(ExecutorJob(job))
         }
+    }
+
+    private func acceptForeign(_ job: UnownedJob) -> Bool {
+        visitors.add(1, ordering: .sequentiallyConsistent)
+        defer { visitors.subtract(1, ordering: .sequentiallyConsistent) }
+        guard foreign.append(job) else { return false }
+        if resting.load(ordering: .sequentiallyConsistent) > 0 { wake() }
+        return true
     }
 
     /// Runs what is ready, and ends the threads; returns when they have ended. A job that blocks holds it up. Tasks that
@@ -125,6 +134,7 @@ extension ChannelExecutor {
         while !foreign.closeIfEmpty() {
             if let job = foreign.popFirst() { globalConcurrentExecutor.enqueue(ExecutorJob(job)) }
         }
+        while visitors.load(ordering: .sequentiallyConsistent) > 0 { ExecutorThread.pause() }
         for continuation in waiting { continuation.resume() }
     }
 

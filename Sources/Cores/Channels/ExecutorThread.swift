@@ -52,4 +52,6 @@ enum ExecutorThread {
         worker.release()
         return nil
     }
+
+    static func pause() { usleep(50) }
 }
