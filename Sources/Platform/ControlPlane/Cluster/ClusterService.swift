@@ -147,6 +147,13 @@ struct ClusterService: Sendable {
     ///
     /// - Throws: `.unhealthy`.
     private func checkHealth(of voters: [ClusterBook.Member], without leaving: UInt64? = nil) async throws(EtcdError) {
+        guard (try? await checkActivity(of: voters, without: leaving)) == nil else { return }
+        // A leader forgets who was active once in each election period, and knows again with the next heartbeat.
+        try? await Task.sleep(for: member.settings.heartbeatInterval * 3)
+        try await checkActivity(of: voters, without: leaving)
+    }
+
+    private func checkActivity(of voters: [ClusterBook.Member], without leaving: UInt64?) async throws(EtcdError) {
         guard let peers = try? await member.node.status.raft.peers, !peers.isEmpty else { return }
         let active = voters.filter { voter in
             peers.contains { $0.id.rawValue == voter.id && ($0.isRecentlyActive || voter.id == member.id) }
