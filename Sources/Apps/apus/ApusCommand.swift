@@ -1,3 +1,4 @@
+import ApusObservability
 import ArgumentParser
 
 /// The operator's command line.
@@ -8,11 +9,15 @@ struct ApusCommand: AsyncParsableCommand {
         abstract: "The control plane of Apus: one to seven nodes that speak the etcd v3 API.",
         discussion: """
             `apus server` starts a node, with etcd's flags. `apus server --help` lists them, and shows how to start one node \
-            or three.
+            or three. `apus --version` prints the version.
             """,
         subcommands: [ServerCommand.self, CtlCommand.self, BenchCommand.self])
 
-    static func main() async { await main(words(of: CommandLine.arguments)) }
+    static func main() async {
+        let words = words(of: CommandLine.arguments)
+        // Not ArgumentParser's own flag, which would also answer `apus server --version`.
+        if words == ["--version"] { print(ApusVersion.text) } else { await main(words) }
+    }
 
     /// Installed in the place of one of etcd's programs, by a link or a copy, it does what that did.
     static func words(of arguments: [String]) -> [String] {

@@ -60,7 +60,7 @@ final class GatewayCore: Sendable {
         let report = await health.report(.readiness)
         return OwnResponse(
             status: report.httpStatus, reason: report.isUp ? "OK" : "Service Unavailable",
-            headers: [("content-type", "application/json")] + (report.isUp ? [] : [("retry-after", "1")]),
+            headers: OwnResponse.healthHeaders + (report.isUp ? [] : [("retry-after", "1")]),
             body: Array(report.json.utf8))
     }
 

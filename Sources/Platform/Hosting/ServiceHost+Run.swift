@@ -5,6 +5,7 @@ import ApusPrimitives
 import ApusRPC
 import ApusResilience
 import Foundation
+import HTTPTypes
 import Hummingbird
 import HummingbirdCore
 import Logging
@@ -110,8 +111,10 @@ extension ServiceHost {
 
 extension HealthReport {
     fileprivate var response: Response {
-        Response(
-            status: HTTPResponse.Status(code: httpStatus), headers: [.contentType: "application/json"],
+        var headers: HTTPFields = [.contentType: "application/json"]
+        if let name = HTTPField.Name(ApusVersion.headerName) { headers[name] = ApusVersion.text }
+        return Response(
+            status: HTTPResponse.Status(code: httpStatus), headers: headers,
             body: ResponseBody(byteBuffer: ByteBuffer(string: json)))
     }
 }

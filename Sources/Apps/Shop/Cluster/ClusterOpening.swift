@@ -1,8 +1,5 @@
 import ApusCoordination
-import AsyncHTTPClient
 import Foundation
-import NIOCore
-import NIOHTTP1
 import ServiceLifecycle
 
 /// Waits until every process of a cluster is ready, and prints their addresses.
@@ -36,7 +33,7 @@ struct ClusterOpening: Service {
         while true {
             try Task.checkCancellation()
             for member in plan.members where urls[member.name] == nil {
-                if let url = url(of: member), await Self.isReady(url) { urls[member.name] = url }
+                if let url = url(of: member), await HealthCommand.isReady(url) { urls[member.name] = url }
             }
             let missing = plan.members.filter { urls[$0.name] == nil }
             guard !missing.isEmpty else { return urls }
@@ -60,12 +57,6 @@ struct ClusterOpening: Service {
         let service = member.name.prefix { $0 != "-" }
         let instance = directory.instances(of: String(service)).first { $0.id == member.name }
         return instance.map { "http://\($0.host):\($0.port)" }
-    }
-
-    private static func isReady(_ url: String) async -> Bool {
-        let answer = try? await HTTPClient.shared.execute(
-            HTTPClientRequest(url: "\(url)/readyz"), timeout: .seconds(1))
-        return answer?.status == .ok
     }
 
     private func lastWords(of member: ClusterMember) -> String {

@@ -13,7 +13,9 @@ struct ClusterSettings: Sendable, Equatable {
         var flags = flags
         // Another folder than that of a shop in one process: neither takes the other's place by accident.
         if RunSettings.pick(flags.data, "", environment, "SHOP_DATA") == nil { flags.data = "shop-cluster-data" }
-        let own = environment.filter { !["SHOP_ONLY", "SHOP_INSTANCES", "SHOP_NUMBER"].contains($0.key) }
+        let own = environment.filter {
+            !["SHOP_ONLY", "SHOP_INSTANCES", "SHOP_NUMBER", "SHOP_INTERNAL_PORT"].contains($0.key)
+        }
         common = try RunSettings(flags: flags, environment: own)
         guard common.port < 65535 else {
             throw ValidationError("--port: the second gateway uses the next port; use at most 65534")

@@ -98,6 +98,19 @@ struct RunCommand: AsyncParsableCommand {
             valueName: "address"))
     var internalHost: String?
 
+    @Option(
+        help: ArgumentHelp(
+            "The HTTP port of a single service; its RPC uses the next one.",
+            discussion: "Environment: SHOP_INTERNAL_PORT. Default: 0, which picks free ones.", valueName: "number"))
+    var internalPort: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Appended to the names of the instances, such as the name of a pod.",
+            discussion: "Environment: SHOP_NAME. Default: the --internal-host, unless that is the loopback.",
+            valueName: "text"))
+    var name: String?
+
     @OptionGroup(title: "PostgreSQL")
     var database: DatabaseOptions
 
@@ -133,7 +146,7 @@ struct RunCommand: AsyncParsableCommand {
             flags: .init(
                 host: host, port: port, data: data, only: only, instances: instances, number: number,
                 logLevel: logLevel, corsOrigins: corsOrigins, controlPlane: controlPlane.given,
-                database: database.given, internalHost: internalHost),
+                database: database.given, internalHost: internalHost, internalPort: internalPort, name: name),
             environment: ProcessInfo.processInfo.environment)
     }
 }

@@ -19,6 +19,10 @@ struct RunSettings: Sendable, Equatable {
     var keys: URL?
     /// Where the services listen, and what they register.
     var internalHost = "127.0.0.1"
+    /// For HTTP, and the next one for RPC; 0 takes any free ones.
+    var internalPort = 0
+    /// Tells this process from those of other hosts.
+    var name: String?
     var parts = Set(ShopPart.allCases)
     var instances = InstancePlan()
     var logLevel = Logger.Level.notice
@@ -44,6 +48,8 @@ struct RunSettings: Sendable, Equatable {
         var controlPlane = ControlPlaneAccess.Given()
         var database = DatabaseOptions.Given()
         var internalHost: String?
+        var internalPort: String?
+        var name: String?
     }
 
     init() {}
@@ -68,18 +74,13 @@ struct RunSettings: Sendable, Equatable {
             data = URL(filePath: text, directoryHint: .isDirectory)
         }
         try read(flags.database, environment)
-        if let (text, name) = Self.pick(flags.internalHost, "--internal-host", environment, "SHOP_INTERNAL_HOST") {
-            guard text.wholeMatch(of: /[\w.:\-]{1,253}/) != nil, !["0.0.0.0", "::"].contains(text) else {
-                throw ValidationError("\(name): '\(text)' is not an address at which others can reach this host")
-            }
-            internalHost = text
-        }
         if let (text, name) = Self.pick(flags.only, "--only", environment, "SHOP_ONLY") {
             parts = try Self.parts(text, from: name)
         }
         if let (text, name) = Self.pick(flags.instances, "--instances", environment, "SHOP_INSTANCES") {
             instances = try InstancePlan(text, from: name, among: parts)
         }
+        try readPresence(flags, environment)
         controlPlane = try ControlPlaneAccess(flags: flags.controlPlane, environment: environment)
         if let (text, name) = Self.pick(flags.number, "--number", environment, "SHOP_NUMBER") {
             guard let number = Int(text), (1...999).contains(number) else {
@@ -140,15 +141,4 @@ struct RunSettings: Sendable, Equatable {
         }
         return parts
     }
-}
-
-extension RunSettings {
-    /// What the instances of a part are called in this process.
-    func names(of part: ShopPart) -> [String] {
-        guard parts.contains(part) else { return [] }
-        return (0..<instances.count(of: part)).map { "\(part.rawValue)-\(firstNumber + $0)" }
-    }
-
-    /// All instances of this process.
-    var names: [String] { ShopPart.allCases.flatMap { names(of: $0) } }
 }

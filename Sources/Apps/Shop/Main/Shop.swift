@@ -1,3 +1,4 @@
+import ApusObservability
 import ArgumentParser
 
 /// The reference order platform on Apus.
@@ -10,9 +11,10 @@ struct Shop: AsyncParsableCommand {
             `shop` alone starts all of it in one process and prints how to place an order; `shop cluster` starts it as \
             many processes. `shop audit` checks the books. `shop help run` and so on tell more.
             """,
+        version: ApusVersion.text,
         subcommands: [
             RunCommand.self, ClusterCommand.self, AuditCommand.self, MoveCommand.self, BackupCommand.self,
-            RestoreCommand.self,
+            RestoreCommand.self, HealthCommand.self,
         ],
         defaultSubcommand: RunCommand.self)
 }

@@ -36,7 +36,8 @@ struct ShopApplication: Sendable {
         var members: [ShopMember] = []
         for part in ShopPart.services where settings.parts.contains(part) {
             for name in settings.names(of: part) {
-                let instance = ShopInstance(part: part, id: name, host: settings.internalHost)
+                let instance = ShopInstance(
+                    part: part, id: name, host: settings.internalHost, port: settings.internalPort)
                 let platform = ShopPlatform(
                     instance: instance, store: store, directory: directory, client: client, stored: data[part],
                     clock: clock, logger: logger, controls: controls)

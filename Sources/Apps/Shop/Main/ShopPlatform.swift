@@ -57,7 +57,7 @@ struct ShopPlatform: Sendable {
         var settings = HostSettings()
         settings.host = instance.host
         settings.port = instance.port
-        settings.rpcPort = 0
+        settings.rpcPort = instance.port == 0 ? 0 : instance.port + 1
         let faults = controls.faults.map { FaultMiddleware(service: instance.service, desk: $0) }
         var rpc = rpc?.within(DatabaseProblems(logger: logger))
         if let faults { rpc = rpc?.within(faults) }

@@ -20,15 +20,13 @@ enum ShopProcess {
         ApusObservability.bootstrap(service: "shop", logLevel: settings.logLevel)
         let logger = Logger(label: "shop")
         if settings.parts.contains(.gateway) { try await checkAddress(settings.host, settings.port) }
-        do {
-            try await checkAddress(settings.internalHost, 0)
-        } catch {
-            throw StartFailure(description: "--internal-host: \(error)")
+        for port in settings.internalPort == 0 ? [0] : [settings.internalPort, settings.internalPort + 1] {
+            try await checkAddress(settings.internalHost, port, flags: "--internal-")
         }
         do {
             let shop = try await ShopApplication(settings, logger: logger)
             var configuration = ServiceGroupConfiguration(
-                services: shop.services + [Announcer(shop: shop, settings: settings)],
+                services: shop.services + [Announcer(shop: shop, settings: settings, logger: logger)],
                 gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
             configuration.maximumGracefulShutdownDuration = shutdownLimit
             configuration.maximumCancellationDuration = .seconds(10)
@@ -39,8 +37,10 @@ enum ShopProcess {
         }
     }
 
-    /// Looks whether the gateway will be able to listen, before anything else is begun.
-    static func checkAddress(_ host: String, _ port: Int) async throws {
+    /// Looks whether it will be possible to listen, before anything else is begun.
+    ///
+    /// - Parameter flags: how those for this host and port begin.
+    static func checkAddress(_ host: String, _ port: Int, flags: String = "--") async throws {
         do {
             let channel = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
                 .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
@@ -48,11 +48,12 @@ enum ShopProcess {
             try await channel.close()
         } catch let error as IOError where error.errnoCode == EADDRINUSE {
             throw StartFailure(
-                description: "port \(port) on \(host) is in use; choose another one with --port, or 0 for any free one")
+                description:
+                    "port \(port) on \(host) is in use; choose another one with \(flags)port, or 0 for any free one")
         } catch let error as IOError where error.errnoCode == EACCES {
-            throw StartFailure(description: "port \(port) requires privileges; choose one above 1023 with --port")
+            throw StartFailure(description: "port \(port) requires privileges; choose one above 1023 with \(flags)port")
         } catch {
-            throw StartFailure(description: "cannot listen on \(host):\(port): \(error)")
+            throw StartFailure(description: "cannot listen on \(host):\(port): \(error); see \(flags)host")
         }
     }
 }
@@ -61,10 +62,18 @@ enum ShopProcess {
 private struct Announcer: Service {
     let shop: ShopApplication
     let settings: RunSettings
+    let logger: Logger
 
     func run() async throws {
         let text = try? await cancelWhenGracefulShutdown { try await announcement() }
-        if let text { FileHandle.standardOutput.write(Data((text + "\n").utf8)) }
+        if let text {
+            FileHandle.standardOutput.write(Data((text + "\n").utf8))
+            await cancelWhenGracefulShutdown {
+                await ServiceManager.attend(logger: logger) {
+                    for loop in MultiThreadedEventLoopGroup.singleton.makeIterator() { try await loop.submit {}.get() }
+                }
+            }
+        }
         try? await gracefulShutdown()
     }
 

@@ -46,6 +46,9 @@ public final class ControlPlaneServer: Service {
     /// - Throws: the error that prevented it, `CancellationError`.
     public func waitUntilJoined() async throws { try await joined.value }
 
+    /// Returns once the node has had its turn, with or without a quorum.
+    package func pulse() async throws { _ = try await member.node.status }
+
     /// Waits until the node is created.
     var member: LocalMember {
         get async throws { try await founded.value }

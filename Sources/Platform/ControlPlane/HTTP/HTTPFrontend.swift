@@ -1,5 +1,6 @@
 import ApusEtcdAPI
 import ApusGRPC
+import ApusObservability
 import ApusPrimitives
 import NIOCore
 import NIOHTTP1
@@ -57,6 +58,7 @@ final class HTTPFrontend: Sendable {
         }
         let path = request.path.hasPrefix("/v3beta/") ? "/v3/" + request.path.dropFirst(8) : request.path
         if let gateway, path.hasPrefix("/v3/") { return try await gateway.answer(request, path, replier) }
+        replier.headers.add(name: ApusVersion.headerName, value: ApusVersion.text)
         try await replier.send(await page(request, path))
     }
 

@@ -1,3 +1,4 @@
+import ApusObservability
 import ApusRPC
 import ApusResilience
 
@@ -68,8 +69,9 @@ struct OwnResponse: Sendable {
         .unavailable(
             "The gateway has reached its connection limit.", policy: "max-connections", retryAfter: .seconds(1)))
     static let noContent = OwnResponse(status: 204, reason: "No Content", body: [])
+    static let healthHeaders = [("content-type", "application/json"), (ApusVersion.headerName, ApusVersion.text)]
     static let alive = OwnResponse(
-        status: 200, reason: "OK", headers: [("content-type", "application/json")],
+        status: 200, reason: "OK", headers: healthHeaders,
         body: Array(#"{"status":"up","checks":[]}"#.utf8))
 
     static func methodNotAllowed(_ allowed: [String]) -> OwnResponse {

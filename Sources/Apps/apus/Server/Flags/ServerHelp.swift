@@ -1,9 +1,12 @@
+import ApusObservability
+
 /// What `apus server --help` prints.
 enum ServerHelp {
     /// Scripts look for the first line, which is etcd's.
     static let version = """
         etcd Version: 3.5.1
         Served by: apus server
+        Apus Version: \(ApusVersion.text)
         """
 
     static let text = introduction + flags() + more

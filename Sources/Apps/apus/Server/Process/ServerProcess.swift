@@ -73,10 +73,8 @@ private struct Announcer: Service {
         if (try? await cancelWhenGracefulShutdown({ try await server.waitUntilJoined() })) != nil {
             // Etcd's words: scripts and test containers wait for them.
             logger.info("ready to serve client requests")
-            do throws(ServiceManager.Failure) {
-                try ServiceManager.tellReady(at: ProcessInfo.processInfo.environment["NOTIFY_SOCKET"])
-            } catch {
-                logger.error("cannot notify systemd that this node is ready", metadata: ["reason": "\(error)"])
+            await cancelWhenGracefulShutdown {
+                await ServiceManager.attend(logger: logger) { try await server.pulse() }
             }
         }
         try? await gracefulShutdown()

@@ -1,0 +1,44 @@
+import ArgumentParser
+
+extension RunSettings {
+    /// What the instances of a part are called in this process.
+    func names(of part: ShopPart) -> [String] {
+        guard parts.contains(part) else { return [] }
+        // Two hosts share no lock that would keep them from using the same number.
+        let process =
+            name
+            ?? (["127.0.0.1", "::1", "localhost"].contains(internalHost) ? nil : internalHost.replacing(":", with: "."))
+        return (0..<instances.count(of: part)).map {
+            "\(part.rawValue)-\(firstNumber + $0)" + (process.map { "-\($0)" } ?? "")
+        }
+    }
+
+    /// All instances of this process.
+    var names: [String] { ShopPart.allCases.flatMap { names(of: $0) } }
+
+    /// How others know and reach the instances; after `parts` and `instances`.
+    mutating func readPresence(_ flags: Given, _ environment: [String: String]) throws {
+        if let (text, name) = Self.pick(flags.internalHost, "--internal-host", environment, "SHOP_INTERNAL_HOST") {
+            guard text.wholeMatch(of: /[A-Za-z0-9_.:\-]{1,253}/) != nil, !["0.0.0.0", "::"].contains(text) else {
+                throw ValidationError("\(name): '\(text)' is not an address at which others can reach this host")
+            }
+            internalHost = text
+        }
+        if let (text, name) = Self.pick(flags.internalPort, "--internal-port", environment, "SHOP_INTERNAL_PORT") {
+            guard let number = Int(text), (0..<65535).contains(number) else {
+                throw ValidationError("\(name): '\(text)' is not a port; use 0 (any free one) to 65534")
+            }
+            guard number == 0 || ShopPart.services.flatMap(names).count <= 1 else {
+                throw ValidationError("\(name): port \(text) fits one instance of one service; set --only")
+            }
+            internalPort = number
+        }
+        if let (text, source) = Self.pick(flags.name, "--name", environment, "SHOP_NAME") {
+            guard text.wholeMatch(of: /[A-Za-z0-9_.\-]{1,63}/) != nil else {
+                throw ValidationError(
+                    "\(source): '\(text)' is not 1 to 63 letters, digits, dots, dashes and underscores")
+            }
+            name = text
+        }
+    }
+}
