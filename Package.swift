@@ -308,7 +308,7 @@ house.tests(
     using: [
         .argumentParser, .asyncHTTPClient, .crypto, .hummingbird, .jwtKit, .lifecycle, .logging, .nioCore, .nioHTTP1,
         .nioPosix,
-    ], except: ["Released"])
+    ], except: ["Released", "Install/manifests.py"])
 house.preloaded("AttackClock")
 house.program(
     "Attack", product: "attack", on: ["Primitives", "Resilience", "KV", "GRPC", "EtcdAPI"],

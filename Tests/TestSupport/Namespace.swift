@@ -11,14 +11,15 @@ public final class Namespace: Sendable {
     public let entrance: [String]
     private let life = Pipe()
 
-    public init(_ kind: Kind) async throws {
-        let keeper = ForeignProgram(["unshare", "--\(kind)", "cat"]).process()
+    public init(_ kinds: Kind...) async throws {
+        let flags = kinds.map { "--\($0)" }
+        let keeper = ForeignProgram(["unshare"] + flags + ["cat"]).process()
         keeper.standardInput = life
         try keeper.run()
         process = keeper.processIdentifier
-        entrance = ["nsenter", "--\(kind)", "--target", "\(process)"]
+        entrance = ["nsenter"] + flags + ["--target", "\(process)"]
         try await eventually {
-            guard keeper.isRunning else { throw ForeignProgram.Failed(description: "unshare --\(kind) needs root") }
+            guard keeper.isRunning else { throw ForeignProgram.Failed(description: "unshare needs root") }
             return (try? String(contentsOfFile: "/proc/\(process)/comm", encoding: .utf8)) == "cat\n"
         }
     }

@@ -31,19 +31,19 @@ extension LiveTests {
             // Neither has all services, so each order crosses the wire.
             func command(_ number: Int, _ parts: String) -> [String] {
                 hosts[number - 1].entrance + [
-                    shop, "run", "--only", "gateway,order,payment,\(parts)", "--number", "\(number)", "--data",
+                    shop, "run", "--only", "gateway,order,payment,\(parts)", "--data",
                     folder.file("\(number)"),
                     "--host", "10.98.0.\(number)", "--internal-host", "10.98.0.\(number)", "--endpoints", plane,
                     "--database", server.url(),
                 ]
             }
             let first = try BackgroundProgram(command(1, "user,cart"))
-            try await first.wait(for: "order-1    http://10.98.0.1:")
+            try await first.wait(for: "order-1-10.98.0.1    http://10.98.0.1:")
             let keyless = try await ForeignProgram(command(2, "auth,inventory")).outcome()
             #expect(keyless.status == 1 && keyless.output.contains("payment.key; copy it from a host"), "\(keyless)")
             try await ForeignProgram(["sh", "-c", "cp -p 1/*.key 2/"], in: folder.url).run()
             let second = try BackgroundProgram(command(2, "auth,inventory"))
-            try await second.wait(for: "order-2      http://10.98.0.2:")
+            try await second.wait(for: "order-1-10.98.0.2      http://10.98.0.2:")
             for number in 1...2 {
                 let journey = OpeningMessage.journey(url: "http://10.98.0.\(number):8080").replacing(
                     "curl ", with: "curl --noproxy '*' --retry 5 ")

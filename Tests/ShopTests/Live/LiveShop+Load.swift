@@ -5,34 +5,16 @@ import TestSupport
 import Testing
 
 extension LiveShop {
-    /// Customers order while `body` runs; then what they were promised is checked.
-    ///
-    /// - Returns: as `Record.check`.
+    /// As `Shopper.crowd`.
     @discardableResult
     func underLoad(
         of count: Int, seed: UInt64, _ body: (Record, inout SeededRandom) async throws -> Void
     ) async throws -> [String: Int] {
-        var random = SeededRandom(seed: seed)
-        let (client, record) = (HTTPClient(eventLoopGroupProvider: .singleton), Record())
         do {
-            try await Operator(of: self, client: client).makeSignUpCheap()
-            var customers: [Customer] = []
-            for number in 1...count { customers.append(try await Customer("load-\(number)", client: client, url: url)) }
-            try await withThrowingTaskGroup(of: Void.self) { group in
-                for customer in customers {
-                    let shopper = Shopper(customer: customer, record: record, random: random.split())
-                    group.addTask { try await shopper.shop() }
-                }
-                try await body(record, &random)
-                record.finish()
-                try await group.waitForAll()
-            }
-            let outcomes = try await record.check(customers, "seed \(seed)")
-            try await client.shutdown()
-            return outcomes
+            let settings = try Operator(of: self, client: .shared).url
+            return try await Shopper.crowd(of: count, at: Doors([url]), settings: settings, seed: seed, body)
         } catch {
-            try await client.shutdown()
-            throw Failure(description: "seed \(seed): \(error)\n\(log)")
+            throw Failure(description: "\(error)\n\(log)")
         }
     }
 

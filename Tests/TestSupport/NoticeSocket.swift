@@ -1,13 +1,13 @@
 import Foundation
 
 /// The socket at which systemd hears from a service of `Type=notify`.
-final class NoticeSocket {
+public final class NoticeSocket {
     /// As `NOTIFY_SOCKET` has it.
-    let name: String
+    public let name: String
     private let descriptor: Int32
 
     /// - Parameter name: a path, or `@` and a name in the abstract namespace.
-    init(_ name: String) throws {
+    public init(_ name: String) throws {
         self.name = name
         descriptor = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue), 0)
         var address = sockaddr_un()
@@ -22,7 +22,7 @@ final class NoticeSocket {
     }
 
     /// What was said next; nil when nothing was.
-    func next() -> String? {
+    public func next() -> String? {
         var bytes = [UInt8](repeating: 0, count: 4_096)
         let count = recv(descriptor, &bytes, bytes.count, 0)
         return count < 0 ? nil : String(decoding: bytes.prefix(count), as: UTF8.self)

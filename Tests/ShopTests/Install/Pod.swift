@@ -1,0 +1,130 @@
+import ApusChannels
+import ApusPrimitives
+import AsyncHTTPClient
+import Foundation
+import Logging
+import NIOCore
+import NIOHTTP1
+import ServiceLifecycle
+import TestSupport
+import Testing
+
+@testable import shop
+
+/// A container as a kubelet runs it: with its own network, volumes and user, on a read-only root, restarted and probed.
+final class Pod: Sendable {
+    private static let spawner = Spawner()
+
+    let name: String
+    let address: String
+    let workload: Workload
+    private let sandbox: Namespace
+    private let launcher: [String]
+    private let keeper: MemberKeeper
+    private let supervisor: ServiceGroup
+    private let board = ClusterBoard { _ in }
+    private let state = Locked((readySince: ContinuousClock.Instant?.none, isTerminating: false, hasEnded: false))
+
+    /// - Parameters:
+    ///   - image: the folder of the programs.
+    ///   - disk: holds the logs, a folder for each secret, and the volumes by the name of their pod.
+    ///   - secrets: by `name/key`.
+    init(
+        _ name: String, of workload: Workload, at address: String, image: String, disk: String,
+        secrets: [String: String]
+    ) async throws {
+        (self.name, self.workload, self.address, sandbox) = (name, workload, address, try await Namespace(.net, .mount))
+        let link = "pod\(sandbox.process)"
+        try await ForeignProgram([
+            "sh", "-ec",
+            "ip link add \(link) type veth peer name eth0 netns \(sandbox.process); ip link set \(link) master pods up",
+        ]).run()
+        try await sandbox.run("ip addr add \(address)/24 dev eth0; ip link set eth0 up; ip link set lo up")
+        try await sandbox.run(Self.mounts(of: workload, pod: name, image: image, disk: disk))
+        let fields = secrets.merging(["metadata.name": name, "status.podIP": address]) { $1 }
+        let variables = workload.environment.map { "\($0)=\(fields[String($1.dropFirst(2).dropLast())] ?? $1)" }
+        let user = ["setpriv", "--reuid=\(workload.user)", "--regid=\(workload.user)", "--clear-groups"]
+        launcher = sandbox.entrance + user + ["env", "-i", "PATH=/run/image:/usr/bin:/bin"] + variables
+        // A container that ends during its preStop hook is not started again.
+        let command = ["sh", "-c", #"[ -e /run/terminating ] || exec "$@""#, "sh"] + workload.command
+        let member = ClusterMember(
+            name: name, kind: .service, program: "/usr/bin/env", arguments: launcher + command, environment: [:],
+            url: nil)
+        keeper = MemberKeeper(member, log: "\(disk)/\(name).log", spawner: Self.spawner, board: board)
+        supervisor = ServiceGroup(services: [keeper], logger: Logger(label: name))
+    }
+
+    private static func mounts(of workload: Workload, pod: String, image: String, disk: String) throws -> String {
+        var lines = [
+            "mount -t tmpfs none /run", "mount -m --bind '\(image)' /run/image",
+            "mount -t tmpfs -o mode=755 none /var/lib",
+        ]
+        for mount in workload.mounts {
+            let volume = "\(disk)/\(mount.secret ?? "\(pod)/\(mount.name)")"
+            try FileManager.default.createDirectory(atPath: volume, withIntermediateDirectories: true)
+            for (name, text) in mount.files {
+                try text.write(toFile: "\(volume)/\(name)", atomically: true, encoding: .utf8)
+            }
+            lines += [
+                "chown -R \(workload.user) \(volume)",
+                "mount -m --bind -o \(mount.readOnly == true ? "ro" : "rw") \(volume) \(mount.mountPath)",
+            ]
+        }
+        return (lines + ["mount -o remount,bind,ro /"]).joined(separator: "\n")
+    }
+
+    /// Ready for as long as a rollout asks.
+    var isAvailable: Bool {
+        state.withLock { $0.readySince.map { .now - $0 >= .seconds(workload.minReadySeconds) } ?? false }
+    }
+
+    /// How often its container has ended by itself.
+    var restarts: Int { board.entry(of: name)?.ends ?? 0 }
+
+    /// Cancelling it kills the container.
+    func run() async throws {
+        defer { state.withLock { $0.hasEnded = true } }
+        async let _ = probe()
+        try await supervisor.run()
+    }
+
+    /// - Throws: `NeverHeld` where Kubernetes would have killed it.
+    func terminate() async throws {
+        let began = ContinuousClock.now
+        state.withLock { $0.isTerminating = true }
+        try await sandbox.run("touch /run/terminating")
+        if let hook = workload.preStop { try await ForeignProgram(launcher + hook).run() }
+        await supervisor.triggerGracefulShutdown()
+        try await eventually(within: .seconds(workload.graceSeconds) - (.now - began)) {
+            state.withLock { $0.hasEnded }
+        }
+    }
+
+    /// As when its node loses power: nobody is told, not even by a reset.
+    func unplug() async throws {
+        state.withLock { $0.isTerminating = true }
+        try await sandbox.run("ip link set eth0 down")
+    }
+
+    private func probe() async throws {
+        try await watch(workload.startupProbe, isFatal: true) { $0 > 0 }
+        async let _ = watch(workload.livenessProbe, isFatal: true) { _ in true }
+        try await watch(workload.readinessProbe, isFatal: false) { failures in
+            state.withLock { $0.readySince = failures == 0 ? $0.readySince ?? .now : nil }
+            return true
+        }
+    }
+
+    private func watch(_ probe: Workload.Probe, isFatal: Bool, while goesOn: (_ failures: Int) -> Bool) async throws {
+        let period = Ticker(every: .seconds(probe.periodSeconds))
+        defer { period.stop() }
+        var failures = 0
+        repeat {
+            _ = try await period.ticks.receive()
+            let request = HTTPClientRequest(url: "http://\(address):\(probe.port)\(probe.path)")
+            let answer = try? await HTTPClient.shared.execute(request, timeout: .seconds(probe.timeoutSeconds))
+            failures = answer?.status == .ok || state.withLock { $0.isTerminating } ? 0 : failures + 1
+            try #require(!isFatal || failures < probe.failureThreshold, "\(name) would be killed for \(probe.path)")
+        } while goesOn(failures)
+    }
+}

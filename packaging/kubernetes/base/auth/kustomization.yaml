@@ -1,0 +1,3 @@
+bases: [../templates/stored]
+nameSuffix: -auth
+commonLabels: {app.kubernetes.io/component: auth}

@@ -1,0 +1,3 @@
+bases: [../templates/stored]
+nameSuffix: -cart
+commonLabels: {app.kubernetes.io/component: cart}

@@ -1,0 +1,2 @@
+resources: [stateful-set.yaml]
+configMapGenerator: [{name: member, files: [member.sh]}]

@@ -1,0 +1,3 @@
+bases: [../templates/part]
+nameSuffix: -dashboard
+commonLabels: {app.kubernetes.io/component: dashboard}

@@ -1,0 +1,4 @@
+bases: [../templates/part]
+nameSuffix: -gateway
+commonLabels: {app.kubernetes.io/component: gateway}
+patchesStrategicMerge: [front.yaml]

@@ -1,0 +1,3 @@
+bases: [../templates/stored]
+nameSuffix: -inventory
+commonLabels: {app.kubernetes.io/component: inventory}

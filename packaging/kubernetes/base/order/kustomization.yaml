@@ -1,0 +1,3 @@
+bases: [../templates/keyed]
+nameSuffix: -order
+commonLabels: {app.kubernetes.io/component: order}

@@ -1,0 +1,3 @@
+bases: [../templates/keyed]
+nameSuffix: -payment
+commonLabels: {app.kubernetes.io/component: payment}

@@ -1,0 +1,2 @@
+bases: [../stored]
+patchesStrategicMerge: [keys.yaml]

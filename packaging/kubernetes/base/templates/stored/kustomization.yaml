@@ -1,0 +1,2 @@
+bases: [../part]
+patchesStrategicMerge: [database.yaml]

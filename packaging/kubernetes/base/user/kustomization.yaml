@@ -1,0 +1,3 @@
+bases: [../templates/stored]
+nameSuffix: -user
+commonLabels: {app.kubernetes.io/component: user}

@@ -1,0 +1,6 @@
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: settings}
+data:
+  FOUNDERS: "1"
+  SHOP_ENDPOINTS: http://control-plane-0.control-plane:2379
