@@ -21,7 +21,7 @@ SOAK_SECONDS ?= 240
 # How long the thread sanitizer watches.
 TSAN_SECONDS ?= 20
 
-.PHONY: help run run-cluster test prove attack simulate resilience-figures tsan bench bench-channels bench-grpc bench-kv bench-log bench-orders bench-raft bench-resilience bench-rpc bench-sql smoke soak format lint tidy clean
+.PHONY: help run run-cluster package test prove attack simulate resilience-figures tsan bench bench-channels bench-grpc bench-kv bench-log bench-orders bench-raft bench-resilience bench-rpc bench-sql smoke soak format lint tidy clean
 
 help:
 	@echo 'make run      build and start the order platform;  PORT=8080 DATA=shop-data CONFIGURATION=debug'
@@ -49,6 +49,10 @@ run-cluster:
 	scripts/build --configuration $(CONFIGURATION) --product shop
 	@exec "$$(swift build --configuration $(CONFIGURATION) --show-bin-path)/shop" cluster --port $(PORT) \
 		--data "$(if $(filter file,$(origin DATA)),shop-cluster-data,$(DATA))"
+
+package:
+	@scripts/prepare
+	scripts/package
 
 test:
 	@scripts/prepare test
