@@ -21,13 +21,15 @@ SOAK_SECONDS ?= 240
 # How long the thread sanitizer watches.
 TSAN_SECONDS ?= 20
 
-.PHONY: help run run-cluster package test prove attack simulate resilience-figures tsan bench bench-channels bench-grpc bench-kv bench-log bench-orders bench-raft bench-resilience bench-rpc bench-sql smoke soak format lint tidy clean
+.PHONY: help run run-cluster package test prove prove-package attack simulate resilience-figures tsan bench bench-channels bench-grpc bench-kv bench-log bench-orders bench-raft bench-resilience bench-rpc bench-sql smoke soak format lint tidy clean
 
 help:
 	@echo 'make run      build and start the order platform;  PORT=8080 DATA=shop-data CONFIGURATION=debug'
 	@echo 'make run-cluster  the same as 19 processes: three control-plane nodes, two of each service;  PORT=8080 (and 8081) DATA=shop-cluster-data'
+	@echo 'make package  a Debian package and an archive of apus and shop, in dist/'
 	@echo 'make test     build and run every test, with a slice of the long searches'
 	@echo 'make prove    the same with all of each search, planted bugs, 100,000 Raft clusters and a long attack;  takes hours'
+	@echo 'make prove-package  the part of it that tries the package, its units, the image, and Apus as a dependency, as root'
 	@echo 'make simulate  run Raft clusters with faults, from seeds 1 to SEEDS=2000'
 	@echo 'make attack   attack three members of the control plane, as root;  ATTACK_SECONDS=300 SEED=1'
 	@echo 'make resilience-figures  simulate overload and faults with the policies and without'
@@ -51,13 +53,14 @@ run-cluster:
 		--data "$(if $(filter file,$(origin DATA)),shop-cluster-data,$(DATA))"
 
 package:
-	@scripts/prepare
+	@scripts/prepare package
 	scripts/package
 
 test:
 	@scripts/prepare test
 	scripts/build --build-tests
 	@scripts/test
+	@Tests/Packaging/units.py
 
 # What only long searches find; APUS_SEED=7 does one seed of each again.
 prove:
@@ -65,6 +68,14 @@ prove:
 	scripts/build --build-tests
 	@APUS_PROVE=1 scripts/test
 	scripts/simulate $(if $(APUS_SEED),--seed $(APUS_SEED),--seeds $(PROVE_SEEDS))
+	$(MAKE) prove-package
+
+prove-package: package
+	@scripts/prepare prove
+	Tests/Packaging/units.py
+	Tests/Packaging/deb.py
+	Tests/Packaging/image.py
+	Tests/Packaging/dependency.py
 
 simulate:
 	@scripts/prepare
@@ -156,4 +167,4 @@ tidy:
 	scripts/tidy
 
 clean:
-	rm -rf .build .build-tsan
+	rm -rf .build .build-tsan dist
