@@ -20,7 +20,7 @@ import Testing
             process.environment = ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("ETCD") }
             process.standardOutput = output
             process.standardError = errors
-            try process.run()
+            try process.start()
         }
 
         /// Its status, and its lines on standard error.

@@ -45,7 +45,7 @@ import Testing
         process.arguments = ["ctl", endpoints, "watch", "-i"]
         process.standardInput = input
         process.standardOutput = try FileHandle(forWritingTo: URL(filePath: path))
-        try process.run()
+        try process.start()
         defer { process.terminate() }
         try input.fileHandleForWriting.write(contentsOf: Data("watch k\nprogress\nwatch j\n".utf8))
         for key in ["k", "j"] {
@@ -100,7 +100,7 @@ import Testing
         process.standardInput = stdin
         process.standardOutput = stdout
         process.standardError = withErrors ? stdout : FileHandle.nullDevice
-        try process.run()
+        try process.start()
         try stdin.fileHandleForWriting.write(contentsOf: Data(input.utf8))
         try stdin.fileHandleForWriting.close()
         let bytes = try stdout.fileHandleForReading.readToEnd() ?? Data()

@@ -20,7 +20,7 @@ import Testing
         process.arguments = arguments
         process.standardOutput = output
         process.standardError = output
-        try process.run()
+        try process.start()
         return process
     }
 

@@ -19,7 +19,7 @@ enum Program {
         process.standardOutput = output
         process.standardError = output
         process.standardInput = FileHandle.nullDevice
-        try process.run()
+        try process.start()
         do {
             try await eventually(within: limit) { !process.isRunning }
         } catch {

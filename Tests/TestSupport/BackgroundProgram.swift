@@ -11,7 +11,7 @@ public final class BackgroundProgram: Sendable {
         try Data().write(to: folder.url.appending(path: "output"))
         let output = FileHandle(forWritingAtPath: folder.file("output"))
         (process.standardInput, process.standardOutput, process.standardError) = (FileHandle.nullDevice, output, output)
-        try process.run()
+        try process.start()
     }
 
     deinit { if isRunning { kill(id, SIGKILL) } }

@@ -45,7 +45,7 @@ public final class EtcdProcess: Sendable {
         process.standardInput = FileHandle.nullDevice
         // What is set for the tests is not for the servers.
         process.environment = ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("ETCD") }
-        try process.run()
+        try process.start()
         self.process.withLock { $0 = process }
     }
 

@@ -36,7 +36,7 @@ public struct ForeignProgram: Sendable {
         let words = environment + ["timeout", "300", "go", "build", "-o", program, "."]
         let build = ForeignProgram(words, in: tests.appending(path: folder))
         let process = build.process()
-        try process.run()
+        try process.start()
         process.waitUntilExit()
         guard process.terminationStatus == 0 else { throw Failed(description: "go build of Tests/\(folder) failed") }
         return program
@@ -76,7 +76,7 @@ public struct ForeignProgram: Sendable {
         process.standardError = output
         try await withCheckedThrowingContinuation { (continuation: CheckedContinuation<Void, any Error>) in
             process.terminationHandler = { _ in continuation.resume() }
-            do { try process.run() } catch { continuation.resume(throwing: error) }
+            do { try process.start() } catch { continuation.resume(throwing: error) }
         }
         // Not all of it need be text.
         let bytes = try Data(contentsOf: files.url.appending(path: "output"))
@@ -90,7 +90,7 @@ public struct ForeignProgram: Sendable {
         let (process, input, output) = (process(), Pipe(), Pipe())
         process.standardInput = input
         process.standardOutput = output
-        try process.run()
+        try process.start()
         defer { try? input.fileHandleForWriting.close() }
         let text = Locked("")
         output.fileHandleForReading.readabilityHandler = { handle in

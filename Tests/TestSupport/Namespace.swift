@@ -15,7 +15,7 @@ public final class Namespace: Sendable {
         let flags = kinds.map { "--\($0)" }
         let keeper = ForeignProgram(["unshare"] + flags + ["cat"]).process()
         keeper.standardInput = life
-        try keeper.run()
+        try keeper.start()
         process = keeper.processIdentifier
         entrance = ["nsenter"] + flags + ["--target", "\(process)"]
         try await eventually {

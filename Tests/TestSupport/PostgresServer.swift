@@ -36,7 +36,7 @@ public final class PostgresServer: Sendable {
         let sweeper = ForeignProgram(words("cat; pg_ctl stop -D . -m immediate >/dev/null 2>&1 || :; rm -rf \(folder)"))
             .process()
         sweeper.standardInput = life
-        try sweeper.run()
+        try sweeper.start()
         if let primary {
             try await run("pg_basebackup -D . -R -N -c fast -d \(primary.url())")
         } else {

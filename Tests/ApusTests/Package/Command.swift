@@ -20,7 +20,7 @@ final class Command {
         process.standardInput = FileHandle.nullDevice
         process.standardOutput = try Self.file(folder.file("output"))
         process.standardError = try Self.file(folder.file("errors"))
-        try process.run()
+        try process.start()
     }
 
     private static func file(_ path: String) throws -> FileHandle {

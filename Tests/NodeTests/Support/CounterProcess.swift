@@ -34,7 +34,7 @@ final class CounterProcess: Sendable {
         process.standardOutput = output
         process.standardError = output
         process.standardInput = FileHandle.nullDevice
-        try process.run()
+        try process.start()
         self.process.withLock { $0 = process }
     }
 

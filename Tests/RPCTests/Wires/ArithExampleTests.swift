@@ -24,7 +24,7 @@ import Testing
         process.standardInput = FileHandle.nullDevice
         process.standardOutput = FileHandle(forWritingAtPath: path)
         process.standardError = process.standardOutput
-        try process.run()
+        try process.start()
         try await eventually(within: .seconds(150)) { !process.isRunning }
         let text = try String(contentsOfFile: path, encoding: .utf8)
         guard process.terminationStatus == 0 else { throw Failed(description: "\(arguments): \(text)") }
@@ -41,7 +41,7 @@ import Testing
         ]) { $1 }
         process.standardOutput = FileHandle.nullDevice
         process.standardError = FileHandle.nullDevice
-        try process.run()
+        try process.start()
         defer { if process.isRunning { process.terminate() } }
         for port in ports {
             try await eventually {

@@ -78,6 +78,8 @@ final class Pod: Sendable {
         state.withLock { $0.readySince.map { .now - $0 >= .seconds(workload.minReadySeconds) } ?? false }
     }
 
+    var hasStarted: Bool { board.entry(of: name) != nil }
+
     /// How often its container has ended by itself.
     var restarts: Int { board.entry(of: name)?.ends ?? 0 }
 

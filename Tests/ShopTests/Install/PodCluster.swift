@@ -116,6 +116,8 @@ final class PodCluster {
             secrets: ["shop-database/url": database.url()])
         slots.append((pod, ordinal, Task { try await pod.run() }))
         try publish()
+        // One at a time, for the reason given at `Process.start`.
+        try await eventually { pod.hasStarted }
     }
 
     private func settle() async throws {

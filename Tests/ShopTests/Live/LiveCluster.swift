@@ -23,7 +23,7 @@ final class LiveCluster: Sendable {
         process.standardOutput = FileHandle(forWritingAtPath: folder.file("out"))
         process.standardError = FileHandle(forWritingAtPath: folder.file("log"))
         process.standardInput = FileHandle.nullDevice
-        try process.run()
+        try process.start()
         self.process.withLock { $0 = process }
         try await eventually(within: .seconds(180)) {
             guard self.isRunning else { throw Failure(description: "the cluster ended: \(self.log)") }

@@ -44,7 +44,7 @@ final class LiveShop: Sendable {
         try errors?.seekToEnd()
         process.standardError = errors
         process.standardInput = FileHandle.nullDevice
-        try process.run()
+        try process.start()
         self.process.withLock { $0 = process }
         starts.withLock { $0 += 1 }
     }
@@ -140,7 +140,7 @@ final class LiveShop: Sendable {
         process.standardOutput = output
         process.standardError = output
         process.standardInput = FileHandle.nullDevice
-        try process.run()
+        try process.start()
         try await eventually(within: .seconds(60)) { !process.isRunning }
         return (process.terminationStatus, try String(contentsOfFile: path, encoding: .utf8))
     }
