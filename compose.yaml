@@ -86,11 +86,11 @@ services:
 
   gateway-1:
     <<: *shop
-    environment: {<<: *settings, SHOP_ONLY: gateway, SHOP_NAME: gateway-1}
+    environment: {<<: *settings, SHOP_ONLY: gateway, SHOP_NUMBER: "1"}
     ports: ["127.0.0.1:8080:8080"]
   gateway-2:
     <<: *shop
-    environment: {<<: *settings, SHOP_ONLY: gateway, SHOP_NAME: gateway-2}
+    environment: {<<: *settings, SHOP_ONLY: gateway, SHOP_NUMBER: "2"}
     ports: ["127.0.0.1:8081:8080"]
 
 volumes:

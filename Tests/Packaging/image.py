@@ -50,7 +50,9 @@ class Image:
                 run(*inside(base), "git", "config", "--system", "--add", *setting.split("=", 1))
                 folders.add("{0}:{0}".format(setting.removeprefix("url.").partition(".insteadof")[0]))
         self.adopt(base, "swift", f"{PATH}:/opt/swift/usr/bin")
-        return ["--build-arg=SWIFT_IMAGE=localhost/swift", *(f"--volume={folder}:ro" for folder in folders)]
+        # buildah 1.28 skips a stage that only the default of an ARG names.
+        return ["--build-arg=ARCHIVE=source", "--build-arg=SWIFT_IMAGE=localhost/swift",
+                *(f"--volume={folder}:ro" for folder in folders)]
 
     def megabytes(self):
         run(*self.buildah, "push", "--compression-format=gzip", "apus", f"oci:{self.work}/pushed")
