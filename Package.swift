@@ -301,7 +301,8 @@ house.tests(
 house.tests(
     "Shop",
     on: [
-        "shop", "apus", "Primitives", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC", "Hosting",
+        "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
+        "Hosting",
         "Gateway", "Transactions",
     ],
     support: ["TestSupport"],

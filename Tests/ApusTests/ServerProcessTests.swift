@@ -165,6 +165,17 @@ import Testing
             "--listen-peer-urls", "http://127.0.0.1:0", "--log-outputs", folder.file("log2"),
         ]).end()
         #expect(second.status == 1)
-        #expect(second.lines.last?.contains("address already in use: one of \(url)") == true, "\(second.lines)")
+        #expect(
+            second.lines.last?.contains("--listen-client-urls: address already in use: \(url)") == true,
+            "\(second.lines)")
+        #expect(!FileManager.default.fileExists(atPath: folder.file("other")))
+    }
+
+    @Test func `a data folder that cannot be made is named, also by a single letter`() async throws {
+        let (program, any) = (try BuiltProgram.url("apus").path, "http://127.0.0.1:0")
+        let words = [program, "server", "--data-dir", "x", "--listen-client-urls", any, "--listen-peer-urls", any]
+        let (status, output) = try await ForeignProgram(words, in: URL(filePath: "/proc")).outcome()
+        #expect(
+            status == 1 && output.contains("--data-dir: cannot create or write the data folder x: create"), "\(output)")
     }
 }

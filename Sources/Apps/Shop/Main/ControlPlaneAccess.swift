@@ -93,14 +93,20 @@ struct ControlPlaneAccess: Sendable, Equatable {
     private func tls() throws -> TLSConfiguration? {
         guard authority != nil || certificate != nil else { return nil }
         var tls = TLSConfiguration.makeClientConfiguration()
-        do {
-            if let authority { tls.trustRoots = .certificates(try NIOSSLCertificate.fromPEMFile(authority)) }
-            if let certificate, let key {
-                tls.certificateChain = try NIOSSLCertificate.fromPEMFile(certificate).map { .certificate($0) }
-                tls.privateKey = .privateKey(try NIOSSLPrivateKey(file: key, format: .pem))
+        func read<T>(_ flag: String, _ path: String, _ parse: (String) throws -> T) throws -> T {
+            guard let value = try? parse(path) else {
+                throw StartFailure(description: "\(flag): \(path) is missing, unreadable, or not such a PEM file")
             }
-        } catch {
-            throw StartFailure(description: "cannot read the certificates for the control plane: \(error)")
+            return value
+        }
+        if let authority {
+            tls.trustRoots = .certificates(try read("--cacert", authority, NIOSSLCertificate.fromPEMFile))
+        }
+        if let certificate, let key {
+            tls.certificateChain = try read("--cert", certificate, NIOSSLCertificate.fromPEMFile).map {
+                .certificate($0)
+            }
+            tls.privateKey = .privateKey(try read("--key", key) { try NIOSSLPrivateKey(file: $0, format: .pem) })
         }
         return tls
     }

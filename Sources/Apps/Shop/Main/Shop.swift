@@ -17,4 +17,17 @@ struct Shop: AsyncParsableCommand {
             RestoreCommand.self, HealthCommand.self,
         ],
         defaultSubcommand: RunCommand.self)
+
+    static func main() async {
+        do {
+            var command = try parseAsRoot()
+            if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }
+        } catch  where exitCode(for: error) == .validationFailure {
+            // Without the usage: a service manager shows the last line.
+            StandardError.print("shop: \(message(for: error))")
+            exit(withError: ExitCode.validationFailure)
+        } catch {
+            exit(withError: error)
+        }
+    }
 }

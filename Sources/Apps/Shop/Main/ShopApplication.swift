@@ -19,10 +19,11 @@ struct ShopApplication: Sendable {
 
     /// Opens what is in the data folder and builds every part.
     init(_ settings: RunSettings, clock: WallClock = .system, logger: Logger) async throws {
+        let remote = try settings.controlPlane?.openStore(logger: logger)
         try ShopFolder.prepare(settings.data)
-        if let controlPlane = settings.controlPlane {
+        if let remote {
             tenancy = try await FolderTenancy(settings.data, instances: settings.names)
-            store = try controlPlane.openStore(logger: logger)
+            store = remote
         } else {
             tenancy = nil
             store = try ShopFolder.openStore(settings.data)

@@ -26,8 +26,13 @@ struct DataFolder {
 
     /// Creates the folder of the log, in a way that etcd cannot use it. Must precede the member file.
     func found() throws {
-        try FileManager.default.createDirectory(
-            atPath: logPath, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
+        do {
+            try FileManager.default.createDirectory(
+                atPath: logPath, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
+        } catch let error as CocoaError {
+            throw DiskError(
+                operation: "create", path: logPath, number: (error.underlying as? POSIXError)?.code.rawValue ?? EIO)
+        }
         guard Self.isMissing(guardPath) else { return }
         let file = try DiskFile(guardPath, .replace)
         try file.write(Array(Self.guardText.utf8), at: 0)
@@ -77,7 +82,10 @@ struct DataFolder {
                 )
             }
         }
-        let above = (path as NSString).deletingLastPathComponent
+        // NSString traps on a path of one letter.
+        let above =
+            path.hasPrefix("/") || path.split(separator: "/").count > 1
+            ? (path as NSString).deletingLastPathComponent : ""
         let inner = names.filter { $0 != Self.logName }.map { "\(path)/\($0)" }
         for near in inner + [above.isEmpty ? "." : above] where DataFolder(path: near).hasMember {
             throw ControlPlaneError(

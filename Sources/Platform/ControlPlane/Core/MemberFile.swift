@@ -44,7 +44,8 @@ enum MemberFile {
             try folder.sync()
         } catch {
             // The folder above may be somebody else's.
-            throw ControlPlaneError(.badData, "cannot create or write the data folder \(folder)", cause: error)
+            throw ControlPlaneError(
+                .badData, "--data-dir: cannot create or write the data folder \(folder)", cause: error)
         }
     }
 }

@@ -33,7 +33,7 @@ extension SQLiteDatabase {
             try source.close()
             try flush(partial)
             try FileManager.default.moveItem(atPath: partial, toPath: destination)
-            try flush((destination as NSString).deletingLastPathComponent)
+            try flush(URL(filePath: destination).deletingLastPathComponent().path)
         } catch {
             try? FileManager.default.removeItem(atPath: partial)
             throw error
@@ -43,7 +43,7 @@ extension SQLiteDatabase {
 
 /// Waits until the file or folder at `path` is on the disk.
 private func flush(_ path: String) throws {
-    let descriptor = open(path.isEmpty ? "." : path, O_RDONLY)
+    let descriptor = open(path, O_RDONLY)
     guard descriptor >= 0 else { throw SQLError(.ioError, "cannot open \(path) to flush it") }
     defer { close(descriptor) }
     guard fsync(descriptor) == 0 else { throw SQLError(.ioError, "cannot flush \(path)") }

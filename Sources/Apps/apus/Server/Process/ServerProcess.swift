@@ -25,6 +25,7 @@ enum ServerProcess {
         }
         do {
             let server = try ControlPlaneServer(options.settings(), logger: logger)
+            try options.checkPorts()
             var configuration = ServiceGroupConfiguration(
                 services: [
                     .init(
