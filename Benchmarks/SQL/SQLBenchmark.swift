@@ -22,7 +22,9 @@ struct SQLBenchmark {
                     return calls
                 }
             }
-            return try await group.reduce(0, +)
+            var sum = 0
+            for try await calls in group { sum += calls }
+            return sum
         }
         print("rate=\(calls / seconds)")
     }

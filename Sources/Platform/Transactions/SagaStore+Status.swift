@@ -3,10 +3,8 @@ import Foundation
 
 extension SagaStore {
     func status(of id: String, known: Set<String>, at now: Int64) async throws -> SagaStatus? {
-        try await database.read { connection in
-            try connection.queryOne("SELECT * FROM apus_sagas WHERE id = \(id)").map {
-                try SagaStatus($0, known: known, at: now)
-            }
+        try await database.query("SELECT * FROM apus_sagas WHERE id = \(id)").first.map {
+            try SagaStatus($0, known: known, at: now)
         }
     }
 

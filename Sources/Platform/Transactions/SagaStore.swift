@@ -11,6 +11,7 @@ struct ClaimedSaga: Sendable {
 /// its claim expires, or never (the largest number) once it has ended or is stuck.
 struct SagaStore: Sendable {
     static let never = Int64.max
+    private static let maxListLength = 32
 
     let database: any SQLDatabase
     /// The instance, the same after a restart.
@@ -59,7 +60,7 @@ struct SagaStore: Sendable {
                 ORDER BY due_at_ms LIMIT \(limit + active.count)
                 """)
             let ids = try due.map { try $0.decode("id", as: String.self) }.filter { !active.contains($0) }
-            let claimed = try ids.prefix(limit).compactMap { try claim($0, until: expiry, in: connection) }
+            let claimed = try claim(ids.prefix(limit), until: expiry, in: connection)
             if ids.count > limit { return (claimed, now) }
             let next: Int64? = try connection.queryValue(
                 """
@@ -71,13 +72,26 @@ struct SagaStore: Sendable {
         }
     }
 
-    private func claim(_ id: String, until expiry: Int64, in connection: any SQLConnection) throws -> ClaimedSaga? {
-        let row = try connection.queryOne(
-            """
-            UPDATE apus_sagas SET owner = \(owner), run = \(run), token = token + 1, due_at_ms = \(expiry)
-            WHERE id = \(id) RETURNING *
-            """)
-        guard let row else { return nil }
+    private func claim(_ ids: ArraySlice<String>, until expiry: Int64, in connection: any SQLConnection) throws
+        -> [ClaimedSaga]
+    {
+        try Self.lists(of: ids).flatMap { ids in
+            let rows = try connection.query(
+                """
+                UPDATE apus_sagas SET owner = \(owner), run = \(run), token = token + 1, due_at_ms = \(expiry)
+                WHERE id IN (\(list: ids)) RETURNING *
+                """)
+            return try rows.compactMap { try claimed($0, in: connection) }
+                .sorted { ids.firstIndex(of: $0.record.id) ?? 0 < ids.firstIndex(of: $1.record.id) ?? 0 }
+        }
+    }
+
+    /// Each length of a list is a prepared statement of its own.
+    private static func lists(of ids: ArraySlice<String>) -> [ArraySlice<String>] {
+        stride(from: 0, to: ids.count, by: maxListLength).map { ids.dropFirst($0).prefix(maxListLength) }
+    }
+
+    private func claimed(_ row: SQLRow, in connection: any SQLConnection) throws -> ClaimedSaga? {
         do {
             return ClaimedSaga(record: try SagaRecord(row), fencingToken: try row.decode("token"))
         } catch {
@@ -87,7 +101,7 @@ struct SagaStore: Sendable {
                 """
                 UPDATE apus_sagas SET phase = 'stuck', error = \(message), owner = NULL, run = NULL,
                     due_at_ms = \(Self.never)
-                WHERE id = \(id)
+                WHERE id = \(row["id"])
                 """)
             return nil
         }
@@ -124,8 +138,12 @@ struct SagaStore: Sendable {
 
     /// Puts off the expiry of these claims. Others of this run were committed without an answer, and are left to expire.
     func renew(_ ids: [String], until expiry: Int64) async throws {
-        try await database.execute(
-            "UPDATE apus_sagas SET due_at_ms = \(expiry) WHERE run = \(run) AND id IN (\(list: ids))")
+        try await database.transaction { connection in
+            for ids in Self.lists(of: ids[...]) {
+                try connection.execute(
+                    "UPDATE apus_sagas SET due_at_ms = \(expiry) WHERE run = \(run) AND id IN (\(list: ids))")
+            }
+        }
     }
 
     /// Gives up the claims of this run, so that another may go on at once.

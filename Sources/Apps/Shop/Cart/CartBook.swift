@@ -5,13 +5,19 @@ struct CartBook {
     let connection: any SQLConnection
     let userID: String
 
-    func load() throws -> Cart {
-        let version: Int64? = try connection.queryValue("SELECT version FROM carts WHERE user_id = \(userID)")
-        let rows = try connection.query(
-            """
-            SELECT product_id, quantity FROM cart_lines WHERE user_id = \(userID) ORDER BY position, product_id
-            """)
-        return Cart(version: version ?? 0, lines: try rows.map(Self.line))
+    func load() throws -> Cart { try Self.cart(connection.query(Self.query(of: userID))) }
+
+    static func query(of userID: String) -> SQLQuery {
+        """
+        SELECT version, product_id, quantity FROM carts LEFT JOIN cart_lines USING (user_id)
+        WHERE carts.user_id = \(userID) ORDER BY position, product_id
+        """
+    }
+
+    static func cart(_ rows: [SQLRow]) throws -> Cart {
+        Cart(
+            version: try rows.first?.decode("version") ?? 0,
+            lines: try rows.filter { $0["product_id"] != .null }.map(line))
     }
 
     static func line(_ row: SQLRow) throws -> Cart.Line {

@@ -44,7 +44,7 @@ struct CartStore: Sendable {
     ]
 
     func cart(of userID: String) async throws -> Cart {
-        try await database.read { try CartBook(connection: $0, userID: userID).load() }
+        try CartBook.cart(await database.query(CartBook.query(of: userID)))
     }
 
     enum AddOutcome: Hashable, Sendable {

@@ -46,6 +46,8 @@ final class DataSite: Sendable, CustomStringConvertible {
                 settings.replicas = replicas
                 // A process that hangs while it has the turn stops the writes of all others.
                 settings.parameters = ["application_name": part.schema, "idle_in_transaction_session_timeout": "5s"]
+                // Its statements all go by an index, and planning them anew would take longer than running them.
+                settings.parameters["plan_cache_mode"] = "force_generic_plan"
                 settings.maxSilence = .seconds(20)
             case .maintenance:
                 settings.parameters = ["statement_timeout": "0", "idle_in_transaction_session_timeout": "10min"]

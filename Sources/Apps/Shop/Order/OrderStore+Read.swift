@@ -3,15 +3,11 @@ import ApusSQL
 extension OrderStore {
     /// - Returns: nil when there is no such order, or it is another user's.
     func order(_ id: String, of user: String) async throws -> Order? {
-        try await database.read { connection in
-            let rows = try connection.query(
-                "SELECT * FROM orders WHERE id = \(id) AND user_id = \(user)")
-            return try Self.orders(rows, in: connection).first
-        }
+        try Self.order(await database.query(Self.withLines(where: "id = \(id) AND user_id = \(user)")))
     }
 
     func order(of user: String, key: IdempotencyKey) async throws -> (order: Order, fingerprint: [UInt8])? {
-        try await database.read { try Self.find(user: user, key: key, in: $0) }
+        try Self.attempt(await database.query(Self.withLines(of: user, key: key)))
     }
 
     /// The user's orders, newest first, older than the order `before`.
@@ -50,27 +46,45 @@ extension OrderStore {
     static func find(
         user: String, key: IdempotencyKey, in connection: any SQLConnection
     ) throws -> (order: Order, fingerprint: [UInt8])? {
-        let rows = try connection.query(
-            "SELECT * FROM orders WHERE user_id = \(user) AND idempotency_key = \(key.text)")
-        guard let order = try orders(rows, in: connection).first else { return nil }
-        return (order, try rows[0].decode("fingerprint"))
+        try attempt(connection.query(withLines(of: user, key: key)))
+    }
+
+    /// A row for each line of one order.
+    private static func withLines(where condition: SQLQuery) -> SQLQuery {
+        """
+        SELECT orders.*, product_id, name, unit_price, quantity, order_lines.total AS line_total
+        FROM orders LEFT JOIN order_lines ON order_id = id WHERE \(condition) ORDER BY position
+        """
+    }
+
+    private static func withLines(of user: String, key: IdempotencyKey) -> SQLQuery {
+        withLines(where: "user_id = \(user) AND idempotency_key = \(key.text)")
+    }
+
+    private static func attempt(_ rows: [SQLRow]) throws -> (order: Order, fingerprint: [UInt8])? {
+        try order(rows).map { ($0, try rows[0].decode("fingerprint")) }
+    }
+
+    private static func order(_ rows: [SQLRow]) throws -> Order? {
+        try rows.first.map { try order($0, lines: rows.filter { $0["product_id"] != .null }) }
     }
 
     private static func orders(_ rows: [SQLRow], in connection: any SQLConnection) throws -> [Order] {
         let ids = try rows.map { try $0.decode("id", as: String.self) }
         guard !ids.isEmpty else { return [] }
-        var lines: [String: [OrderLine]] = [:]
         let lineRows = try connection.query(
-            "SELECT * FROM order_lines WHERE order_id IN (\(list: ids)) ORDER BY order_id, position")
-        for row in lineRows {
-            lines[try row.decode("order_id"), default: []].append(try line(row))
-        }
-        return try zip(rows, ids).map { row, id in
-            Order(
-                id: id, userID: try row.decode("user_id"), status: try status(row), reason: try row.decode("reason"),
-                total: try row.decode("total"), currency: try row.decode("currency"), lines: lines[id] ?? [],
-                createdAt: try row.decode("created_at"))
-        }
+            "SELECT *, total AS line_total FROM order_lines WHERE order_id IN (\(list: ids)) ORDER BY order_id, position"
+        )
+        let lines = Dictionary(grouping: lineRows) { $0["order_id"] }
+        return try rows.map { try order($0, lines: lines[$0["id"]] ?? []) }
+    }
+
+    private static func order(_ row: SQLRow, lines: [SQLRow]) throws -> Order {
+        Order(
+            id: try row.decode("id"), userID: try row.decode("user_id"), status: try status(row),
+            reason: try row.decode("reason"),
+            total: try row.decode("total"), currency: try row.decode("currency"), lines: try lines.map(line),
+            createdAt: try row.decode("created_at"))
     }
 
     private static func status(_ row: SQLRow) throws -> Order.Status {
@@ -85,6 +99,6 @@ extension OrderStore {
         OrderLine(
             productID: try row.decode("product_id"), name: try row.decode("name"),
             unitPrice: try row.decode("unit_price"), quantity: try row.decode("quantity"),
-            total: try row.decode("total"))
+            total: try row.decode("line_total"))
     }
 }

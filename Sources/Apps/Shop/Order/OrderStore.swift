@@ -80,14 +80,11 @@ struct OrderStore: Sendable {
 
     /// Ends the order as sold. Doing it twice is doing it once; an order that was cancelled stays so.
     func confirm(_ id: String, at now: Int64) async throws {
-        try await database.transaction { connection in
-            let changed = try connection.execute(
-                """
-                UPDATE orders SET status = 'confirmed', reason = NULL, ended_at = \(now)
-                WHERE id = \(id) AND status = 'pending'
-                """)
-            if changed == 0 { try Self.expect(.confirmed, id, in: connection) }
-        }
+        let changed = try await database.execute(
+            "UPDATE orders SET status = 'confirmed', reason = NULL, ended_at = \(now) WHERE id = \(id) AND status = 'pending'"
+        )
+        // An end is final, so it can be read afterwards.
+        if changed == 0 { try await database.read { try Self.expect(.confirmed, id, in: $0) } }
     }
 
     /// Ends the order as not sold, for the reason noted before, else for `reason`.
