@@ -13,7 +13,13 @@ enum PostgresLane: Int, CaseIterable {
     case turn
 
     /// The connections that serve it at a time.
-    var width: Int { self == .open ? .max : 1 }
+    var width: Int {
+        switch self {
+        case .open: .max
+        case .queries: 2
+        case .statements, .turn: 1
+        }
+    }
 
     var isPipelined: Bool { self == .queries || self == .statements }
 }
