@@ -18,7 +18,7 @@ COPY dist/*.tar.gz /src/dist/
 FROM ${ARCHIVE} AS unpacked
 RUN mkdir /apus && tar -xzf /src/dist/*.tar.gz --strip-components=1 -C /apus
 
-FROM ${BASE_IMAGE} AS apus
+FROM ${BASE_IMAGE} AS system
 # A new volume takes its owner from the folder that it is mounted on.
 RUN apt-get update \
     && apt-get install -y --no-install-recommends ca-certificates libpq5 libsqlite3-0 \
@@ -26,12 +26,22 @@ RUN apt-get update \
     && groupadd --gid 65532 apus \
     && useradd --no-log-init --uid 65532 --gid 65532 --home-dir /var/lib/apus --shell /usr/sbin/nologin apus \
     && install -d -o 65532 -g 65532 /var/lib/apus /var/lib/apus-keys
+# Nobody installs, logs in or administers here. The list of packages stays, for scanners.
+RUN cd /usr && rm -rf bin/apt* bin/dpkg* bin/gpgv bin/localedef bin/openssl bin/perl* bin/*bash sbin/* lib/apt \
+    lib/*/gconv lib/*/libapt* lib/*/libdb-* lib/*/libext2fs* lib/*/libsemanage* lib/*/libsepol* lib/*/perl* lib/*/security \
+    share/bash-completion share/doc/*/changelog* share/locale share/man share/perl* share/zoneinfo/right \
+    /var/cache/* /var/lib/dpkg/info /var/log/* \
+    && find bin -type f -perm /6000 -delete
+
+# A new first layer, so that what was deleted is not shipped.
+FROM scratch AS apus
+COPY --from=system / /
 COPY --from=unpacked /apus/bin/ /usr/bin/
 COPY --from=unpacked /apus/share/doc/apus/ /usr/share/doc/apus/
 USER 65532:65532
 WORKDIR /var/lib/apus
 VOLUME /var/lib/apus
-ENV SHOP_HOST=0.0.0.0 SHOP_DATA=/var/lib/apus/shop
+ENV PATH=/usr/bin:/bin SHOP_HOST=0.0.0.0 SHOP_DATA=/var/lib/apus/shop
 EXPOSE 8080 2379 2380
 HEALTHCHECK --interval=5s --timeout=5s --start-period=30s CMD ["shop", "health"]
 CMD ["shop", "run"]
