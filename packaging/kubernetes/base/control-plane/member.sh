@@ -11,7 +11,7 @@ own=$(peer_url "$ETCD_NAME")
 
 is_founder() { [ "${ETCD_NAME##*-}" -lt "$FOUNDERS" ]; }
 has_data() { [ -e "$ETCD_DATA_DIR/identity" ]; }
-ctl() { apus ctl --endpoints "$SHOP_ENDPOINTS" --dial-timeout 2s --command-timeout 3s "$@"; }
+ctl() { apus ctl --endpoints "$SHOP_ENDPOINTS,http://$stateful_set:2379" --dial-timeout 2s --command-timeout 3s "$@"; }
 
 # Sets $row to "ID, status, name, peer URL, client URL, is learner", or to nothing if this pod is no member.
 look() {
@@ -31,8 +31,7 @@ found() {
 
 join() {
     # The cluster takes one learner at a time.
-    until remove && added=$(ctl member add "$ETCD_NAME" --learner --peer-urls "$own"); do sleep 1; done
-    rm -rf "$ETCD_DATA_DIR"
+    until remove && rm -rf "$ETCD_DATA_DIR" && added=$(ctl member add "$ETCD_NAME" --learner --peer-urls "$own"); do sleep 1; done
     ETCD_INITIAL_CLUSTER=$(echo "$added" | sed -n 's/^ETCD_INITIAL_CLUSTER="\(.*\)"$/\1/p')
     export ETCD_INITIAL_CLUSTER ETCD_INITIAL_CLUSTER_STATE=existing
 }
@@ -56,6 +55,10 @@ start)
     exec apus server --initial-advertise-peer-urls "$own" --advertise-client-urls "${own%:*}:2379"
     ;;
 leave)
-    is_founder || for _ in 1 2 3 4 5; do remove && break || sleep 1; done
+    end=$(($(date +%s) + 40))
+    until is_founder || remove; do
+        [ "$(date +%s)" -lt $end ] || { echo "$ETCD_NAME is still a member: use apus ctl member remove" >&2 && exit 1; }
+        sleep 1
+    done
     ;;
 esac
