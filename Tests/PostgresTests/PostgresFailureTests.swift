@@ -66,10 +66,12 @@ import Testing
         let server = try await PostgresServer(["synchronous_standby_names = 'absent'"])
         try await server.sql("SET synchronous_commit = local; CREATE TABLE items (id BIGINT)")
         var settings = PostgresDatabase.Settings()
-        (settings.maxWait, settings.maxSilence, settings.busyTimeout) = (.seconds(3), .seconds(1), .milliseconds(300))
+        (settings.maxWait, settings.busyTimeout) = (.seconds(5), .milliseconds(300))
         let database = try await PostgresDatabase(PostgresAddress(server.url()), settings: settings)
-        defer { database.close() }
-        async let silence = failure { try await database.query("SELECT pg_sleep(600)") }
+        settings.maxSilence = .seconds(1)
+        let hasty = try await PostgresDatabase(PostgresAddress(server.url()), settings: settings)
+        defer { for each in [database, hasty] { each.close() } }
+        async let silence = failure { try await hasty.query("SELECT pg_sleep(600)") }
         #expect(
             try await failure { try await database.execute("INSERT INTO items VALUES (1)") }?.code == .outcomeUnknown)
         #expect(try await silence?.retry == .soon)

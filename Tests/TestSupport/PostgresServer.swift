@@ -96,6 +96,8 @@ public final class PostgresServer: Sendable {
     public func kill() async throws {
         guard let running = program.withLock({ $0 }) else { return }
         try await run("kill -STOP \(running.id); pkill -KILL -P \(running.id) || :")
+        // One that is still dying has the shared memory, and would keep the next start out.
+        try await eventually { try await run("ps -o state= --ppid \(running.id) | grep -v Z || :").isEmpty }
         try await running.end(SIGKILL)
     }
 

@@ -41,7 +41,8 @@ final class PodCluster {
                 """
                 ip link add pods address 02:00:00:00:00:01 type bridge; ip addr add 10.97.0.1/24 dev pods; ip link set pods up
                 cp /etc/hosts hosts; mount --bind hosts /etc/hosts; chmod 1777 .
-                mkdir shop-keys; for key in payment order; do head -c 32 /dev/urandom > shop-keys/$key.key; done
+                install -D -t image '\(try BuiltProgram.url("apus").path)' '\(try BuiltProgram.url("shop").path)'
+            mkdir shop-keys; for key in payment order; do head -c 32 /dev/urandom > shop-keys/$key.key; done
                 """,
             ], in: disk.url
         ).run()
@@ -112,7 +113,7 @@ final class PodCluster {
         let pod = try await Pod(
             "\(workload.name)-\(workload.serviceName == nil ? "x\(lastAddress)" : "\(ordinal)")", of: workload,
             at: "10.97.0.\(lastAddress)",
-            image: images[workload.name] ?? BuiltProgram.url("shop").deletingLastPathComponent().path, disk: disk.path,
+            image: images[workload.name] ?? disk.file("image"), disk: disk.path,
             secrets: ["shop-database/url": database.url()])
         slots.append((pod, ordinal, Task { try await pod.run() }))
         try publish()
@@ -127,7 +128,7 @@ final class PodCluster {
 
     private func publish() throws {
         let names = slots.map(\.pod).compactMap { pod in
-            pod.workload.serviceName.map { "\(pod.address) \(pod.name).\($0)\n" }
+            pod.workload.serviceName.map { "\(pod.address) \(pod.name).\($0) \($0)\n" }
         }
         // In place and without truncating, so that the mount stays and no reader finds it empty.
         let text = ("127.0.0.1 localhost\n" + names.joined()).padded(to: 1_000)

@@ -26,8 +26,9 @@ struct ServiceManagerTests {
         if part == "inventory" { try await eventually { try await health.outcome().status == 0 } }
         // The socket holds only ten notices.
         while socket.next() != nil {}
-        #expect(try await running.end() == 0, "\(running.output)")
+        async let status = running.end()
         try await eventually { socket.next() == "STOPPING=1" }
+        #expect(try await status == 0, "\(running.output)")
         if part == "inventory" { #expect(try await health.outcome().status == 1) }
     }
 }
