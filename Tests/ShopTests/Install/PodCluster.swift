@@ -42,7 +42,7 @@ final class PodCluster {
                 ip link add pods address 02:00:00:00:00:01 type bridge; ip addr add 10.97.0.1/24 dev pods; ip link set pods up
                 cp /etc/hosts hosts; mount --bind hosts /etc/hosts; chmod 1777 .
                 install -D -t image '\(try BuiltProgram.url("apus").path)' '\(try BuiltProgram.url("shop").path)'
-            mkdir shop-keys; for key in payment order; do head -c 32 /dev/urandom > shop-keys/$key.key; done
+                mkdir shop-keys; for key in payment order; do head -c 32 /dev/urandom > shop-keys/$key.key; done
                 """,
             ], in: disk.url
         ).run()
