@@ -84,6 +84,7 @@ extension LiveTests {
             #expect(
                 try await server.sql("SELECT COUNT(*) FROM shop_inventory.products", at: url)
                     == "\(Catalogue.entries.count)")
+            try await programs[0].end()
             try await LiveShop.expect(1, "set --database", "run", "--only", "payment", "--data", folder.file("0"))
             let other = folder.file("other")
             try KeyFile(of: .payment, in: URL(filePath: other)).readOrCreate()
