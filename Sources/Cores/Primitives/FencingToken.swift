@@ -1,0 +1,17 @@
+/// Proof of when a lock was taken. Whoever writes under the lock passes it on, and the store refuses the write if it has
+/// seen a greater one of the same lock: a holder that was paused beyond its lease can then do no harm.
+///
+/// Source: Kleppmann, *Designing Data-Intensive Applications*, chapter 8, "Fencing tokens".
+public struct FencingToken: Hashable, Codable, Sendable, CustomStringConvertible {
+    /// The name of the lock. Tokens of different locks are never compared.
+    public var lock: String
+    /// Positive, and greater for each later holder.
+    public var number: Int64
+
+    public init(lock: String, number: Int64) {
+        self.lock = lock
+        self.number = number
+    }
+
+    public var description: String { "token \(number) of lock '\(lock)'" }
+}
