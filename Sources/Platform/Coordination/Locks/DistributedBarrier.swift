@@ -1,0 +1,18 @@
+/// Holds callers back until enough of them wait, across processes; later ones form the next round. Made by
+/// `LockClient.barrier(_:parties:)`.
+public struct DistributedBarrier: Sendable {
+    /// A round is released by one transaction, in which etcd allows 128 operations.
+    public static let maxParties = 128
+
+    let client: LockClient
+    let name: String
+    let parties: Int
+
+    /// Returns when the round is complete. A party that has given up, or whose lease has expired, does not count.
+    ///
+    /// - Throws: as `DistributedMutex.withLock`. After an error, the others may still have passed.
+    public func wait(atMost timeout: Duration? = nil) async throws {
+        let content = LockEntry.Content(kind: .barrier(parties: parties), holder: client.holder)
+        try await client.acquire(name, content, until: client.limit(after: timeout)) { _, _ in }
+    }
+}

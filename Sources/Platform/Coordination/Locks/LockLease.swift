@@ -1,0 +1,126 @@
+import ApusChannels
+import ApusKV
+import ApusPrimitives
+import ApusResilience
+import Logging
+
+/// The lease of one claim, and how long its owner may rely on it.
+///
+/// The store starts the time to live when a renewal arrives, the owner counts from when it was sent and subtracts a
+/// margin. So the owner gives up first, whatever the network does. Source: Burrows, *The Chubby lock service*, section 2.8.
+final class LockLease: Sendable {
+    private struct State {
+        /// When the last successful grant or renewal was sent.
+        var renewed: MonotonicTime
+        /// Why it was lost; final.
+        var loss: String?
+    }
+
+    let id: LeaseID
+    private let name: LockName
+    private let client: LockClient
+    private let ttl: Duration
+    private let state: Locked<State>
+    private let lost = Signal<Void>()
+
+    private init(for name: LockName, client: LockClient) async throws {
+        state = Locked(State(renewed: client.time.now()))
+        let grant = try await client.limited { try await client.store.grantLease(ttlSeconds: client.ttlSeconds) }
+        id = grant.id
+        ttl = .seconds(grant.ttlSeconds)
+        self.name = name
+        self.client = client
+    }
+
+    /// Runs `body` with a new lease, which is renewed meanwhile and revoked afterwards.
+    static func with<Value>(
+        for name: LockName, client: LockClient, until limit: MonotonicTime, _ body: (LockLease) async throws -> Value
+    ) async throws -> Value {
+        let lease = try await client.retrying(until: limit) { try await LockLease(for: name, client: client) }
+        let done = Signal<Void>()
+        // Not a child task: a cancelled holder keeps the lock while it winds up, and then releases it.
+        let keeper = Task { await lease.keep(until: done) }
+        let outcome: Result<Value, any Error>
+        do { outcome = .success(try await body(lease)) } catch { outcome = .failure(error) }
+        lease.lose("it was released")
+        done.send()
+        await keeper.value
+        return try outcome.get()
+    }
+
+    /// Reads the clock, because after a pause of the process no timer has fired yet.
+    func check(cause: (any Error)? = nil) throws {
+        if client.time.now() >= validUntil { lose("its lease could not be renewed in time") }
+        guard let loss = state.withLock({ $0.loss }) else { return }
+        throw CoordinationError(.lockLost, "\(name) is no longer held: \(loss)", cause: cause)
+    }
+
+    func lose(_ reason: String) {
+        state.withLock { $0.loss = $0.loss ?? reason }
+        lost.send()
+    }
+
+    /// Runs `body`, and cancels it when the lease is lost. Whatever it returns or throws after that becomes `.lockLost`.
+    func guarding<Value: Sendable>(_ body: @escaping @Sendable () async throws -> Value) async throws -> Value {
+        let outcome = await withThrowingTaskGroup(of: Value?.self) { group -> Result<Value, any Error> in
+            group.addTask { .some(try await body()) }
+            group.addTask {
+                try? await self.lost.value
+                return nil
+            }
+            while let result = await group.nextResult() {
+                group.cancelAll()
+                if case .success(let value?) = result { return .success(value) }
+                if case .failure(let error) = result { return .failure(error) }
+            }
+            return .failure(CancellationError())
+        }
+        if case .failure(let error) = outcome, !(error is CancellationError) { try check(cause: error) }
+        try check()
+        return try outcome.get()
+    }
+
+    private var renewed: MonotonicTime { state.withLock { $0.renewed } }
+
+    private var validUntil: MonotonicTime { renewed + (ttl - ttl / 5) }
+
+    private func keep(until done: Signal<Void>) async {
+        await withDiscardingTaskGroup { group in
+            group.addTask { await self.renew() }
+            group.addTask { try? await self.watchClock() }
+            try? await done.value
+            group.cancelAll()
+        }
+        do {
+            try await client.limited { try await self.client.store.revokeLease(self.id) }
+        } catch {
+            guard (error as? CoordinationError)?.code != .leaseNotFound else { return }
+            client.logger.warning(
+                "not released: the lock expires with its lease",
+                metadata: ["lock": "\(name.text)", "error": "\(error)"])
+        }
+    }
+
+    private func renew() async {
+        do {
+            while true {
+                try await client.time.sleep(until: renewed + ttl / 4)
+                try await client.retrying {
+                    try check()
+                    let sent = client.time.now()
+                    _ = try await client.limited { try await self.client.store.keepAlive(self.id) }
+                    state.withLock { $0.renewed = sent }
+                }
+            }
+        } catch {
+            lose("its lease could not be renewed (\(error))")
+        }
+    }
+
+    private func watchClock() async throws {
+        while true {
+            try await client.time.sleep(until: validUntil)
+            try check()
+        }
+    }
+}
