@@ -1,0 +1,177 @@
+import ApusPrimitives
+
+/// An append-only log in numbered files, used by one thread.
+///
+/// Each segment begins with a checkpoint of its owner's state, so a start reads only the last one, and any other can be
+/// removed. Space is reserved before the owner changes its state, so a full disk refuses a change and breaks nothing.
+package final class SegmentedLog {
+    /// Where a frame begins. Byte 0 is a segment's checkpoint.
+    package struct Position: Hashable, Sendable {
+        package var segment: Int
+        package var byte: Int
+
+        package init(segment: Int, byte: Int = 0) {
+            (self.segment, self.byte) = (segment, byte)
+        }
+    }
+
+    /// Bytes that were synced have changed.
+    package struct Damage: Error, CustomStringConvertible {
+        package let description: String
+    }
+
+    package typealias Visitor = (_ payload: ArraySlice<UInt8>, Position) throws -> Void
+
+    private static let readBytes = 128 * 1024
+
+    private let folder: DiskFolder
+    private let prefix: String
+    private let disk: Disk
+    private var file: DiskFile
+    private var syncedBytes = 0
+    private var reservedBytes = 0
+    private var checkpointBytes = 0
+    /// Of the next frame.
+    package private(set) var end: Position
+
+    /// Opens the log, and shows `replay` each frame of the last segment. What a crash left incomplete is removed.
+    ///
+    /// - Parameter checkpoint: what a log begins with if there is none with this prefix.
+    /// - Throws: `DiskError`, `Damage`.
+    package init(in path: String, prefix: String, disk: Disk, checkpoint: [UInt8], replay: Visitor) throws {
+        (folder, self.prefix, self.disk) = (DiskFolder(path: path, disk: disk), prefix, disk)
+        let last = try folder.numbers(prefix).last
+        let name = DiskFolder.name(prefix, last ?? 0)
+        if last == nil {
+            try Self.draft(DiskFrame.encode(checkpoint, index: 0), in: folder, disk: disk)
+            try folder.move(Self.draftName, to: name)
+        }
+        end = Position(segment: Int(clamping: last ?? 0))
+        file = try DiskFile(folder.file(name), .readWrite, disk: disk)
+        try recover(replay)
+        // A process that was killed may have left both unsynced.
+        try sync()
+        try folder.sync()
+    }
+
+    package var bytesSinceCheckpoint: Int { end.byte - checkpointBytes }
+    package var isSynced: Bool { syncedBytes == end.byte }
+
+    /// Makes sure that a frame with so many bytes finds room. Zeros are written rather than allocated: a sync then has no
+    /// metadata to write.
+    package func reserve(_ bytes: Int, ahead: Int) throws(DiskError) {
+        let missing = end.byte + DiskFrame.headerBytes + bytes + DiskFrame.alignment - reservedBytes
+        guard missing > 0 else { return }
+        try file.write([UInt8](repeating: 0, count: missing + ahead), at: reservedBytes)
+        reservedBytes += missing + ahead
+    }
+
+    /// A frame's index says how much was synced before it, which tells damage from a write that never arrived.
+    package func append(_ payload: [UInt8]) throws(DiskError) {
+        let frame = DiskFrame.encode(payload, index: UInt64(syncedBytes))
+        try file.write(frame, at: end.byte)
+        end.byte += frame.count
+        reservedBytes = max(reservedBytes, end.byte)
+    }
+
+    package func sync() throws(DiskError) {
+        guard !isSynced else { return }
+        try file.sync()
+        syncedBytes = end.byte
+    }
+
+    /// Begins the next segment, with `spare` bytes reserved. After an error that `isFull`, the old one goes on.
+    package func roll(checkpoint: [UInt8], spare: Int) throws(DiskError) {
+        let frame = DiskFrame.encode(checkpoint, index: 0)
+        try Self.draft(frame + [UInt8](repeating: 0, count: spare), in: folder, disk: disk)
+        try file.truncate(to: end.byte)
+        reservedBytes = end.byte
+        try file.sync()
+        try folder.move(Self.draftName, to: name(end.segment + 1))
+        try folder.sync()
+        end = Position(segment: end.segment + 1, byte: frame.count)
+        file = try DiskFile(folder.file(name(end.segment)), .readWrite, disk: disk)
+        (syncedBytes, checkpointBytes, reservedBytes) = (frame.count, frame.count, frame.count + spare)
+    }
+
+    /// Removes the segments that are not the last and no longer needed.
+    package func removeSegments(where isObsolete: (Int) -> Bool) throws(DiskError) {
+        for segment in try folder.numbers(prefix).map(Int.init(clamping:)) where segment < end.segment {
+            if isObsolete(segment) { try folder.remove(name(segment)) }
+        }
+    }
+
+    /// Visits the frame at `start`, and unless `alone` those after it within 128 KiB.
+    ///
+    /// - Returns: where to go on.
+    /// - Throws: `DiskError`, `Damage`.
+    package func read(from start: Position, alone: Bool = false, _ visit: Visitor) throws -> Position {
+        guard start != end else { return end }
+        let isLast = start.segment == end.segment
+        let source = isLast ? file : try DiskFile(folder.file(name(start.segment)), .read)
+        let left = try (isLast ? end.byte : source.size()) - start.byte
+        guard left != 0 else { return Position(segment: start.segment + 1) }
+        let wanted = alone ? DiskFrame.headerBytes : Self.readBytes
+        var bytes = try source.read(at: start.byte, count: min(max(left, 0), wanted))
+        if let first = DiskFrame.header(of: bytes[...]), first.frameBytes > bytes.count {
+            bytes = try source.read(at: start.byte, count: first.frameBytes)
+        }
+        let next = try visitFrames(bytes, from: start, visit)
+        guard next != start else { throw damage(at: start) }
+        return next
+    }
+
+    package func damage(at position: Position, _ reason: String = "wrong checksum") -> Damage {
+        Damage(description: "\(folder.file(name(position.segment))) is damaged at byte \(position.byte): \(reason)")
+    }
+
+    private func visitFrames(_ bytes: [UInt8], from start: Position, _ visit: Visitor) throws -> Position {
+        var (rest, position) = (bytes[...], start)
+        while let header = DiskFrame.header(of: rest), header.frameBytes <= rest.count {
+            let payload = rest.dropFirst(DiskFrame.headerBytes).prefix(header.length)
+            guard CRC32C.checksum(payload) == header.checksum else { break }
+            do {
+                try visit(payload, position)
+            } catch let flaw as ByteReader.Malformed {
+                throw damage(at: position, "expected \(flaw.expected)")
+            }
+            rest = rest.dropFirst(header.frameBytes)
+            position.byte += header.frameBytes
+        }
+        return position
+    }
+
+    private func recover(_ replay: Visitor) throws {
+        let bytes = try file.read(at: 0, count: file.size())
+        end = try visitFrames(bytes, from: end, replay)
+        guard end.byte > 0, let checkpoint = DiskFrame.header(of: bytes[...]) else { throw damage(at: end) }
+        (checkpointBytes, reservedBytes) = (checkpoint.frameBytes, bytes.count)
+        let rest = bytes[end.byte...]
+        guard !rest.withUnsafeBytes(DiskSectors.isZero) else { return }
+        guard Self.isTorn(rest) else { throw damage(at: end) }
+        try file.truncate(to: end.byte)
+        reservedBytes = end.byte
+    }
+
+    /// An incomplete write ends early or lacks a sector, and no later frame knows it as synced.
+    private static func isTorn(_ rest: ArraySlice<UInt8>) -> Bool {
+        let length = DiskFrame.header(of: rest)?.frameBytes ?? DiskFrame.headerBytes
+        guard length <= rest.count else { return true }
+        return rest.prefix(length).withUnsafeBytes { DiskSectors.zeros(in: $0, at: rest.startIndex) > 0 }
+            && !stride(from: rest.startIndex + length, to: rest.endIndex, by: DiskFrame.alignment).contains {
+                DiskFrame.header(of: rest[$0...]).map { $0.index > rest.startIndex } ?? false
+            }
+    }
+
+    private static let draftName = "draft"
+
+    /// A segment gets its name when its checkpoint is whole.
+    private static func draft(_ bytes: [UInt8], in folder: DiskFolder, disk: Disk) throws(DiskError) {
+        try folder.remove(draftName)
+        let draft = try DiskFile(folder.file(draftName), .replace, disk: disk)
+        try draft.write(bytes, at: 0)
+        try draft.sync()
+    }
+
+    private func name(_ segment: Int) -> String { DiskFolder.name(prefix, UInt64(segment)) }
+}
