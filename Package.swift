@@ -197,6 +197,9 @@ house.platform(
     "RPC", on: ["Primitives", "Channels", "Resilience", "Placement", "Text", "Observability", "GRPC", "Coordination"],
     using: [.asyncHTTPClient, .deque, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .protobuf])
 house.platform(
+    "Messaging", on: ["Primitives", "Channels", "Resilience", "KV", "SQL", "Storage", "Coordination", "RPC"],
+    using: [.deque, .heap, .lifecycle, .logging, .metrics, .nioCore])
+house.platform(
     "Hosting", on: ["Primitives", "Channels", "Resilience", "Observability", "GRPC", "Coordination", "RPC"],
     using: [.configuration, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix])
 house.platform(

@@ -71,7 +71,7 @@ public final class FrameClient: Sendable {
         try? await loop.submit { [handler] in handler.end("the client was closed") }.get()
     }
 
-    var takesCalls: Bool { handler.refusal.withLock { $0 == nil } }
+    package var takesCalls: Bool { handler.refusal.withLock { $0 == nil } }
 
     /// - Throws: as `WireConnection.call`.
     func answer(to head: FrameCallHead, _ input: ByteBuffer) async throws -> FrameValue {

@@ -1,0 +1,114 @@
+import ApusChannels
+import ApusStorage
+import Dispatch
+import Foundation
+
+/// The one thread that touches an embedded broker's folder. All jobs that wait share a write and a sync for each topic.
+final class BrokerThread {
+    /// Does its work, and returns what answers its caller after the commit, or with the broker's failure.
+    typealias Job = @Sendable (BrokerThread) -> ((MessagingError?) -> Void)?
+
+    struct Member {
+        let reader: GroupReader
+        let credit: Int
+        /// Taken for a `receive` that was cancelled just then; the next gets them.
+        var unclaimed: [Delivery] = []
+    }
+
+    let folder: TopicFolder
+    /// Once set, every job is refused with it.
+    var end: MessagingError?
+    private var members: [Int: Member] = [:]
+    /// In the order of their arrival, so that members take turns.
+    private var receivers: [(member: Int, waiter: Waiter<[Delivery]>)] = []
+
+    init(_ folder: TopicFolder) { self.folder = folder }
+
+    /// Returns after a job has set `end` to `closed`.
+    func run(_ queue: WorkQueue<Job>, failed: (MessagingError) -> Void) {
+        var jobs: [Job] = []
+        func write(_ work: () throws -> Void) -> MessagingError? {
+            do { try work() } catch {
+                let failure = MessagingError(.failed, "\(error)", mayHaveHappened: true, cause: error)
+                end = end ?? failure
+                failed(failure)
+                return failure
+            }
+            return nil
+        }
+        while end?.code != .closed {
+            let pause = end == nil ? min(max(0, folder.nextDue - folder.now), 1000) : 1000
+            queue.take(into: &jobs, until: .now() + .milliseconds(pause))
+            var failure = end ?? write { try folder.advance(to: Date().unixTime) }
+            let answers = jobs.map { $0(self) }
+            failure =
+                failure
+                ?? write {
+                    folder.moveDeadLetters()
+                    try folder.commit()
+                    if end != nil { try folder.sync() }
+                }
+            for answer in answers { answer?(failure) }
+            if end == nil, !receivers.isEmpty { _ = write(deliver) }
+            guard let end else { continue }
+            for receiver in receivers { receiver.waiter.answer(.failure(end)) }
+            receivers = []
+        }
+        folder.unlock()
+    }
+
+    func member(_ number: Int) throws(MessagingError) -> Member {
+        guard let member = members[number] else { throw MessagingError(.closed, "the consumer has left its group") }
+        return member
+    }
+
+    func join(_ group: ConsumerGroup, as number: Int, credit: Int) throws {
+        let reader = try folder.reader(of: group)
+        reader.members += 1
+        members[number] = Member(reader: reader, credit: credit)
+    }
+
+    func leave(_ number: Int) {
+        guard let reader = members.removeValue(forKey: number)?.reader else { return }
+        reader.members -= 1
+        reader.dispatcher.leave(number)
+    }
+
+    func receive(for member: Int, _ waiter: Waiter<[Delivery]>) { receivers.append((member, waiter)) }
+
+    private func deliver() throws {
+        for (number, waiter) in receivers where !waiter.isGone {
+            do {
+                var member = try member(number)
+                member.unclaimed.removeAll { !member.reader.dispatcher.isHeld($0.tag, by: number) }
+                if member.unclaimed.isEmpty, try member.reader.prepare(for: number, credit: member.credit) {
+                    member.unclaimed = member.reader.take(for: number, credit: member.credit, at: folder.now)
+                }
+                members[number] = member
+            } catch {
+                waiter.answer(.failure(MessagingError(storage: error)))
+            }
+        }
+        try folder.commit()
+        for (number, waiter) in receivers {
+            guard let taken = members[number]?.unclaimed, !taken.isEmpty, waiter.begin() else { continue }
+            members[number]?.unclaimed = []
+            waiter.answer(.success(taken))
+        }
+        receivers.removeAll(where: \.waiter.isGone)
+    }
+}
+
+extension MessagingError {
+    init(storage error: any Error) {
+        switch error {
+        case let error as MessagingError: self = error
+        case let error as DiskError: self.init(error.isFull ? .full : .failed, error.description, cause: error)
+        case let error as SegmentedLog.Damage: self.init(.corrupt, error.description)
+        case DiskFolder.Failure.inUse(let owner): self.init(.locked, "process \(owner) has the broker's folder open")
+        case DiskFolder.Failure.cannotBeMade(let cause):
+            self.init(.failed, "cannot create the broker's folder: \(cause.localizedDescription)", cause: cause)
+        default: self.init(.failed, "\(error)", cause: error)
+        }
+    }
+}

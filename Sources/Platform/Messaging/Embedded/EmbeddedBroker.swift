@@ -1,0 +1,173 @@
+import ApusChannels
+import ApusPrimitives
+package import ApusStorage
+import Foundation
+public import Logging
+public import ServiceLifecycle
+import Synchronization
+
+/// A broker in this process, with its log in a folder. It works from `init` until `close`; a `BrokerServer` shares it.
+public final class EmbeddedBroker: ReplayableBroker, Service {
+    /// Calls that wait for a disk that hangs; publishers are bounded by their bytes long before.
+    private static let maxWaitingCalls = 2_000_000
+
+    private let queue = WorkQueue<BrokerThread.Job>(maximumJobs: maxWaitingCalls, maximumBytes: .max)
+    private let window: PublishWindow
+    private let members = Atomic(0)
+    private let stopped = Signal<Void>()
+    private let released = Signal<Void>()
+
+    /// Opens the folder, or makes it.
+    ///
+    /// - Throws: `MessagingError`: `locked`, `corrupt` with the file and the byte, `failed`, or `invalid` for a limit.
+    public convenience init(
+        directory: String, limits: EmbeddedBrokerLimits = EmbeddedBrokerLimits(),
+        logger: Logger = Logger(label: "apus.messages")
+    ) throws {
+        try self.init(directory: directory, limits: limits, logger: logger, disk: .posix)
+    }
+
+    package init(directory: String, limits: EmbeddedBrokerLimits, logger: Logger, disk: Disk) throws {
+        try limits.validate()
+        window = PublishWindow(maxPendingBytes: limits.maxPendingBytes)
+        let opened = Result { try TopicFolder(path: directory, limits: limits, disk: disk, logger: logger) }
+        // Safe: from here on, only the new thread touches it.
+        nonisolated(unsafe) let folder = try opened.mapError(MessagingError.init(storage:)).get()
+        let thread = Thread { [queue, stopped, released] in
+            BrokerThread(folder).run(queue) { failure in
+                logger.critical("the message log failed", metadata: ["error": "\(failure.message)"])
+                stopped.fail(failure)
+            }
+            stopped.send()
+            released.send()
+        }
+        thread.name = "apus-messages"
+        thread.start()
+    }
+
+    /// Reports the lag as metrics, and closes the broker at a graceful shutdown.
+    ///
+    /// - Throws: `failed` when a write has.
+    public func run() async throws {
+        defer { beginClosing() }
+        try await withThrowingDiscardingTaskGroup { tasks in
+            tasks.addTask { await TopicStatus.meter(self.topics) }
+            try await withGracefulShutdownHandler {
+                try await stopped.value
+            } onGracefulShutdown: {
+                self.beginClosing()
+            }
+            tasks.cancelAll()
+        }
+    }
+
+    /// Finishes what was asked before, and releases the folder.
+    public func close() async {
+        beginClosing()
+        try? await released.value
+    }
+
+    public func declare(_ topic: Topic) async throws {
+        try topic.validate()
+        try await perform { try $0.folder.declare(topic) }
+    }
+
+    public func declare(_ group: ConsumerGroup) async throws {
+        try group.validate()
+        try await perform { try $0.folder.declare(group) }
+    }
+
+    @discardableResult
+    public func publish(_ messages: [Message], to topic: String, options: PublishOptions) async throws -> PublishReceipt
+    {
+        let leave = try await window.enter(bytes: MessageLimits.check(messages), options.whenBusy)
+        return try await perform(finally: leave) {
+            try $0.folder.topic(topic).publish(messages, options: options, at: $0.folder.now)
+        }
+    }
+
+    public func withConsumer<Value: Sendable>(
+        of group: ConsumerGroup, credit: Int, _ body: (any MessageConsumer) async throws -> Value
+    ) async throws -> Value {
+        try MessageLimits.check(credit: credit)
+        let number = members.add(1, ordering: .relaxed).newValue
+        defer {
+            queue.addInternal {
+                $0.leave(number)
+                return nil
+            }
+        }
+        try await perform { try $0.join(group, as: number, credit: credit) }
+        return try await body(Consumer(broker: self, number: number))
+    }
+
+    public func peek(_ group: ConsumerGroup, limit: Int) async throws -> [Delivery] {
+        try MessageLimits.check(credit: limit)
+        return try await perform { try $0.folder.reader(of: group).peek(limit: limit) }
+    }
+
+    public func seek(_ group: ConsumerGroup, to start: ReplayStart) async throws {
+        try await perform { try $0.folder.reader(of: group).seek(to: start) }
+    }
+
+    public func topics() async throws -> [TopicStatus] {
+        try await perform { $0.folder.status }
+    }
+
+    private struct Consumer: MessageConsumer {
+        let broker: EmbeddedBroker
+        let number: Int
+
+        func receive() async throws -> [Delivery] {
+            try await Waiter.wait { waiter in
+                broker.submit(for: waiter) {
+                    $0.receive(for: number, waiter)
+                    return nil
+                }
+            }
+        }
+
+        func settle(_ tags: [Delivery.Tag], _ verdict: Verdict) async throws {
+            try await broker.perform {
+                try $0.member(number).reader.settle(tags, verdict, by: number, at: $0.folder.now)
+            }
+        }
+    }
+
+    private func beginClosing() {
+        try? queue.close {
+            $0.end = .closed
+            return nil
+        }
+    }
+
+    /// - Parameter finally: called once the work no longer waits, whether or not its caller does.
+    private func perform<Value: Sendable>(
+        finally: @escaping @Sendable () -> Void = {}, _ work: @escaping @Sendable (BrokerThread) throws -> Value
+    ) async throws -> Value {
+        var isQueued = false
+        defer { if !isQueued { finally() } }
+        return try await Waiter.wait { waiter in
+            isQueued = submit(for: waiter) { thread in
+                let outcome = thread.end.map { .failure($0) } ?? Result { try work(thread) }
+                return { failure in
+                    finally()
+                    waiter.answer(failure.map { .failure($0) } ?? outcome.mapError { MessagingError(storage: $0) })
+                }
+            }
+        }
+    }
+
+    @discardableResult
+    private func submit(for waiter: Waiter<some Sendable>, _ job: @escaping BrokerThread.Job) -> Bool {
+        do {
+            try queue.add(job)
+            return true
+        } catch .overloaded(let jobs, _) {
+            waiter.answer(.failure(MessagingError(.overloaded, "\(jobs) calls wait for the disk already")))
+        } catch {
+            waiter.answer(.failure(MessagingError.closed))
+        }
+        return false
+    }
+}

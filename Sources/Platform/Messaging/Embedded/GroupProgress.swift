@@ -1,0 +1,59 @@
+import ApusPrimitives
+
+/// How far a group is in its topic: what outlasts its members.
+struct GroupProgress {
+    struct Retry {
+        var attempts: Int
+        /// 0 while the last attempt has no verdict.
+        var due: UnixTime = 0
+    }
+
+    var group: ConsumerGroup
+    var finished = OffsetSet()
+    /// Delivered at least once. Only the few that come again cost an entry in `retries`.
+    var attempted = OffsetSet()
+    var retries: [Int: Retry] = [:]
+    var expired = 0
+
+    func retry(of offset: Int) -> Retry {
+        attempted.contains(offset) ? retries[offset] ?? Retry(attempts: 1) : Retry(attempts: 0)
+    }
+
+    mutating func finish(_ offsets: Range<Int>) {
+        finished.insert(offsets)
+        attempted.insert(offsets)
+        if offsets.count < retries.count {
+            for offset in offsets { retries[offset] = nil }
+        } else if !retries.isEmpty {
+            retries = retries.filter { !offsets.contains($0.key) }
+        }
+    }
+
+    mutating func expire(before offset: Int) {
+        expired -= finished.count
+        finish(0..<offset)
+        expired += finished.count
+    }
+
+    mutating func seek(to offset: Int) {
+        self = GroupProgress(group: group, expired: expired)
+        finish(0..<offset)
+    }
+}
+
+extension GroupProgress: Packable {
+    init(from reader: inout ByteReader) throws {
+        (group, finished, attempted) = try (reader.unpack(), reader.unpack(), reader.unpack())
+        (retries, expired) = try (reader.unpack(), reader.unpack())
+    }
+
+    func pack(into writer: inout ByteWriter) {
+        writer.pack(group, finished, attempted)
+        writer.pack(retries, expired)
+    }
+}
+
+extension GroupProgress.Retry: Packable {
+    init(from reader: inout ByteReader) throws { (attempts, due) = try (reader.unpack(), reader.unpack()) }
+    func pack(into writer: inout ByteWriter) { writer.pack(attempts, due) }
+}

@@ -1,0 +1,149 @@
+import ApusStorage
+
+/// Feeds a group's `Dispatcher` from the log, and records what its members do.
+final class GroupReader {
+    /// No message adds more to an entry of attempts or acks.
+    private static let rangeBytes = 20
+
+    let topic: TopicLog
+    let name: String
+    let dispatcher: Dispatcher
+    var members = 0
+    /// How far each partition was read. One whose window is full falls behind, and the others go on.
+    private var marks: [LogMark] = []
+
+    init(_ group: ConsumerGroup, topic: TopicLog) {
+        (self.topic, name, dispatcher) = (topic, group.name, Dispatcher(group))
+        reset()
+    }
+
+    private var progress: GroupProgress { topic.state.groups[name] ?? GroupProgress(group: dispatcher.group) }
+
+    /// Forgets what was read ahead.
+    func reset() {
+        dispatcher.discard(keepingHeld: false) { _ in true }
+        let start = topic.state.lag(of: name) == 0 ? topic.end : topic.state.first
+        marks = Array(repeating: start, count: topic.state.topic.partitions)
+    }
+
+    /// Reads ahead and reserves space for `take`. Everything published must be committed.
+    ///
+    /// - Returns: whether something is ready.
+    func prepare(for member: Int, credit: Int) throws -> Bool {
+        let wanted = credit - dispatcher.held(by: member)
+        do {
+            while dispatcher.readyCount < wanted, try readAhead() {}
+        } catch {
+            // What lies before a damage is delivered first.
+            guard dispatcher.readyCount > 0 else { throw error }
+        }
+        guard wanted > 0, dispatcher.readyCount > 0 else { return false }
+        try topic.reserve(min(wanted, dispatcher.readyCount) * retryBytes, for: .consuming)
+        return true
+    }
+
+    /// Attempts are written before they begin, so that a message which crashes this process runs out of them too.
+    func take(for member: Int, credit: Int, at now: UnixTime) -> [Delivery] {
+        let deliveries = dispatcher.take(for: member, credit: credit, at: now)
+        var firsts: [Int] = []
+        for delivery in deliveries {
+            if delivery.attempt == 1 { firsts.append(delivery.tag.message) } else { recordAttempt(delivery, due: 0) }
+        }
+        if !firsts.isEmpty { topic.record(.firstAttempts(group: name, OffsetSet(firsts)), synced: false) }
+        return deliveries
+    }
+
+    func settle(_ tags: [Delivery.Tag], _ verdict: Verdict, by member: Int, at now: UnixTime) throws {
+        try verdict.validate()
+        try topic.reserve(min(tags.count, dispatcher.held(by: member)) * retryBytes, for: .consuming)
+        var finished: [Int] = []
+        for tag in tags {
+            switch dispatcher.settle(tag, verdict, by: member, at: now) {
+            case .finished: finished.append(tag.message)
+            case .postponed(let delivery, let due): recordAttempt(delivery, due: due)
+            case nil: break
+            }
+        }
+        if !finished.isEmpty { topic.record(.finished(group: name, OffsetSet(finished))) }
+    }
+
+    /// `target` must be committed before this topic is.
+    func moveDeadLetters(to target: TopicLog, at now: UnixTime) throws -> [Delivery] {
+        let letters = dispatcher.deadLetters
+        try topic.reserve(letters.count * Self.rangeBytes, for: .consuming)
+        _ = try target.publish(letters.map(\.message), options: PublishOptions(), at: now)
+        topic.record(.finished(group: name, OffsetSet(letters.map(\.tag.message))))
+        dispatcher.deadLetters = []
+        for letter in letters { dispatcher.remove(letter.tag.message) }
+        return letters
+    }
+
+    func seek(to start: ReplayStart) throws {
+        let offset = try topic.offset(of: start)
+        try topic.reserve(for: .consuming)
+        topic.record(.sought(group: name, offset: offset))
+        reset()
+    }
+
+    func peek(limit: Int) throws -> [Delivery] {
+        let progress = progress
+        var (mark, found, bytes, hasMore) = (topic.state.first, [Delivery](), 0, true)
+        while hasMore {
+            skipFinished(&mark)
+            hasMore = try topic.read(from: &mark) { stored in
+                guard stored.isFor(name), !progress.finished.contains(stored.offset) else { return true }
+                bytes += stored.message.byteCount
+                guard bytes <= MessageLimits.maxBatchBytes else { return false }
+                found.append(stored.delivery(attempts: progress.retry(of: stored.offset).attempts))
+                return found.count < limit
+            }
+        }
+        return found
+    }
+
+    private var retryBytes: Int { 2 * Self.rangeBytes + name.utf8.count }
+
+    private func recordAttempt(_ delivery: Delivery, due: UnixTime) {
+        let retry = GroupProgress.Retry(attempts: delivery.attempt, due: due)
+        topic.record(.laterAttempt(group: name, offset: delivery.tag.message, retry), synced: due > 0)
+    }
+
+    /// Also leaves segments that retention has removed.
+    private func skipFinished(_ mark: inout LogMark) {
+        let start = topic.state.mark(of: progress.finished.firstMissing(from: mark.offset))
+        if start.position.segment > mark.position.segment { mark = start } else { mark.offset = start.offset }
+    }
+
+    /// - Returns: false when no partition with room has anything to read.
+    private func readAhead() throws -> Bool {
+        let window = max(1, topic.limits.readAheadBytes / marks.count)
+        let isOpen = marks.indices.map { marks[$0].offset < topic.state.nextOffset && dispatcher.bytes[$0] < window }
+        let open = marks.indices.filter { isOpen[$0] }
+        guard var mark = open.map({ marks[$0] }).min(by: { $0.offset < $1.offset }) else { return false }
+        skipFinished(&mark)
+        var messages: [StoredMessage] = []
+        let hasMore = try topic.read(from: &mark) { stored in
+            if isOpen[stored.partition], stored.offset >= marks[stored.partition].offset { messages.append(stored) }
+            return true
+        }
+        if !hasMore, mark.offset < topic.state.nextOffset {
+            throw topic.log.damage(at: mark.position, "messages from offset \(mark.offset) on are missing before it")
+        }
+        try admit(messages)
+        for partition in open where marks[partition].offset <= mark.offset { marks[partition] = mark }
+        return true
+    }
+
+    private func admit(_ messages: [StoredMessage]) throws {
+        let foreign = messages.filter { !$0.isFor(name) }.map(\.offset)
+        if !foreign.isEmpty {
+            try topic.reserve(foreign.count * Self.rangeBytes, for: .consuming)
+            topic.record(.finished(group: name, OffsetSet(foreign)), synced: false)
+        }
+        let progress = progress
+        for stored in messages where !progress.finished.contains(stored.offset) {
+            let retry = progress.retry(of: stored.offset)
+            dispatcher.admit(stored.delivery(attempts: retry.attempts), due: retry.due)
+        }
+    }
+}

@@ -1,0 +1,75 @@
+import ApusStorage
+import Foundation
+import HeapModule
+
+/// What time does to a topic: delayed messages come, old ones go.
+extension TopicLog {
+    /// How much one turn reads for it, so that publishers are not kept waiting.
+    private static let turnBytes = 4 << 20
+
+    func releaseScheduled(at now: UnixTime) throws {
+        var (found, bytes) = ([Int: StoredMessage](), 0)
+        while let next = state.scheduled.min, next.time <= now {
+            if found[next.offset] == nil {
+                guard bytes < Self.turnBytes else { return }
+                _ = try log.read(from: next.position, alone: true) { payload, _ in
+                    bytes += payload.count
+                    try TopicEntry.each(in: payload) { if case .scheduled(let one) = $0 { found[one.offset] = one } }
+                }
+            }
+            guard let stored = found[next.offset] else { throw log.damage(at: next.position, "no delayed message") }
+            try reserve(stored.message.byteCount, for: .publishing)
+            append(stored, at: now)
+            record(.released)
+            needsSweep = needsSweep || next.position.segment < state.first.position.segment
+        }
+    }
+
+    /// - Returns: whether there is more to drop.
+    func trim(at now: UnixTime) throws -> Bool {
+        let (oldest, room) = (state.topic.maxAge.map { now - $0.wholeMilliseconds } ?? 0, state.topic.maxBytes ?? .max)
+        // Dead letters are kept until they are dealt with, and no longer.
+        let needed =
+            Topic.holdsDeadLetters(state.topic.name)
+            ? state.groups.values.map { $0.finished.firstMissing(from: 0) }.min() ?? 0 : 0
+        var (mark, bytes) = (state.first, state.bytes)
+        var hasMore = mark.offset < state.nextOffset && (mark.time < oldest || bytes > room || mark.offset < needed)
+        while hasMore, state.bytes - bytes < Self.turnBytes {
+            hasMore = try read(from: &mark) { stored in
+                guard stored.time < oldest || bytes > room || stored.offset < needed else { return false }
+                bytes -= stored.message.byteCount
+                return true
+            }
+        }
+        guard mark != state.first else { return false }
+        try reserve(for: .retention)
+        needsSweep = needsSweep || mark.position.segment != state.first.position.segment
+        record(.trimmed(to: mark, bytes: bytes))
+        return hasMore
+    }
+
+    /// Removes the segments that hold nothing any more. Everything recorded must be committed.
+    func sweep() throws(DiskError) {
+        guard needsSweep else { return }
+        let pinned = Set(state.scheduled.unordered.lazy.map(\.position.segment))
+        try log.removeSegments { $0 < state.first.position.segment && !pinned.contains($0) }
+        needsSweep = false
+    }
+
+    func offset(of start: ReplayStart) throws -> Int {
+        switch start {
+        case .beginning: return state.first.offset
+        case .end: return state.nextOffset
+        case .offset(let offset):
+            guard (state.first.offset...state.nextOffset).contains(offset) else {
+                let range = "\(state.first.offset) to \(state.nextOffset)"
+                throw MessagingError(.notFound, "the topic '\(state.topic.name)' has offsets \(range), not \(offset)")
+            }
+            return offset
+        case .time(let date):
+            var mark = state.segments.last { $0.time < date.unixTime } ?? state.first
+            while try read(from: &mark, { $0.time < date.unixTime }) {}
+            return mark.offset
+        }
+    }
+}

@@ -1,0 +1,218 @@
+import ApusPrimitives
+import ApusResilience
+import DequeModule
+
+/// Which member of a group gets which message, and when: order for each key, credits, timeouts and attempts, for every engine.
+///
+/// A state machine without I/O or clock, over the messages that its engine has read ahead, each known by `tag.message`.
+package final class Dispatcher {
+    /// What the engine has to record after a verdict.
+    package enum Change: Sendable {
+        case finished(Delivery)
+        case postponed(Delivery, until: UnixTime)
+    }
+
+    private enum Stage: Equatable {
+        /// Behind another of its key. To any but `held`, once that is removed.
+        case queued
+        /// To `held`.
+        case ready
+        /// To `ready` when it is due.
+        case resting
+        /// Removed by an ack; to `resting`, `ready` or `dead` by a nack, its timeout, or the member's end.
+        case held(member: Int)
+        /// Removed by the engine, once the dead letter is safe.
+        case dead
+    }
+
+    private final class Entry {
+        /// With the attempts so far.
+        var delivery: Delivery
+        var stage = Stage.queued
+        /// The end of its rest or of its timeout.
+        var due: UnixTime
+        /// Its last attempt got no verdict.
+        var wasLost: Bool
+
+        init(_ delivery: Delivery, due: UnixTime, wasLost: Bool) {
+            (self.delivery, self.due, self.wasLost) = (delivery, due, wasLost)
+        }
+    }
+
+    private struct Holding {
+        var count = 0
+        var isExclusive = false
+    }
+
+    package var group: ConsumerGroup
+    /// For the engine to store, and then to `remove`.
+    package var deadLetters: [Delivery] = []
+    /// `advance` has nothing to do before it.
+    package private(set) var nextDue = UnixTime.max
+    /// What is read ahead, by partition.
+    private(set) var bytes = [Int](repeating: 0, count: MessageLimits.maxPartitions)
+    private var entries: [Int: Entry] = [:]
+    /// For each key that has a message, those behind it.
+    private var queues: [String: Deque<Entry>] = [:]
+    private var ready: Deque<Entry> = []
+    private var holdings: [Int: Holding] = [:]
+    private var deliveries = 0
+    private var random = SeededRandom(seed: 1)
+    private let keepsKeylessRetries: Bool
+
+    /// - Parameter keepsKeylessRetries: false if the engine delays them, and admits them again.
+    package init(_ group: ConsumerGroup, keepsKeylessRetries: Bool = true) {
+        (self.group, self.keepsKeylessRetries) = (group, keepsKeylessRetries)
+    }
+
+    var readyCount: Int { ready.count }
+
+    func held(by member: Int) -> Int { holdings[member]?.count ?? 0 }
+
+    func isHeld(_ tag: Delivery.Tag, by member: Int) -> Bool { entry(tag, heldBy: member) != nil }
+
+    package func holdsAny(inPartition partition: Int) -> Bool {
+        entries.values.contains { entry in
+            if case .held = entry.stage { entry.delivery.partition == partition } else { false }
+        }
+    }
+
+    /// - Parameters:
+    ///   - delivery: with the attempts so far.
+    ///   - due: the end of its rest after a nack; 0 if it had no verdict.
+    package func admit(_ delivery: Delivery, due: UnixTime = 0) {
+        let entry = Entry(delivery, due: due, wasLost: delivery.attempt > 0 && due == 0)
+        entries[delivery.tag.message] = entry
+        bytes[delivery.partition] += delivery.message.byteCount
+        if let key = delivery.message.key {
+            if queues[key]?.append(entry) != nil { return }
+            queues[key] = []
+        }
+        offer(entry)
+    }
+
+    package func take(for member: Int, credit: Int, at now: UnixTime) -> [Delivery] {
+        var (holding, taken, bytes) = (holdings[member] ?? Holding(), [Delivery](), 0)
+        let timeout = now + group.ackTimeout.wholeMilliseconds
+        while holding.count < credit, !holding.isExclusive, let entry = ready.first {
+            bytes += entry.delivery.message.byteCount
+            // A message that kills its consumer must not take others with it: the last attempt is made alone.
+            let isSuspect = entry.wasLost && isLast(entry.delivery.attempt + 1)
+            if isSuspect && holding.count > 0 || bytes > MessageLimits.maxBatchBytes && !taken.isEmpty { break }
+            ready.removeFirst()
+            deliveries += 1
+            holding = Holding(count: holding.count + 1, isExclusive: isSuspect)
+            entry.delivery.attempt += 1
+            (entry.delivery.tag.delivery, entry.stage, entry.due) = (deliveries, .held(member: member), timeout)
+            nextDue = min(nextDue, timeout)
+            taken.append(entry.delivery)
+        }
+        holdings[member] = holding
+        return taken
+    }
+
+    /// - Returns: nil for a late or doubled verdict, and for one that made a dead letter.
+    package func settle(_ tag: Delivery.Tag, _ verdict: Verdict, by member: Int, at now: UnixTime) -> Change? {
+        guard let entry = entry(tag, heldBy: member) else { return nil }
+        release(entry)
+        switch verdict {
+        case .ack:
+            remove(tag.message)
+            return .finished(entry.delivery)
+        case .reject(let reason) where isLast(.max), .nack(_, let reason) where isLast(entry.delivery.attempt):
+            bury(entry, reason)
+            return nil
+        case .nack(let delay?, _):
+            entry.due = now + delay.wholeMilliseconds
+        case .nack, .reject:
+            entry.due = now + group.retry.delay(afterAttempt: entry.delivery.attempt, using: &random).wholeMilliseconds
+        }
+        entry.wasLost = false
+        if keepsKeylessRetries || entry.delivery.message.key != nil { offer(entry) } else { remove(tag.message) }
+        return .postponed(entry.delivery, until: entry.due)
+    }
+
+    /// Ends the rests and timeouts that are due.
+    package func advance(to now: UnixTime) {
+        guard now >= nextDue else { return }
+        var next = UnixTime.max
+        let due = select { entry in
+            if entry.stage == .queued || entry.stage == .ready || entry.stage == .dead { return false }
+            if entry.due > now { next = min(next, entry.due) }
+            return entry.due <= now
+        }
+        nextDue = next
+        for entry in due { offerAgain(entry) }
+    }
+
+    func leave(_ member: Int) {
+        for entry in select({ $0.stage == .held(member: member) }) { offerAgain(entry) }
+        holdings[member] = nil
+    }
+
+    /// Forgets a message that has had its verdict, and lets the next of its key go.
+    package func remove(_ number: Int) {
+        guard let entry = entries.removeValue(forKey: number) else { return }
+        bytes[entry.delivery.partition] -= entry.delivery.message.byteCount
+        guard let key = entry.delivery.message.key else { return }
+        if let next = queues[key]?.popFirst() { offer(next) } else { queues[key] = nil }
+    }
+
+    /// Forgets messages at any stage.
+    package func discard(keepingHeld: Bool, where isGone: (Delivery) -> Bool) {
+        for key in Array(queues.keys) { queues[key]?.removeAll { isGone($0.delivery) } }
+        ready.removeAll { isGone($0.delivery) }
+        deadLetters.removeAll(where: isGone)
+        for entry in select({ isGone($0.delivery) }) {
+            if case .held = entry.stage, keepingHeld { continue }
+            if entry.stage == .queued {
+                entries[entry.delivery.tag.message] = nil
+                bytes[entry.delivery.partition] -= entry.delivery.message.byteCount
+            } else {
+                release(entry)
+                remove(entry.delivery.tag.message)
+            }
+        }
+    }
+
+    private func entry(_ tag: Delivery.Tag, heldBy member: Int) -> Entry? {
+        entries[tag.message].flatMap { $0.delivery.tag == tag && $0.stage == .held(member: member) ? $0 : nil }
+    }
+
+    private func select(_ isWanted: (Entry) -> Bool) -> [Entry] {
+        entries.values.filter(isWanted).sorted { $0.delivery.tag.message < $1.delivery.tag.message }
+    }
+
+    private func isLast(_ attempt: Int) -> Bool {
+        attempt >= group.retry.maxAttempts && !Topic.holdsDeadLetters(group.topic)
+    }
+
+    private func offer(_ entry: Entry) {
+        if entry.wasLost, isLast(entry.delivery.attempt) {
+            bury(entry, "its consumer ended, or exceeded the ackTimeout")
+        } else if entry.due > 0 {
+            (entry.stage, nextDue) = (.resting, min(nextDue, entry.due))
+        } else {
+            entry.stage = .ready
+            ready.append(entry)
+        }
+    }
+
+    private func offerAgain(_ entry: Entry) {
+        (entry.wasLost, entry.due) = (entry.stage != .resting, 0)
+        release(entry)
+        offer(entry)
+    }
+
+    private func release(_ entry: Entry) {
+        guard case .held(let member) = entry.stage else { return }
+        holdings[member] = Holding(count: held(by: member) - 1)
+    }
+
+    private func bury(_ entry: Entry, _ reason: String) {
+        entry.stage = .dead
+        var letter = entry.delivery
+        letter.message = letter.message.dead(because: "attempt \(letter.attempt): \(reason)")
+        deadLetters.append(letter)
+    }
+}

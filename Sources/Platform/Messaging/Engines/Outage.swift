@@ -1,0 +1,25 @@
+package import Logging
+
+/// Logs the beginning and the end of a trouble that is met again and again.
+package struct Outage: Sendable {
+    private let work: String
+    private let logger: Logger
+    private var reason: String?
+
+    /// - Parameter work: completes "cannot …".
+    package init(_ work: String, logger: Logger) { (self.work, self.logger) = (work, logger) }
+
+    package mutating func note(_ error: any Error) {
+        if reason != "\(error)" { logger.warning("cannot \(work); retrying", metadata: ["error": "\(error)"]) }
+        reason = "\(error)"
+    }
+
+    package mutating func pause(after error: any Error) async throws {
+        note(error)
+        try await Task.sleep(for: .milliseconds(.random(in: 250...750)))
+    }
+
+    package mutating func end() {
+        if reason.take() != nil { logger.notice("able to \(work) again") }
+    }
+}

@@ -1,0 +1,16 @@
+import ApusPrimitives
+package import Foundation
+
+/// Milliseconds since 1970. Delays outlast a process, so they go by the wall clock.
+package typealias UnixTime = Int
+
+extension Date {
+    package init(unixTime: UnixTime) { self.init(timeIntervalSince1970: Double(unixTime) / 1000) }
+
+    /// 0 for earlier dates.
+    package var unixTime: UnixTime { Int(min(max(0, timeIntervalSince1970 * 1000), 1e15).rounded()) }
+}
+
+extension Duration {
+    package var wholeMilliseconds: Int { Int(Swift.max(0, nanoseconds) / 1_000_000) }
+}

@@ -1,0 +1,60 @@
+public import Foundation
+
+/// Durable topics, delivered to each group at least once and in order for each key.
+///
+/// Every function throws `MessagingError`, or `CancellationError`; a publish that was cancelled may still happen.
+public protocol MessageBroker: Sendable {
+    /// Creates the topic unless it is there.
+    ///
+    /// - Throws: `conflict` if it has settings that this engine cannot change.
+    func declare(_ topic: Topic) async throws
+
+    /// Creates the group, or changes its settings. It gets every message from now on, and from a `ReplayableBroker` also
+    /// the earlier ones that are still kept.
+    func declare(_ group: ConsumerGroup) async throws
+
+    /// Returns when all of `messages` are as safe as `options` ask.
+    @discardableResult
+    func publish(_ messages: [Message], to topic: String, options: PublishOptions) async throws -> PublishReceipt
+
+    /// Joins a declared group while `body` runs. What it leaves unsettled goes to the other members.
+    ///
+    /// - Parameter credit: how many unsettled deliveries it holds at most; 1...10,000.
+    func withConsumer<Value: Sendable>(
+        of group: ConsumerGroup, credit: Int, _ body: (any MessageConsumer) async throws -> Value
+    ) async throws -> Value
+
+    /// The oldest messages that the group has not finished, without consuming them: at most `limit` (1...10,000), and 3 MiB.
+    func peek(_ group: ConsumerGroup, limit: Int) async throws -> [Delivery]
+
+    /// By name, without the dead-letter topics.
+    func topics() async throws -> [TopicStatus]
+}
+
+/// One member of a group. After an error that advises a retry, join again; a `Subscriber` does.
+public protocol MessageConsumer: Sendable {
+    /// Waits for at least one delivery, and returns as many as are ready and within the credit. No two have the same key.
+    func receive() async throws -> [Delivery]
+
+    /// Deliveries that were settled before, or are past the `ackTimeout`, are ignored.
+    func settle(_ tags: [Delivery.Tag], _ verdict: Verdict) async throws
+}
+
+/// A broker that keeps messages after they were consumed.
+public protocol ReplayableBroker: MessageBroker {
+    /// Delivers everything from `start` on to the group again, and nothing before it.
+    ///
+    /// - Throws: `notFound` for an offset that the topic does not have.
+    func seek(_ group: ConsumerGroup, to start: ReplayStart) async throws
+}
+
+/// Where in its topic a group goes on.
+public enum ReplayStart: Hashable, Sendable {
+    /// The oldest message that is kept.
+    case beginning
+    case offset(Int)
+    /// The first message of this time or later.
+    case time(Date)
+    /// The next message to be published.
+    case end
+}

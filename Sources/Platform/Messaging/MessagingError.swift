@@ -1,0 +1,59 @@
+public import ApusPrimitives
+
+/// Why a broker did not do what was asked.
+public struct MessagingError: Error, Sendable, CustomStringConvertible {
+    public struct Code: RawRepresentable, Hashable, Sendable {
+        public let rawValue: String
+
+        public init(rawValue: String) { self.rawValue = rawValue }
+
+        public static let invalid = Code(rawValue: "invalid")
+        public static let tooLarge = Code(rawValue: "too large")
+        /// The topic or group was not declared, or the messages are no longer kept.
+        public static let notFound = Code(rawValue: "not found")
+        /// It was declared with settings that cannot change.
+        public static let conflict = Code(rawValue: "conflict")
+        /// The topic has seen a later holder of the lock.
+        public static let fenced = Code(rawValue: "fenced")
+        /// This engine cannot do it.
+        public static let unsupported = Code(rawValue: "unsupported")
+        public static let permissionDenied = Code(rawValue: "permission denied")
+        /// Too much waits for the broker already.
+        public static let overloaded = Code(rawValue: "overloaded")
+        /// The disk or a queue has no room.
+        public static let full = Code(rawValue: "full")
+        public static let unavailable = Code(rawValue: "unavailable")
+        /// Another process has the folder.
+        public static let locked = Code(rawValue: "locked")
+        public static let corrupt = Code(rawValue: "corrupt")
+        /// A disk operation failed; after a write, the broker must be opened again.
+        public static let failed = Code(rawValue: "failed")
+        public static let closed = Code(rawValue: "closed")
+    }
+
+    public var code: Code
+    public var message: String
+    /// The messages may have been published all the same. Publish them again with the same IDs.
+    public var mayHaveHappened: Bool
+    public var cause: (any Error)?
+
+    public init(_ code: Code, _ message: String, mayHaveHappened: Bool = false, cause: (any Error)? = nil) {
+        (self.code, self.message, self.mayHaveHappened, self.cause) = (code, message, mayHaveHappened, cause)
+    }
+
+    public var retry: RetryAdvice {
+        [.overloaded, .full, .unavailable].contains(code) ? .after(.milliseconds(500)) : .never
+    }
+
+    public var description: String { "\(code.rawValue): \(message)" }
+
+    package static let closed = MessagingError(.closed, "the broker is closed")
+
+    package static func unknown(topic: String) -> MessagingError {
+        MessagingError(.notFound, "there is no topic '\(topic)'; declare it first")
+    }
+
+    package static func unknown(group: String, topic: String) -> MessagingError {
+        MessagingError(.notFound, "the topic '\(topic)' has no group '\(group)'; declare it first")
+    }
+}

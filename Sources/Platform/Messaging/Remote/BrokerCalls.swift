@@ -1,0 +1,75 @@
+import ApusPrimitives
+import ApusRPC
+
+/// The calls between a `RemoteBroker` and a `BrokerServer`. Bytes are `Packable` values.
+enum BrokerCalls {
+    struct Publish: Codable {
+        var topic: String
+        var messages: [UInt8]
+        var options: PublishOptions
+    }
+
+    struct OnGroup: Codable {
+        var group: [UInt8]
+        var argument: [UInt8]
+    }
+
+    struct Receive: Codable {
+        var member: Int
+        /// How many answers it has had. One that a cancellation cut off is sent again.
+        var received: Int
+    }
+
+    struct Settle: Codable {
+        var member: Int
+        var tags: [UInt8]
+        var verdict: [UInt8]
+    }
+
+    static let declareTopic = RPCMethod<[UInt8], NoContent>("Broker.DeclareTopic")
+    static let declareGroup = RPCMethod<[UInt8], NoContent>("Broker.DeclareGroup")
+    static let publish = RPCMethod<Publish, PublishReceipt>("Broker.Publish")
+    static let peek = RPCMethod<OnGroup, [UInt8]>("Broker.Peek")
+    static let seek = RPCMethod<OnGroup, NoContent>("Broker.Seek")
+    static let topics = RPCMethod<NoContent, [TopicStatus]>("Broker.Topics")
+    /// Answers with the member's number; the membership lasts as long as the stream.
+    static let join = RPCStreamingMethod<OnGroup, Int>("Broker.Join", streaming: .output)
+    static let receive = RPCMethod<Receive, [UInt8]>("Broker.Receive")
+    static let settle = RPCMethod<Settle, NoContent>("Broker.Settle")
+
+    /// A consumer may settle each of its deliveries in a call of its own.
+    static var settings: FrameSettings {
+        var settings = FrameSettings()
+        settings.maxCalls = MessageLimits.maxCredit
+        return settings
+    }
+
+    /// Turns the errors of a broker into problems, which `MessagingError.init(_:from:)` turns back.
+    static func answering<Value>(_ body: () async throws -> Value) async throws -> Value {
+        do {
+            return try await body()
+        } catch let error as MessagingError {
+            // A broker that has stopped is, for its clients, one that will be back.
+            let code = error.code == .closed || error.code == .failed ? .unavailable : error.code
+            throw Problem(
+                "messaging", status: 409, detail: error.message,
+                extensions: ["code": .string(code.rawValue), "mayHaveHappened": .bool(error.mayHaveHappened)])
+        } catch let flaw as ByteReader.Malformed {
+            throw Problem(status: 400, detail: flaw.description)
+        }
+    }
+}
+
+extension MessagingError {
+    init(_ problem: Problem, from address: String) {
+        if case .string(let code)? = problem.extensions["code"] {
+            let mayHaveHappened = problem.extensions["mayHaveHappened"] == .bool(true)
+            self.init(Code(rawValue: code), problem.detail ?? "", mayHaveHappened: mayHaveHappened)
+        } else {
+            self.init(
+                problem.status > 501 ? .unavailable : .invalid,
+                "the broker at \(address): \(problem.detail ?? problem.title)",
+                mayHaveHappened: [502, 504].contains(problem.status), cause: problem)
+        }
+    }
+}

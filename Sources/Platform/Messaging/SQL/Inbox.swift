@@ -1,0 +1,55 @@
+public import ApusSQL
+import Foundation
+
+/// Gives a message its effect on a database once, however often it is delivered.
+public struct Inbox: Sendable {
+    /// The table `apus_inbox`.
+    public static let migrations = [
+        SQLMigration(
+            "inbox", group: "apus-inbox",
+            statements: [
+                """
+                CREATE TABLE apus_inbox (
+                    consumer TEXT NOT NULL, id BLOB NOT NULL, received_at_ms BIGINT NOT NULL, PRIMARY KEY (consumer, id))
+                """
+            ])
+    ]
+
+    private let database: any SQLDatabase
+    private let consumer: String
+
+    /// Each group has its own memory, so several can share a database.
+    public init(of group: ConsumerGroup, in database: any SQLDatabase) {
+        (self.database, consumer) = (database, "\(group.topic):\(group.name)".normalizedName)
+    }
+
+    /// Runs `effect` in one transaction with a note of the message's ID, unless that is there already.
+    ///
+    /// - Returns: false for a repetition.
+    /// - Throws: as `SQLDatabase.transaction`; `PoisonMessage` for a message without an ID.
+    @discardableResult
+    public func once(
+        _ message: Message, _ effect: @escaping @Sendable (any SQLConnection) throws -> Void
+    ) async throws -> Bool {
+        guard !message.id.isEmpty else { throw PoisonMessage("the message has no ID to recognize a repetition by") }
+        return try await database.transaction { connection in
+            let inserted = try connection.execute(
+                """
+                INSERT INTO apus_inbox (consumer, id, received_at_ms)
+                VALUES (\(consumer), \(Array(message.id.utf8)), \(Date().unixTime)) ON CONFLICT DO NOTHING
+                """)
+            if inserted == 1 { try effect(connection) }
+            return inserted == 1
+        }
+    }
+
+    /// Forgets messages that can no longer come again: choose more than the topic's `maxAge`.
+    ///
+    /// - Returns: how many.
+    @discardableResult
+    public func forget(olderThan age: Duration) async throws -> Int {
+        let oldest = Date().unixTime - age.wholeMilliseconds
+        return try await database.execute(
+            "DELETE FROM apus_inbox WHERE consumer = \(consumer) AND received_at_ms <= \(oldest)")
+    }
+}

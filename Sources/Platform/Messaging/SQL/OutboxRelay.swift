@@ -1,0 +1,90 @@
+public import ApusSQL
+public import Logging
+public import ServiceLifecycle
+
+/// Publishes what is in a database's `Outbox`, and then deletes it.
+///
+/// A crash between the two, or a second relay, publishes a message again with the same ID: an `Inbox` drops that.
+public struct OutboxRelay: Service {
+    /// Returns when the messages are safe in the topic.
+    public typealias Publish = @Sendable (_ messages: [Message], _ topic: String) async throws -> Void
+
+    private static let batchMessages = 500
+
+    private let database: any SQLDatabase
+    private let interval: Duration
+    private let logger: Logger
+    private let publish: Publish
+
+    /// - Parameter interval: how long it waits once the outbox is empty.
+    public init(
+        from database: any SQLDatabase, to broker: any MessageBroker, interval: Duration = .milliseconds(100),
+        logger: Logger = Logger(label: "apus.outbox")
+    ) {
+        self.init(from: database, interval: interval, logger: logger) { try await broker.publish($0, to: $1) }
+    }
+
+    /// A relay for a broker that has to be found first, or for any other destination.
+    public init(from database: any SQLDatabase, interval: Duration, logger: Logger, publish: @escaping Publish) {
+        (self.database, self.interval, self.logger, self.publish) = (database, interval, logger, publish)
+    }
+
+    /// Logs failures, and goes on.
+    public func run() async {
+        await cancelWhenGracefulShutdown {
+            var outage = Outage("relay the outbox", logger: logger)
+            while !Task.isCancelled {
+                var hasMore = false
+                do {
+                    try await relay(hasMore: &hasMore)
+                    outage.end()
+                } catch {
+                    if !Task.isCancelled { outage.note(error) }
+                }
+                if !hasMore { try? await Task.sleep(for: interval) }
+            }
+        }
+    }
+
+    /// One batch of each topic; one that is refused does not hold up the others.
+    private func relay(hasMore: inout Bool) async throws {
+        var (topic, failure) = ("", (any Error)?.none)
+        while let batch = try await database.read({ [topic] in try Batch(after: topic, in: $0) }) {
+            topic = batch.topic
+            do {
+                try await publish(batch.messages, topic)
+                let ids = batch.messages.map { Array($0.id.utf8) }
+                try await database.execute(
+                    "DELETE FROM apus_outbox WHERE topic = \(topic) AND position <= \(batch.last) AND id IN (\(list: ids))"
+                )
+                hasMore = hasMore || batch.isFull
+            } catch {
+                failure = error
+            }
+        }
+        if let failure { throw failure }
+    }
+
+    private struct Batch {
+        let topic: String
+        let messages: [Message]
+        let last: Int
+        let isFull: Bool
+
+        init?(after previous: String, in connection: any SQLConnection) throws {
+            let next: SQLQuery = "SELECT topic FROM apus_outbox WHERE topic > \(previous) ORDER BY topic LIMIT 1"
+            guard let topic = try connection.queryValue(next, as: String.self) else { return nil }
+            let oldest: SQLQuery = "FROM apus_outbox WHERE topic = \(topic) ORDER BY position, lane LIMIT"
+            let sizes = try connection.query("SELECT bytes \(oldest) \(OutboxRelay.batchMessages)")
+            var room = MessageLimits.maxBatchBytes
+            let count = try sizes.prefix { row in
+                room -= try row.decode(at: 0, as: Int.self)
+                return room >= 0
+            }.count
+            let rows = try connection.query("SELECT message, position \(oldest) \(count)")
+            (self.topic, isFull) = (topic, room < 0 || count == OutboxRelay.batchMessages)
+            messages = try rows.map { try Message(packed: $0.decode(at: 0)) }
+            last = try rows.last?.decode(at: 1, as: Int.self) ?? 0
+        }
+    }
+}

@@ -1,0 +1,42 @@
+import ApusPrimitives
+
+/// A durable stream of messages, of which each `ConsumerGroup` gets every one.
+public struct Topic: Hashable, Sendable {
+    /// Letters, digits and `._-/`; at most 64 bytes.
+    public var name: String
+    /// 1...64, fixed once declared. A key that is stuck holds up no other partition than its own.
+    public var partitions: Int
+    /// Older messages leave the topic, consumed or not. 1 ms to 10 years; nil keeps them.
+    public var maxAge: Duration?
+    /// Positive. Beyond it the embedded log drops the oldest messages, and RabbitMQ refuses new ones.
+    public var maxBytes: Int?
+
+    public init(_ name: String, partitions: Int = 4, maxAge: Duration? = .seconds(7 * 86_400), maxBytes: Int? = nil) {
+        (self.name, self.partitions, self.maxAge, self.maxBytes) = (name, partitions, maxAge, maxBytes)
+    }
+
+    /// The CRC-32C of the key (in NFC), or else of the ID, modulo the partitions.
+    public func partition(of message: Message) -> Int {
+        var key = (message.key ?? message.id).normalizedName
+        return Int(key.withUTF8 { CRC32C.checksum($0) }) % max(1, partitions)
+    }
+
+    /// Only dead-letter topics have a colon.
+    package static func holdsDeadLetters(_ name: String) -> Bool { name.utf8.contains(UInt8(ascii: ":")) }
+
+    package func validate() throws(MessagingError) {
+        try MessageLimits.check(name: name, of: "topic")
+        guard (1...MessageLimits.maxPartitions).contains(partitions) else {
+            throw MessagingError(.invalid, "\(partitions) partitions: use 1 to \(MessageLimits.maxPartitions)")
+        }
+        if let maxAge, !(.milliseconds(1) ... .seconds(3650 * 86_400)).contains(maxAge) {
+            throw MessagingError(.invalid, "a maxAge of \(maxAge): use 1 ms to 10 years")
+        }
+        if let maxBytes, maxBytes < 1 { throw MessagingError(.invalid, "maxBytes must be positive, not \(maxBytes)") }
+    }
+
+    package func checkPartitions(against declared: Topic) throws(MessagingError) {
+        guard partitions != declared.partitions else { return }
+        throw MessagingError(.conflict, "the topic '\(name)' has \(declared.partitions) partitions, not \(partitions)")
+    }
+}

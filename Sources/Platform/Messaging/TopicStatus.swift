@@ -1,0 +1,46 @@
+import Metrics
+
+/// A topic and its groups at one moment.
+public struct TopicStatus: Hashable, Codable, Sendable {
+    public struct Group: Hashable, Codable, Sendable {
+        public var name: String
+        /// Messages that it has yet to finish. RabbitMQ leaves out those that it has sent to a consumer.
+        public var lag: Int
+        public var consumers: Int
+        /// Those that wait for a replay.
+        public var deadLetters: Int
+        /// Messages that retention dropped before the group had finished them.
+        public var expired: Int
+
+        public init(name: String, lag: Int, consumers: Int, deadLetters: Int, expired: Int) {
+            (self.name, self.lag, self.consumers) = (name, lag, consumers)
+            (self.deadLetters, self.expired) = (deadLetters, expired)
+        }
+    }
+
+    public var name: String
+    public var partitions: Int
+    /// By name.
+    public var groups: [Group]
+
+    public init(name: String, partitions: Int, groups: [Group]) {
+        (self.name, self.partitions, self.groups) = (name, partitions, groups)
+    }
+
+    /// Keeps the gauges current until the task is cancelled.
+    package static func meter(_ topics: @Sendable () async throws -> [TopicStatus]) async {
+        while !Task.isCancelled {
+            for topic in (try? await topics()) ?? [] { topic.recordMetrics() }
+            try? await Task.sleep(for: .seconds(5))
+        }
+    }
+
+    private func recordMetrics() {
+        for group in groups {
+            let labels = [("topic", name), ("group", group.name)]
+            Gauge(label: "apus_messages_lag", dimensions: labels).record(group.lag)
+            Gauge(label: "apus_messages_dead_letters", dimensions: labels).record(group.deadLetters)
+            Gauge(label: "apus_messages_expired", dimensions: labels).record(group.expired)
+        }
+    }
+}
