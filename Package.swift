@@ -212,6 +212,9 @@ house.adapter(
     "Etcd", on: ["Primitives", "Channels", "Resilience", "KV", "GRPC", "EtcdAPI", "Coordination"],
     using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf])
 house.adapter("Postgres", on: ["Primitives", "Resilience", "SQL"], using: [.deque])
+house.adapter(
+    "RabbitMQ", on: ["Primitives", "Channels", "Resilience", "Messaging"],
+    using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
 
 house.app(
     "Shop", product: "shop",

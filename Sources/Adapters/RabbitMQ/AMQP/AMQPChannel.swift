@@ -1,0 +1,119 @@
+import ApusChannels
+import ApusMessaging
+import ApusPrimitives
+import DequeModule
+import NIOCore
+
+/// The calls of one channel.
+struct AMQPChannel: Sendable {
+    /// Gets each delivery, and the channel's end; called on the event loop.
+    typealias Listener = @Sendable (Result<(tag: Int, content: AMQPContent), MessagingError>) -> Void
+
+    /// The flags of a declaration.
+    enum Life: UInt8 {
+        case transient = 0
+        /// Only looks; `notFound` if it is not there.
+        case existing = 1
+        case durable = 2
+        /// Exclusive, and deleted with its consumer.
+        case own = 12
+    }
+
+    static let closed = MessagingError(.unavailable, "the channel to RabbitMQ was closed")
+
+    let connection: AMQPConnection
+    let number: UInt16
+    let failure = Locked<MessagingError?>(nil)
+
+    var isOpen: Bool { failure.withLock { $0 == nil } }
+
+    /// - Parameter alternate: gets what no binding matches.
+    func declare(exchange: String, type: String, _ life: Life = .durable, alternate: String? = nil) async throws {
+        let arguments: AMQPTable = alternate.map { ["alternate-exchange": .text($0.normalizedName)] } ?? [:]
+        try await call(
+            .declareExchange, [.reserved, .name(exchange), .name(type), .bits(life.rawValue), .table(arguments)])
+    }
+
+    @discardableResult
+    func declare(queue: String, _ life: Life, _ arguments: AMQPTable = [:]) async throws -> (
+        messages: Int, consumers: Int
+    ) {
+        var reply = try await call(.declareQueue, [.reserved, .name(queue), .bits(life.rawValue), .table(arguments)])
+        try reply.text()
+        return try (reply.number(UInt32.self), reply.number(UInt32.self))
+    }
+
+    func bind(_ queue: String, to exchange: String, key: String = "", headers: AMQPTable = [:]) async throws {
+        try await call(.bindQueue, [.reserved, .name(queue), .name(exchange), .name(key), .bits(0), .table(headers)])
+    }
+
+    /// - Parameter isExclusive: throws `permissionDenied` if the queue has a consumer.
+    func consume(_ queue: String, prefetch: Int = 1, isExclusive: Bool = false, _ arguments: AMQPTable = [:])
+        async throws
+    {
+        try await call(.qos, [.long(0), .short(prefetch), .bits(0)])
+        try await call(.consume, [.reserved, .name(queue), .name(""), .bits(isExclusive ? 4 : 0), .table(arguments)])
+    }
+
+    func ack(_ tag: Int) { post(.ack, [.tag(tag), .bits(0)]) }
+
+    /// Without a reply, which a connection that is blocked would not get.
+    func selectConfirms() { post(.selectConfirms, [.bits(1)]) }
+
+    /// Returns with the last confirm.
+    ///
+    /// - Parameter finally: called once the messages no longer wait, whether or not the caller does.
+    func publish(_ contents: [AMQPContent], isMandatory: Bool, finally: @escaping @Sendable () -> Void) async throws {
+        let outcome = Signal<Void>()
+        @Sendable func done(_ failure: MessagingError?) {
+            finally()
+            outcome.settle(failure.map { .failure($0) } ?? .success(()))
+        }
+        onLoop(otherwise: done) { state, buffer in
+            let batch = AMQPChannelState.Batch(done: done)
+            for content in contents {
+                state.expectConfirm(of: content.id, in: batch)
+                content.write(
+                    to: &buffer, on: number, isMandatory: isMandatory, frameBytes: connection.handler.frameBytes)
+            }
+            if contents.isEmpty { done(nil) }
+        }
+        try await outcome.value
+    }
+
+    /// What it has not acknowledged goes back to its queue.
+    func close() {
+        onLoop { _, buffer in
+            failure.withLock { $0 = Self.closed }
+            buffer.write(.closeChannel, AMQPArgument.goodbye, on: number)
+        }
+    }
+
+    private func post(_ method: AMQPMethod, _ arguments: [AMQPArgument]) {
+        onLoop { _, buffer in buffer.write(method, arguments, on: number) }
+    }
+
+    @discardableResult
+    private func call(_ method: AMQPMethod, _ arguments: [AMQPArgument]) async throws -> ByteBuffer {
+        try await Waiter.wait { waiter in
+            onLoop {
+                waiter.answer(.failure($0))
+            } _: { state, buffer in
+                state.replies.append(waiter)
+                buffer.write(method, arguments, on: number)
+            }
+        }
+    }
+
+    private func onLoop(
+        otherwise: @escaping @Sendable (MessagingError) -> Void = { _ in },
+        _ work: @escaping @Sendable (AMQPChannelState, inout ByteBuffer) -> Void
+    ) {
+        connection.socket.eventLoop.execute {
+            guard isOpen, let state = connection.handler.channels[number] else {
+                return otherwise(failure.withLock { $0 } ?? Self.closed)
+            }
+            connection.handler.send { work(state, &$0) }
+        }
+    }
+}

@@ -1,0 +1,105 @@
+import ApusChannels
+import ApusMessaging
+import ApusPrimitives
+import DequeModule
+import NIOCore
+
+/// What a channel waits for: replies, confirms and the rest of a message. It lives on its connection's event loop.
+final class AMQPChannelState {
+    /// Messages that were published together.
+    final class Batch {
+        let done: (MessagingError?) -> Void
+        var waiting = 0
+        var failure: MessagingError?
+
+        init(done: @escaping (MessagingError?) -> Void) { self.done = done }
+    }
+
+    let failure: Locked<MessagingError?>
+    var replies: Deque<Waiter<ByteBuffer>> = []
+    private let onEvent: AMQPChannel.Listener
+    private var unconfirmed: [Int: (id: String, batch: Batch)] = [:]
+    private var published = 0
+    private var confirmedThrough = 0
+    private var incoming = AMQPContent()
+    private var incomingBytes = 0
+    /// Nil for a message that is returned.
+    private var incomingTag: Int?
+
+    init(failure: Locked<MessagingError?>, onEvent: @escaping AMQPChannel.Listener) {
+        (self.failure, self.onEvent) = (failure, onEvent)
+    }
+
+    func expectConfirm(of id: String, in batch: Batch) {
+        published += 1
+        batch.waiting += 1
+        unconfirmed[published] = (id, batch)
+    }
+
+    func receive(_ frame: inout AMQPFrame, from handler: AMQPHandler) throws {
+        switch frame.kind {
+        case .method: return try receive(method: &frame.payload, on: frame.channel, from: handler)
+        case .heartbeat: return
+        case .header: incomingBytes = try incoming.read(header: &frame.payload)
+        case .body: incoming.body += frame.payload.readableBytesView
+        }
+        guard incoming.body.count >= incomingBytes else { return }
+        let content = exchange(&incoming, with: AMQPContent())
+        if let incomingTag { return onEvent(.success((incomingTag, content))) }
+        let refusal = MessagingError(
+            .notFound,
+            "no group of '\(content.exchange)' gets the message, and RabbitMQ would drop it; declare one first")
+        for pending in unconfirmed.values where pending.id == content.id { pending.batch.failure = refusal }
+    }
+
+    func end(_ error: MessagingError) {
+        failure.withLock { $0 = $0 ?? error }
+        while let waiter = replies.popFirst() { waiter.answer(.failure(error)) }
+        var doubt = error
+        doubt.mayHaveHappened = true
+        confirm(published, andEarlier: true, doubt)
+        onEvent(.failure(error))
+    }
+
+    private func receive(method payload: inout ByteBuffer, on number: UInt16, from handler: AMQPHandler) throws {
+        let method = AMQPMethod(rawValue: try payload.number(UInt32.self))
+        switch method {
+        case .deliver:
+            try payload.text()
+            incomingTag = try payload.number(UInt64.self)
+            try payload.number(UInt8.self)
+            incoming.exchange = try payload.text()
+        case .returned:
+            _ = try AMQPHandler.refusal(in: &payload)
+            (incomingTag, incoming.exchange) = (nil, try payload.text())
+        case .ack, .nack:
+            let full = MessagingError(
+                .full, "RabbitMQ refused the message: a group has the topic's maxBytes, or its queue is down",
+                mayHaveHappened: true)
+            try confirm(
+                payload.number(UInt64.self), andEarlier: payload.number(UInt8.self) & 1 != 0,
+                method == .ack ? nil : full)
+        case .cancel:
+            onEvent(.failure(MessagingError(.unavailable, "RabbitMQ cancelled the consumer: its queue is gone")))
+        case .closeChannel:
+            // If both sides close at once, the number stays taken until ours is answered too.
+            if failure.withLock({ $0 == nil }) { handler.channels[number] = nil }
+            handler.send { $0.write(.closeChannelOK, [], on: number) }
+            end(try AMQPHandler.refusal(in: &payload))
+        case .closeChannelOK:
+            handler.channels[number] = nil
+            end(AMQPChannel.closed)
+        case .openChannelOK: break
+        default: replies.popFirst()?.answer(.success(payload))
+        }
+    }
+
+    private func confirm(_ tag: Int, andEarlier: Bool, _ failure: MessagingError?) {
+        for tag in stride(from: andEarlier ? confirmedThrough + 1 : tag, through: min(tag, published), by: 1) {
+            guard let batch = unconfirmed.removeValue(forKey: tag)?.batch else { continue }
+            (batch.failure, batch.waiting) = (batch.failure ?? failure, batch.waiting - 1)
+            if batch.waiting == 0 { batch.done(batch.failure) }
+        }
+        while confirmedThrough < published, unconfirmed[confirmedThrough + 1] == nil { confirmedThrough += 1 }
+    }
+}

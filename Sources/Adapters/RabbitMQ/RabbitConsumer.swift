@@ -1,0 +1,197 @@
+import ApusChannels
+import ApusMessaging
+import ApusPrimitives
+import ApusResilience
+import Foundation
+import Logging
+
+/// A member of a group: it prefetches from the partitions that it owns, and a `Dispatcher` keeps their keys in order.
+///
+/// After a nack, a message with a key waits here unacknowledged, so that none overtakes it; one without waits on the server.
+struct RabbitConsumer: MessageConsumer {
+    /// Half of the server's default `consumer_timeout`.
+    private static let maxHolding = Duration.seconds(900)
+    /// The server also counts it as a delivery when a partition changes hands.
+    private static let forgivenReturns = 3
+    private static let attemptsHeader = "apus-attempts"
+
+    private struct Claim {
+        let partition: Int
+        let channel: AMQPChannel
+        var isGivenUp = false
+    }
+
+    private struct State {
+        let dispatcher: Dispatcher
+        var claims: [Int: Claim] = [:]
+        var unacknowledged: [Int: (claim: Int, tag: Int)] = [:]
+        var count = 0
+        var failure: MessagingError?
+
+        mutating func acknowledge(_ number: Int) {
+            if let (claim, tag) = unacknowledged.removeValue(forKey: number) { claims[claim]?.channel.ack(tag) }
+        }
+    }
+
+    let group: ConsumerGroup
+    private let credit: Int
+    private let broker: RabbitMQBroker
+    private let state: Locked<State>
+    private let changes = Channel<Void>(capacity: 1)
+
+    init(_ group: ConsumerGroup, credit: Int, broker: RabbitMQBroker) {
+        (self.group, self.credit, self.broker) = (group, credit, broker)
+        state = Locked(State(dispatcher: Dispatcher(group, keepsKeylessRetries: false)))
+    }
+
+    static func check(holding time: Duration) throws {
+        guard time > maxHolding else { return }
+        throw MessagingError(
+            .unsupported, "on RabbitMQ, an ackTimeout or a retry's delay is at most 15 minutes, not \(time)")
+    }
+
+    func receive() async throws -> [Delivery] {
+        // Another call may be waiting too.
+        defer { _ = changes.trySend(()) }
+        while true {
+            try Task.checkCancellation()
+            let deliveries = try state.withLock { state in
+                if let failure = state.failure { throw failure }
+                state.dispatcher.advance(to: Date().unixTime)
+                return state.dispatcher.take(for: 0, credit: credit, at: Date().unixTime)
+            }
+            guard deliveries.isEmpty else { return deliveries }
+            try await changes.receive()
+        }
+    }
+
+    func settle(_ tags: [Delivery.Tag], _ verdict: Verdict) async throws {
+        try verdict.validate()
+        if case .nack(let delay?, _) = verdict { try Self.check(holding: delay) }
+        let retries = try change { state -> [(Delivery, UnixTime)] in
+            if let failure = state.failure { throw failure }
+            return tags.compactMap { tag in
+                switch state.dispatcher.settle(tag, verdict, by: 0, at: Date().unixTime) {
+                case .finished: state.acknowledge(tag.message)
+                case .postponed(let delivery, let due) where delivery.message.key == nil: return (delivery, due)
+                default: break
+                }
+                return nil
+            }
+        }
+        guard verdict != .ack else { return }
+        do {
+            try await retryOnServer(retries)
+            try await advance()
+        } catch {
+            // The messages come again once this member has left.
+            throw fail(error)
+        }
+    }
+
+    /// Ends rests and timeouts, and sends the dead letters off.
+    func advance() async throws {
+        let letters = change { state in
+            state.dispatcher.advance(to: Date().unixTime)
+            return exchange(&state.dispatcher.deadLetters, with: [])
+        }
+        guard !letters.isEmpty, let topic = group.deadLetters?.topic else { return }
+        try await broker.send(letters.map { AMQPContent($0.message, exchange: topic, routingKey: "0") }, for: topic)
+        for letter in letters { broker.control.dialer.logger.log(letter, deadIn: group) }
+        finish(letters)
+    }
+
+    /// Repeats `work` until it fails, which ends this consumer.
+    func every(_ pause: Duration, _ work: @Sendable () async throws -> Void) async {
+        do {
+            while true {
+                try await work()
+                try await Task.sleep(for: pause)
+            }
+        } catch {
+            if !Task.isCancelled { fail(error) }
+        }
+    }
+
+    /// Whatever the cause, joining again may help; only a missing permission is final.
+    @discardableResult
+    func fail(_ error: any Error) -> any Error {
+        var failure = error as? MessagingError ?? MessagingError(.unavailable, "a verdict was cut off", cause: error)
+        if failure.code != .permissionDenied { failure.code = .unavailable }
+        change { $0.failure = $0.failure ?? failure }
+        return error is CancellationError ? error : failure
+    }
+
+    func own(_ partition: Int, on channel: AMQPChannel, as claim: Int) {
+        change { $0.claims[claim] = Claim(partition: partition, channel: channel) }
+    }
+
+    /// Gives up the partitions beyond `share`, each once none of its messages is being worked on.
+    ///
+    /// - Returns: how many it keeps.
+    func keep(_ share: Int) -> Int {
+        change { state in
+            let kept = state.claims.filter { !$0.value.isGivenUp }.sorted { $0.value.partition < $1.value.partition }
+            for (number, _) in kept.dropFirst(share) { state.claims[number]?.isGivenUp = true }
+            for (number, claim) in state.claims where claim.isGivenUp {
+                state.dispatcher.discard(keepingHeld: true) { $0.partition == claim.partition }
+                guard !state.dispatcher.holdsAny(inPartition: claim.partition) else { continue }
+                claim.channel.close()
+                state.claims[number] = nil
+                state.unacknowledged = state.unacknowledged.filter { $0.value.claim != number }
+            }
+            return min(share, kept.count)
+        }
+    }
+
+    func received(_ event: Result<(tag: Int, content: AMQPContent), MessagingError>, by number: Int) {
+        do {
+            try change { state in
+                guard let claim = state.claims[number] else { return }
+                let (tag, content) = try event.get()
+                guard !claim.isGivenUp else { return }
+                state.count += 1
+                state.unacknowledged[state.count] = (number, tag)
+                let returns = min(max(0, content.headers["x-delivery-count"]?.integer ?? 0), Int(Int32.max))
+                let nacks = min(max(0, content.headers[Self.attemptsHeader]?.integer ?? 0), Int(Int32.max))
+                // Only the first of a queue has certainly reached a handler; the others may just have been prefetched.
+                let attempts = max(
+                    min(nacks + min(returns, 1), group.retry.maxAttempts - 1),
+                    tag == 1 ? nacks + returns - Self.forgivenReturns : 0)
+                let delivery = content.delivery(partition: claim.partition, attempts: attempts, number: state.count)
+                state.dispatcher.admit(delivery, due: nacks > 0 && returns == 0 ? 1 : 0)
+            }
+        } catch {
+            fail(error)
+        }
+    }
+
+    private func retryOnServer(_ retries: [(Delivery, UnixTime)]) async throws {
+        guard !retries.isEmpty else { return }
+        var contents: [AMQPContent] = []
+        for (delivery, due) in retries {
+            let route = Topic.route(delivery.partition, only: group.name)
+            var content = AMQPContent(delivery.message, exchange: group.topic, routingKey: route)
+            (content.headers[Self.attemptsHeader], content.time) = (.integer(delivery.attempt), delivery.time)
+            // Always by a queue of the ladder, which keeps the message while its own is full.
+            try await broker.delay(&content, by: max(1, due - Date().unixTime))
+            contents.append(content)
+        }
+        try await broker.send(contents, for: group.topic)
+        finish(retries.map(\.0))
+    }
+
+    private func finish(_ deliveries: [Delivery]) {
+        change { state in
+            for delivery in deliveries {
+                state.acknowledge(delivery.tag.message)
+                state.dispatcher.remove(delivery.tag.message)
+            }
+        }
+    }
+
+    private func change<Value>(_ body: (inout State) throws -> Value) rethrows -> Value {
+        defer { _ = changes.trySend(()) }
+        return try state.withLock { try body(&$0) }
+    }
+}

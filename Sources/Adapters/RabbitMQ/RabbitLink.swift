@@ -1,0 +1,64 @@
+import ApusChannels
+import ApusMessaging
+import ApusPrimitives
+
+/// A connection that is made when it is needed, and again after it has failed.
+struct RabbitLink: Sendable {
+    private struct State {
+        var connection: AMQPConnection?
+        var channels: [String: AMQPChannel] = [:]
+        var failures = 0
+        var lastFailure = MessagingError.closed
+        var isClosed = false
+    }
+
+    let dialer: AMQPDialer
+    private let state = Locked(State())
+    private let turn = Semaphore(permits: 1)
+
+    init(_ dialer: AMQPDialer) { self.dialer = dialer }
+
+    func connection() async throws -> AMQPConnection {
+        let failures = state.withLock { $0.failures }
+        return try await turn.withPermit {
+            let now = state.withLock { $0 }
+            if now.isClosed { throw MessagingError.closed }
+            if let connection = now.connection, connection.isOpen { return connection }
+            // Those who waited for an attempt share its failure, or the last would wait for all timeouts.
+            if now.failures > failures { throw now.lastFailure }
+            do {
+                let connection = try await dialer.connect()
+                let isClosed = state.withLock {
+                    ($0.connection, $0.channels) = (connection, [:])
+                    return $0.isClosed
+                }
+                if isClosed { await connection.close() }
+                return connection
+            } catch let error as MessagingError {
+                state.withLock { ($0.failures, $0.lastFailure) = ($0.failures + 1, error) }
+                throw error
+            }
+        }
+    }
+
+    /// A channel with confirms. Each exchange has its own, since a refusal ends it.
+    func channel(for exchange: String) async throws -> AMQPChannel {
+        if let channel = state.withLock({ $0.channels[exchange] }), channel.isOpen { return channel }
+        let connection = try await connection()
+        return try await turn.withPermit {
+            if let channel = state.withLock({ $0.channels[exchange] }), channel.isOpen { return channel }
+            let channel = try await connection.openChannel()
+            channel.selectConfirms()
+            state.withLock { $0.channels[exchange] = channel }
+            return channel
+        }
+    }
+
+    func close() async {
+        let connection = state.withLock {
+            $0.isClosed = true
+            return $0.connection.take()
+        }
+        await connection?.close()
+    }
+}

@@ -1,0 +1,60 @@
+import ApusMessaging
+
+/// A topic is a direct exchange whose routing keys are its partitions; a group has a quorum queue for each.
+extension AMQPChannel {
+    func declare(_ topic: Topic) async throws {
+        try await declare(exchange: topic.otherKeys, type: "fanout")
+        try await declare(exchange: topic.name, type: "direct", alternate: topic.otherKeys)
+    }
+
+    func declare(_ group: ConsumerGroup, of topic: Topic) async throws {
+        var arguments = AMQPTable.quorumQueue(deadLettersTo: group.deadLetters?.topic)
+        if let dead = group.deadLetterTopic, let replay = group.deadLetters {
+            try await declare(dead)
+            try await declare(replay, of: dead)
+        }
+        arguments["x-single-active-consumer"] = .flag(true)
+        // Attempts are counted by the consumer. With any limit, a returned message keeps its place in the queue.
+        arguments["x-delivery-limit"] = .integer(Int(Int32.max))
+        arguments["x-message-ttl"] = topic.maxAge.map { .integer($0.wholeMilliseconds) }
+        arguments["x-max-length-bytes"] = topic.maxBytes.map { .integer(max(1, $0 / topic.partitions)) }
+        for partition in 0..<topic.partitions {
+            let queue = group.queue(partition)
+            try await declare(queue: queue, .durable, arguments)
+            for only in [nil, group.name] {
+                try await bind(queue, to: topic.name, key: Topic.route(partition, only: only))
+            }
+        }
+        try await bind(group.queue(0), to: topic.otherKeys)
+    }
+
+    /// How many are on a queue that holds no messages and only counts its consumers; it goes a minute after the last.
+    func presence(at queue: String) async throws -> Int {
+        try await declare(queue: queue, .transient, ["x-expires": .integer(60_000)]).consumers
+    }
+}
+
+extension Topic {
+    /// Takes what a foreign producer sends with any other routing key to partition 0.
+    var otherKeys: String { "\(name)::other-keys" }
+
+    static func route(_ partition: Int, only group: String?) -> String {
+        group.map { "\($0):\(partition)" } ?? String(partition)
+    }
+}
+
+extension ConsumerGroup {
+    var membersQueue: String { "\(topic):\(name):members" }
+
+    func queue(_ partition: Int) -> String { "\(topic):\(name):\(partition)" }
+}
+
+extension AMQPTable {
+    static func quorumQueue(deadLettersTo exchange: String?) -> AMQPTable {
+        var arguments: AMQPTable = ["x-queue-type": "quorum", "x-overflow": "reject-publish"]
+        guard let exchange else { return arguments }
+        arguments["x-dead-letter-exchange"] = .text(exchange.normalizedName)
+        arguments["x-dead-letter-strategy"] = "at-least-once"
+        return arguments
+    }
+}
