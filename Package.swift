@@ -241,6 +241,7 @@ house.example(
     "Counter", product: "counter", on: ["Primitives", "Raft", "Node", "RPC", "Hosting"],
     using: [.argumentParser, .hummingbird, .logging])
 house.example("Greeter", product: "greeter", on: ["GRPC"], using: [.protobuf])
+house.example("Messages", product: "messages", on: ["Messaging", "RabbitMQ"], using: [.lifecycle, .logging])
 house.example("Channels", product: "channels", on: ["Primitives", "Channels"])
 
 house.support("TestSupport", on: ["Primitives", "Channels"], using: [.nioCore, .nioPosix, .nioSSL])
@@ -293,6 +294,15 @@ house.tests(
     "RPC",
     on: ["arith", "Primitives", "Resilience", "Placement", "Coordination", "Observability", "GRPC", "RPC", "Hosting"],
     support: ["TestSupport"], using: [.logging, .nioCore, .nioHTTP1, .nioPosix, .protobuf])
+house.program(
+    "MessageWorker", product: "message-worker", on: ["Resilience", "SQL", "Messaging", "Postgres", "RabbitMQ"])
+house.tests(
+    "Messaging",
+    on: [
+        "messages", "message-worker", "Primitives", "Channels", "Resilience", "SQL", "Storage", "Coordination",
+        "Messaging", "Postgres", "RabbitMQ",
+    ],
+    support: ["DiskSimulation", "TestSupport"], using: [.lifecycle, .logging])
 house.tests(
     "Hosting", on: ["Primitives", "Resilience", "KV", "Coordination", "Observability", "GRPC", "RPC", "Hosting"],
     support: ["TestSupport"],

@@ -1,0 +1,139 @@
+import ApusMessaging
+import ApusRabbitMQ
+import ApusResilience
+import Logging
+import TestSupport
+import Testing
+
+enum Engine: CaseIterable {
+    case embedded, remote, rabbitMQ
+
+    static let replayable = [embedded, remote]
+
+    /// Runs `body` with a new topic that has one group.
+    func with(
+        partitions: Int = 2, attempts: Int = 3, ackTimeout: Duration = .seconds(600), maxAge: Duration? = nil,
+        maxBytes: Int? = nil,
+        _ body: (BrokerBench) async throws -> Void
+    ) async throws {
+        try await withBroker { broker in
+            let topic = Topic(
+                "t\(UInt64.random(in: 0 ... .max))", partitions: partitions, maxAge: maxAge, maxBytes: maxBytes)
+            let retry = RetryPolicy(maxAttempts: attempts, baseDelay: .milliseconds(20))
+            let group = ConsumerGroup("g", topic: topic.name, retry: retry, ackTimeout: ackTimeout)
+            try await broker.declare(topic)
+            try await broker.declare(group)
+            try await body(BrokerBench(broker: broker, topic: topic, group: group))
+        }
+    }
+
+    private func withBroker(_ body: (any MessageBroker) async throws -> Void) async throws {
+        if self == .rabbitMQ {
+            let broker = try await RabbitMQBroker(url: RabbitServer.shared().url, logger: .quiet)
+            try await body(broker)
+            return await broker.close()
+        }
+        let folder = try TemporaryDirectory()
+        let broker = try EmbeddedBroker(directory: folder.path, limits: .small, logger: .quiet)
+        let server = BrokerServer(broker, port: 0, logger: .quiet)
+        try await beside(server.run) {
+            let remote = RemoteBroker(port: try await server.port)
+            try await body(self == .remote ? remote : broker)
+            await remote.close()
+        }
+        await broker.close()
+        withExtendedLifetime(folder) {}
+    }
+}
+
+struct BrokerBench {
+    let broker: any MessageBroker
+    let topic: Topic
+    let group: ConsumerGroup
+
+    var status: TopicStatus.Group { get async throws { try await broker.status(of: group) } }
+
+    /// "a1" has the key "a", and "1" none.
+    func publish(_ texts: String...) async throws {
+        let messages = texts.map { Message($0, key: $0.first?.isLetter == true ? String($0.prefix(1)) : nil) }
+        try await broker.publish(messages, to: topic.name)
+    }
+
+    @discardableResult
+    func consume<Value: Sendable>(credit: Int = 100, _ body: (any MessageConsumer) async throws -> Value) async throws
+        -> Value
+    {
+        try await broker.withConsumer(of: group, credit: credit, body)
+    }
+
+    /// Receives and acknowledges so many.
+    func drain(_ count: Int, of other: ConsumerGroup? = nil) async throws -> [Delivery] {
+        try await broker.withConsumer(of: other ?? group, credit: 100) { try await $0.next(count, .ack) }
+    }
+
+    func deadLetters(_ count: Int) async throws -> [Message] {
+        try await eventually { try await status.deadLetters == count }
+        var letters: [Delivery] = []
+        try await eventually {
+            letters = try await broker.peek(#require(group.deadLetters), limit: 100)
+            return letters.count == count
+        }
+        return letters.map(\.message)
+    }
+}
+
+extension MessageConsumer {
+    /// Exactly so many deliveries.
+    @discardableResult
+    func next(_ count: Int = 1, _ verdict: Verdict? = nil) async throws -> [Delivery] {
+        var all: [Delivery] = []
+        while all.count < count {
+            let some = try await receive(within: .seconds(60))
+            try #require(!some.isEmpty, "only \(all.count) of \(count) came")
+            if let verdict { try await settle(some, verdict) }
+            all += some
+        }
+        try #require(all.count == count, "\(all.texts)")
+        return all
+    }
+
+    func expectNothing() async throws { #expect(try await receive(within: .milliseconds(150)).texts == []) }
+}
+
+extension [Delivery] {
+    var texts: [String] { map(\.message.text) }
+}
+
+extension EmbeddedBrokerLimits {
+    /// Segments end all the time.
+    static var small: Self {
+        var limits = Self()
+        limits.segmentBytes = 4096
+        return limits
+    }
+}
+
+extension Logger {
+    static let quiet = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+}
+
+/// Runs `service` until `body` has ended.
+func beside(_ service: @escaping @Sendable () async throws -> Void, _ body: () async throws -> Void) async throws {
+    try await withThrowingDiscardingTaskGroup { tasks in
+        tasks.addTask { do { try await service() } catch  where Task.isCancelled {} }
+        defer { tasks.cancelAll() }
+        try await body()
+    }
+}
+
+func expect(
+    _ code: MessagingError.Code, saying words: String = " ", at place: SourceLocation = #_sourceLocation,
+    _ body: () async throws -> some Any
+) async {
+    do {
+        Issue.record("no error, but \(try await body())", sourceLocation: place)
+    } catch {
+        #expect(
+            (error as? MessagingError)?.code == code && "\(error)".contains(words), "\(error)", sourceLocation: place)
+    }
+}
