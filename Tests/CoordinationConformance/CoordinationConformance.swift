@@ -67,7 +67,7 @@ public enum CoordinationConformance {
         public let description: String
     }
 
-    public static let checks: [Check] = ranges + writes + transactions + leases + watches
+    public static let checks: [Check] = ranges + writes + transactions + leases + watches + locks + sharedLocks + fences
 
     static func expect(_ condition: Bool, _ message: @autoclosure () -> String, line: Int = #line) throws {
         if !condition { throw Violation(description: "\(message()) (line \(line))") }

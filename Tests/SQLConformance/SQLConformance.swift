@@ -15,7 +15,7 @@ public enum SQLConformance {
         public let description: String
     }
 
-    public static let checks: [Check] = values + types + queries + transactions + batches + migrations
+    public static let checks: [Check] = values + types + queries + transactions + batches + migrations + fences
 
     static func expect(
         _ condition: Bool, _ message: @autoclosure () -> String, line: Int = #line
