@@ -295,7 +295,8 @@ house.tests(
     on: ["arith", "Primitives", "Resilience", "Placement", "Coordination", "Observability", "GRPC", "RPC", "Hosting"],
     support: ["TestSupport"], using: [.logging, .nioCore, .nioHTTP1, .nioPosix, .protobuf])
 house.program(
-    "MessageWorker", product: "message-worker", on: ["Resilience", "SQL", "Messaging", "Postgres", "RabbitMQ"])
+    "MessageWorker", product: "message-worker",
+    on: ["Channels", "Resilience", "SQL", "Messaging", "Postgres", "RabbitMQ"])
 house.tests(
     "Messaging",
     on: [

@@ -1,3 +1,4 @@
+import ApusChannels
 import ApusMessaging
 import ApusPostgres
 import ApusRabbitMQ
@@ -20,9 +21,7 @@ struct MessageWorker {
             try await place.hasPrefix("/") ? SQLiteDatabase(path: place) : PostgresDatabase(PostgresAddress(place))
         if role == "consumer" { return try await consume(from: broker, into: database) }
         async let _ = OutboxRelay(from: database, to: broker, interval: .milliseconds(10)).run()
-        while true {
-            if (try? await database.transaction(produce)) != true { try await Task.sleep(for: .milliseconds(10)) }
-        }
+        for try await _ in Ticker(every: .milliseconds(10)) { _ = try? await database.transaction(produce) }
     }
 
     /// Counts up to the goal; every fifth transaction fails after it has added its messages.

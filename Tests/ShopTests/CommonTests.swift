@@ -76,9 +76,9 @@ import Testing
 
 @Suite struct FencingTokenTests {
     @Test func `one decimal number`() throws {
-        #expect(try FencingToken(headers: ["42"]).value == 42)
+        #expect(try ClaimToken(headers: ["42"]).value == 42)
         for headers in [[], ["1", "2"], [""], ["-1"], ["1a"], ["9223372036854775808"], ["0x1"]] {
-            #expect(throws: Problem.self) { try FencingToken(headers: headers) }
+            #expect(throws: Problem.self) { try ClaimToken(headers: headers) }
         }
     }
 }

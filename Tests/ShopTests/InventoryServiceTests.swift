@@ -183,7 +183,7 @@ import Testing
         var random = SeededRandom(seed: seed)
         for _ in 0..<400 {
             let order = "o\(Int.random(in: 0..<12, using: &random))"
-            let token = FencingToken(Int64.random(in: 0..<3, using: &random))
+            let token = ClaimToken(Int64.random(in: 0..<3, using: &random))
             switch Int.random(in: 0..<5, using: &random) {
             case 0, 1:
                 let quantity = Int64.random(in: 1...5, using: &random)

@@ -206,7 +206,7 @@ import Testing
         }
         for _ in 0..<300 {
             let request = requests.randomElement(using: &random)!
-            let token = FencingToken(Int64.random(in: 0..<3, using: &random))
+            let token = ClaimToken(Int64.random(in: 0..<3, using: &random))
             if Int.random(in: 0..<3, using: &random) > 0 {
                 _ = try? await service.charge(request, token: token)
             } else if Int.random(in: 0..<4, using: &random) == 0 {

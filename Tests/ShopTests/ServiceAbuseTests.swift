@@ -103,7 +103,7 @@ import Testing
         }
         if Int.random(in: 0..<5, using: &random) > 0 {
             let fence = ["0", "1", "7", "-1", "", "9223372036854775807", "99999999999999999999", "1e3", "٣"]
-            attack.headers.append((FencingToken.headerName, fence.randomElement(using: &random)!))
+            attack.headers.append((ClaimToken.headerName, fence.randomElement(using: &random)!))
         }
         if Int.random(in: 0..<8, using: &random) > 0 {
             let types = [

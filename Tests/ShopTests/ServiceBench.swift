@@ -107,7 +107,7 @@ struct ServiceBench: Sendable {
         json: JSONValue
     ) async throws -> Answer {
         var headers = [("content-type", "application/json")]
-        if let fencing { headers.append((FencingToken.headerName, String(fencing))) }
+        if let fencing { headers.append((ClaimToken.headerName, String(fencing))) }
         return try await call(
             method, part, path, token: token, headers: headers, body: try JSONCoding.encode(json))
     }

@@ -6,10 +6,10 @@ struct Fenced<Request: Codable & Sendable>: Codable, Sendable {
     let fencingToken: Int64
 
     /// - Throws: `Problem` 422 for a negative one.
-    var token: FencingToken {
+    var token: ClaimToken {
         get throws {
             guard fencingToken >= 0 else { throw FieldErrors.fail("fencingToken", "must not be negative") }
-            return FencingToken(fencingToken)
+            return ClaimToken(fencingToken)
         }
     }
 }

@@ -5,11 +5,11 @@ import HTTPTypes
 import Hummingbird
 
 extension Request {
-    private static let fencingToken = HTTPField.Name(FencingToken.headerName)!
+    private static let fencingToken = HTTPField.Name(ClaimToken.headerName)!
 
     /// - Throws: `Problem` 400 when there is not exactly one.
-    func fencingToken() throws -> FencingToken {
-        try FencingToken(headers: headers[values: Self.fencingToken])
+    func fencingToken() throws -> ClaimToken {
+        try ClaimToken(headers: headers[values: Self.fencingToken])
     }
 
     /// The body, unless there is none.

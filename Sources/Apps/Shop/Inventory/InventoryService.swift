@@ -47,7 +47,7 @@ struct InventoryService: Sendable {
 
     /// - Throws: `Problem`: 422 naming the field, 409 `out-of-stock`, `unknown-product`, `reservation-released`,
     ///   `reservation-differs` or `stale-fencing-token`.
-    func reserve(_ request: InventoryAPI.ReserveRequest, token: FencingToken) async throws -> Reservation {
+    func reserve(_ request: InventoryAPI.ReserveRequest, token: ClaimToken) async throws -> Reservation {
         var errors = FieldErrors()
         errors.check(Identifiers.isRecordID(request.orderID), "order_id", "must be an identifier")
         errors.check(
@@ -71,7 +71,7 @@ struct InventoryService: Sendable {
     }
 
     /// - Throws: `Problem`: 404 `no-reservation`, 409 as for `reserve`.
-    func commit(orderID: String, token: FencingToken) async throws -> Reservation {
+    func commit(orderID: String, token: ClaimToken) async throws -> Reservation {
         try Self.check(orderID)
         return try Self.reservation(
             of: orderID, token: token,
@@ -79,7 +79,7 @@ struct InventoryService: Sendable {
     }
 
     /// - Throws: `Problem` 409 `stale-fencing-token`.
-    func release(orderID: String, token: FencingToken) async throws -> Reservation {
+    func release(orderID: String, token: ClaimToken) async throws -> Reservation {
         try Self.check(orderID)
         return try Self.reservation(
             of: orderID, token: token,
@@ -104,7 +104,7 @@ struct InventoryService: Sendable {
     }
 
     private static func reservation(
-        of orderID: String, token: FencingToken, _ outcome: ReservationOutcome
+        of orderID: String, token: ClaimToken, _ outcome: ReservationOutcome
     ) throws -> Reservation {
         switch outcome {
         case .done(let reservation): return reservation

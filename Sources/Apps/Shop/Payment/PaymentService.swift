@@ -50,7 +50,7 @@ struct PaymentService: Sendable {
 
     /// - Throws: `Problem`: 422 naming the field or `unknown-card-token`, 402 `card-declined`, 409 `charge-called-off`,
     ///   `charge-differs` or `stale-fencing-token`, 502 `bank-silent`, 503; `CancellationError`.
-    func charge(_ request: PaymentAPI.ChargeRequest, token: FencingToken) async throws -> Charge {
+    func charge(_ request: PaymentAPI.ChargeRequest, token: ClaimToken) async throws -> Charge {
         try Self.check(request)
         let order = PaymentStore.ChargeRequest(
             orderID: request.orderID, amount: request.amount, currency: request.currency,
@@ -67,7 +67,7 @@ struct PaymentService: Sendable {
     }
 
     /// - Throws: `Problem`: 422, 409 `stale-fencing-token`.
-    func refund(orderID: String, token: FencingToken) async throws -> Charge {
+    func refund(orderID: String, token: ClaimToken) async throws -> Charge {
         guard Identifiers.isRecordID(orderID) else { throw FieldErrors.fail("order_id", "must be an identifier") }
         let outcome = try await store.refund(
             orderID: orderID, token: token.value, ledgerID: Identifiers.next(at: clock), now: clock.milliseconds)

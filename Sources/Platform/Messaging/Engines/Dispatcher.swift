@@ -57,6 +57,7 @@ package final class Dispatcher {
     private var ready: Deque<Entry> = []
     private var holdings: [Int: Holding] = [:]
     private var deliveries = 0
+    private var advancedTo: UnixTime = 0
     private var random = SeededRandom(seed: 1)
     private let keepsKeylessRetries: Bool
 
@@ -134,6 +135,7 @@ package final class Dispatcher {
 
     /// Ends the rests and timeouts that are due.
     package func advance(to now: UnixTime) {
+        advancedTo = now
         guard now >= nextDue else { return }
         var next = UnixTime.max
         let due = select { entry in
@@ -190,7 +192,7 @@ package final class Dispatcher {
     private func offer(_ entry: Entry) {
         if entry.wasLost, isLast(entry.delivery.attempt) {
             bury(entry, "its consumer ended, or exceeded the ackTimeout")
-        } else if entry.due > 0 {
+        } else if entry.due > advancedTo {
             (entry.stage, nextDue) = (.resting, min(nextDue, entry.due))
         } else {
             entry.stage = .ready

@@ -39,7 +39,8 @@ public struct OutboxRelay: Service {
                     try await relay(hasMore: &hasMore)
                     outage.end()
                 } catch {
-                    if !Task.isCancelled { outage.note(error) }
+                    if Task.isCancelled { return }
+                    if hasMore { outage.note(error) } else { try? await outage.pause(after: error) }
                 }
                 if !hasMore { try? await Task.sleep(for: interval) }
             }

@@ -5,7 +5,7 @@ import ApusTransactions
 ///
 /// Inventory and payment remember the highest token of each order and reject a lower one, so a coordinator that was paused
 /// for too long does no harm when it resumes.
-struct FencingToken: Hashable, Sendable {
+struct ClaimToken: Hashable, Sendable {
     static let headerName = SagaContext.fencingTokenHeader
 
     let value: Int64
