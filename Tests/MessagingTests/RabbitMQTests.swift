@@ -124,7 +124,9 @@ extension ConformanceTests {
                 if place == url {
                     let script = try PageSamples.blocks(of: "docs/messaging.md", from: "```python", to: "```")[0]
                     #expect(
-                        try await ForeignProgram(["timeout", "120", "python3", "-", url]).run(input: script)
+                        try await ForeignProgram([
+                            "timeout", "120", "python3", "-Wignore::DeprecationWarning", "-", url,
+                        ]).run(input: script)
                             == "order-1 placed\n")
                     try await example.wait(for: "order-2: placed in Python")
                 }
