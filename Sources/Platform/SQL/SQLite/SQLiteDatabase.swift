@@ -16,6 +16,12 @@ public final class SQLiteDatabase: SQLDatabase {
         public var maxReaders = 4
         /// Calls of `transaction` that may wait, and calls of `read` that may wait or run; more are `overloaded`.
         public var maxWaiting = 10_000
+        /// After a commit that several transactions shared, the next begins no sooner than this after it began, so that more
+        /// gather for it: less CPU time under load, for up to so much latency. At most a second.
+        public var commitInterval = Duration.zero
+        /// Whether `query` runs on its caller's thread, which spares two hops, and holds that thread up while the disk is read.
+        /// It takes up to `maxReaders` further connections.
+        public var queriesOnCaller = false
 
         public init() {}
     }
@@ -26,6 +32,7 @@ public final class SQLiteDatabase: SQLDatabase {
     private let engine: any DatabaseWriter
     private let writes: SQLiteWriteQueue
     private let reads: SQLiteReadQueue
+    private let shortReads: SQLiteShortReads?
     private let texts = SQLiteKeptTexts()
 
     /// Opens the file at `path`, or creates it; its folder must exist.
@@ -63,7 +70,9 @@ public final class SQLiteDatabase: SQLDatabase {
         self.engine = engine
         self.path = path
         reads = SQLiteReadQueue(engine, maxWaiting: settings.maxWaiting, maxReaders: settings.maxReaders)
-        writes = SQLiteWriteQueue(maxWaiting: settings.maxWaiting, turn: turn, log: log)
+        shortReads = settings.queriesOnCaller ? path.map { SQLiteShortReads($0, count: settings.maxReaders) } : nil
+        writes = SQLiteWriteQueue(
+            maxWaiting: settings.maxWaiting, interval: settings.commitInterval, turn: turn, log: log)
     }
 
     public func transaction<T: Sendable>(
@@ -109,8 +118,15 @@ public final class SQLiteDatabase: SQLDatabase {
         }
     }
 
+    public func query(_ query: SQLQuery) async throws -> [SQLRow] {
+        try Task.checkCancellation()
+        if let rows = shortReads?.rows(of: query, texts) { return rows }
+        return try await read { try $0.query(query) }
+    }
+
     /// Ends all use: waits for what runs, refuses what waits (`closed`), writes the log back into the file. Blocks.
     public func close() {
+        shortReads?.close()
         reads.close()
         writes.close()
         // Fails only when it is closed already, or with statements in use, which no body can keep.

@@ -1,4 +1,5 @@
 import ApusPrimitives
+import Foundation
 import GRDB
 
 /// One transaction that waits for the writer.
@@ -28,11 +29,13 @@ final class SQLiteWriteQueue: Sendable {
     let log: SQLiteLog?
 
     private let maxWaiting: Int
+    private let interval: Duration
     private let turn: SQLiteTurn
     private let state = Locked(State())
 
-    init(maxWaiting: Int, turn: SQLiteTurn, log: SQLiteLog?) {
+    init(maxWaiting: Int, interval: Duration = .zero, turn: SQLiteTurn, log: SQLiteLog?) {
         self.maxWaiting = maxWaiting
+        self.interval = min(interval, .seconds(1))
         self.turn = turn
         self.log = log
     }
@@ -65,8 +68,11 @@ final class SQLiteWriteQueue: Sendable {
     /// Runs batches until nothing waits. Called on the writer's thread.
     func drain(_ database: Database) {
         while let batch = takeBatch() {
+            let next = ContinuousClock.now + interval
             run(batch, on: database)
             log?.writeBackIfLong(database)
+            let pause = ContinuousClock.now.duration(to: next)
+            if (2..<Self.maxBatch).contains(batch.count), pause > .zero { usleep(UInt32(pause.nanoseconds / 1000)) }
         }
     }
 
