@@ -46,6 +46,9 @@ import Testing
                 case .outcome(.failed(_, let decision)):
                     uncertain[index] = true
                     failed = decision == .stop || attempts >= steps[index].maxAttempts
+                case .outcome(.waits):
+                    uncertain[index] = true
+                    attempts = 0
                 case .outcome(.unreadable): break
                 case .begunAndCrashed: uncertain[index] = true
                 }
@@ -166,6 +169,7 @@ import Testing
         case 1: .failed(message: "late", decision: .retryAfter(.seconds(5)))
         case 2: .failed(message: "broken", decision: .stop)
         case 3, 4: .failed(message: "broken", decision: .retry)
+        case 5: .waits(reason: "not yet", pause: .seconds(1))
         default: .succeeded(state: [UInt8.random(in: 0...255, using: &random)])
         }
     }

@@ -93,11 +93,11 @@ import Testing
         let claimed = try #require(found.sagas.first)
         let token = claimed.fencingToken
         try await store.renew(["s1"], until: now + 60_000)
-        let saved = try await store.save(claimed.record, token: token, claim: .kept, keptUntil: now + 1_000)
+        let saved = try await store.save(claimed.record, token: token, claim: .kept)
         #expect(saved)
         let later = try await store.claim(["trip"], limit: 1, excluding: [], at: now + 30_000, until: now + 90_000)
         #expect(later.sagas.isEmpty)
-        let old = try await store.save(claimed.record, token: token - 1, claim: .kept, keptUntil: now + 90_000)
+        let old = try await store.save(claimed.record, token: token - 1, claim: .kept)
         #expect(!old)
     }
 

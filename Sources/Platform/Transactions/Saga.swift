@@ -8,6 +8,8 @@ public struct Saga<State: Codable & Sendable>: Sendable {
     /// Stored with each saga: do not change it while there are stored ones.
     public let name: String
     public let steps: [SagaStep<State>]
+    /// For steps that only read the state: it is not coded between them, and their changes to it are dropped.
+    public var hasFixedState = false
 
     /// - Parameter steps: at least one, with distinct names. A stored saga keeps the list of steps with which it
     ///   started.
@@ -105,4 +107,18 @@ public struct SagaAbort: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     public var description: String { reason }
+}
+
+/// Thrown by a step that has to wait for something, such as its turn in a line: it runs again after `pause`.
+///
+/// It is an answer, not a failure: it needs no retry budget, and the attempts count from 1 again. The step's `deadline` applies,
+/// and a step that has waited is compensated if it fails, so that it can leave its line.
+public struct SagaWait: Error, Hashable, Sendable {
+    /// Human-readable; shown in the step's status meanwhile.
+    public let reason: String
+    public let pause: Duration
+
+    public init(_ reason: String, pause: Duration) {
+        (self.reason, self.pause) = (reason, pause)
+    }
 }

@@ -42,15 +42,21 @@ extension SagaCoordinator {
                 metadata: ["claims": "\(taken.claims)", "stuck": "\(taken.stuck)", "owner": "\(owner)"])
         }
         let hasExpired = Locked(false)
+        active.withLock { $0.beginSession() }
+        defer { active.withLock { $0.endSession() } }
         try await withThrowingDiscardingTaskGroup { group in
             group.addTask { try await self.renewClaims(hasExpired) }
             group.addTask { await self.keepHouse() }
+            var nextLook = time.now()
             // A child that throws cancels the group, and not this task.
             while !isStopping, !Task.isCancelled, !hasExpired.withLock({ $0 }) {
-                let wakes = await startDue(in: &group)
-                await waitForNews(until: wakes)
+                execute(active.withLock { $0.takeReady() }, in: &group)
+                if active.withLock({ exchange(&$0.wantsLook, with: false) }) || time.now() >= nextLook {
+                    nextLook = await startDue(in: &group)
+                }
+                await waitForNews(until: nextLook)
             }
-            await waitForActive()
+            await waitForActive(in: &group)
             group.cancelAll()
         }
     }
@@ -61,27 +67,29 @@ extension SagaCoordinator {
     private func startDue(in group: inout ThrowingDiscardingTaskGroup<any Error>) async -> MonotonicTime {
         let now = wallClock()
         let later = time.now() + settings.pollInterval
-        let ids = active.withLock { active in
-            active.needsRoom = true
-            return active.ids
+        let (ids, room) = active.withLock { active in
+            if active.room <= 0 { active.hasBacklog = true }
+            return (active.ids, active.room)
         }
-        let room = settings.maxConcurrent - ids.count
         guard room > 0 else { return later }
         do {
             let found = try await store.claim(
-                names, limit: room, excluding: ids, at: now, until: now + claimMilliseconds)
-            active.withLock { $0.needsRoom = found.sagas.count == room || found.nextDue == now }
-            for saga in found.sagas {
-                metrics.counted(
-                    active: active.withLock { active in
-                        active.ids.insert(saga.record.id)
-                        return active.ids.count
-                    })
-                group.addTask { await self.execute(saga) }
+                names, limit: room, excluding: ids, at: now, until: now + claimMilliseconds
+            ) {
+                due in self.active.withLock { $0.setAside(due) }
             }
-            guard let due = found.nextDue, room > found.sagas.count else { return later }
-            return min(later, time.now() + .milliseconds(max(0, due - wallClock())))
+            let hasBacklog = found.sagas.count == room || found.nextDue == now
+            let hasRoom = active.withLock { active in
+                active.claimed(found.sagas)
+                active.hasBacklog = hasBacklog
+                return active.room > 0
+            }
+            execute(found.sagas, in: &group)
+            // Without room, the next saga that leaves asks for a look.
+            if hasBacklog { return hasRoom ? time.now() : later }
+            return found.nextDue.map { min(later, time.now() + .milliseconds(max(0, $0 - wallClock()))) } ?? later
         } catch {
+            active.withLock { $0.claimed([]) }
             if !Task.isCancelled {
                 logger.error("cannot query due sagas", metadata: ["error": "\(error)"])
             }
@@ -89,17 +97,19 @@ extension SagaCoordinator {
         }
     }
 
+    private func execute(_ sagas: [ClaimedSaga], in group: inout ThrowingDiscardingTaskGroup<any Error>) {
+        guard !sagas.isEmpty else { return }
+        metrics.counted(active: active.withLock { $0.ids.count })
+        for saga in sagas { group.addTask { await self.execute(saga) } }
+    }
+
     private func execute(_ saga: ClaimedSaga) async {
         let definition = definitions.withLock { $0[saga.record.name] }
         var hasEnded = false
         if let definition { hasEnded = await SagaExecution(saga, definition: definition, coordinator: self).run() }
-        let (count, isAwaited) = active.withLock { active in
-            active.ids.remove(saga.record.id)
-            return (active.ids.count, active.needsRoom || active.isStopping)
-        }
+        let (isNews, count) = active.withLock { ($0.leave(saga.record.id, hasEnded: hasEnded), $0.ids.count) }
         metrics.counted(active: count)
-        // An end makes nothing due, and looking costs a transaction.
-        if !hasEnded || isAwaited { announceNews() }
+        if isNews { announceNews() }
     }
 
     func announceNews() {
@@ -114,9 +124,10 @@ extension SagaCoordinator {
         }
     }
 
-    private func waitForActive() async {
+    private func waitForActive(in group: inout ThrowingDiscardingTaskGroup<any Error>) async {
         let end = time.now() + settings.shutdownTimeout
         while !Task.isCancelled, active.withLock({ !$0.ids.isEmpty }), time.now() < end {
+            execute(active.withLock { $0.takeReady() }, in: &group)
             await waitForNews(until: end)
         }
     }

@@ -50,14 +50,12 @@ public final class SagaCoordinator: Service {
     /// That there may be something to do: said several times before it is heard, it counts once.
     let news = Channel<Void>(capacity: 1)
     let definitions = Locked<[String: SagaDefinition]>([:])
-    let active = Locked(Active())
+    let observers = Locked<[Observer]>([])
+    let active: Locked<ActiveSagas>
     let budgets: SagaBudgets
 
-    struct Active {
-        var ids: Set<String> = []
-        var isStopping = false
-        /// More sagas may be due than there was room for.
-        var needsRoom = false
+    struct Observer {
+        let ended: @Sendable (SagaStatus) -> Void
     }
 
     /// - Parameters:
@@ -74,6 +72,7 @@ public final class SagaCoordinator: Service {
     ) {
         self.owner = owner
         self.settings = settings
+        active = Locked(ActiveSagas(limit: settings.maxConcurrent))
         budgets = SagaBudgets(settings.retryBudget)
         self.time = time
         self.wallClock = wallClock
@@ -98,39 +97,24 @@ public final class SagaCoordinator: Service {
         }
     }
 
-    /// Creates a saga in the caller's transaction: it exists if and only if that commits. Call `wake` afterwards.
-    ///
-    /// - Throws: `SQLError.Code.uniqueViolation` when there is a saga with this id, or what encoding the state throws.
-    public func enqueue<State>(
-        _ saga: Saga<State>, id: String, state: State, in connection: any SQLConnection
-    ) throws {
-        let record = SagaRecord(
-            id: id, name: saga.name,
-            steps: saga.steps.map { SagaStepRecord(name: $0.name, hasCompensation: $0.compensation != nil) },
-            state: try SagaState.encode(state), createdAt: wallClock())
-        try SagaStore.insert(record, in: connection)
-    }
-
-    /// Checks for new sagas now instead of at the next poll.
-    public func wake() {
-        announceNews()
-    }
-
-    @available(*, deprecated, renamed: "wake()")
-    public func wake(_ id: String) {
-        wake()
-    }
-
-    /// `enqueue` in a transaction of its own, and `wake`.
-    public func start<State>(_ saga: Saga<State>, id: String, state: State) async throws {
-        try await store.database.transaction { try self.enqueue(saga, id: id, state: state, in: $0) }
-        wake()
+    /// Calls `observer` for each saga that this coordinator ends, once that is on disk. It must not block.
+    public func onEnd(_ observer: @escaping @Sendable (SagaStatus) -> Void) {
+        observers.withLock { $0.append(Observer(ended: observer)) }
     }
 
     /// Replaces `Settings.retryBudget` at run time; its counts are kept.
     public func update(retryBudget: RetryBudget.Configuration?) {
         budgets.update(retryBudget, at: time.now())
     }
+
+    /// Replaces `Settings.maxConcurrent` at run time; sagas that run go on.
+    public func update(maxConcurrent: Int) {
+        active.withLock { $0.limit = maxConcurrent }
+        wake()
+    }
+
+    /// Whether a new saga would have to queue here.
+    public var isSaturated: Bool { active.withLock { $0.hasBacklog || $0.room <= 0 } }
 
     /// Nil when there is no such saga, or it was purged.
     public func status(of id: String) async throws -> SagaStatus? {

@@ -4,18 +4,22 @@ import Foundation
 
 /// A saga without the type of its state: the state is JSON between steps, as it is on disk.
 struct SagaDefinition: Sendable {
+    /// The state of one saga, as its steps get it.
+    struct Held: Sendable {
+        var json: [UInt8]
+        /// Kept between steps only for `Saga.hasFixedState`.
+        var value: (any Sendable)?
+    }
+
     let name: String
-    /// A new saga's steps, all pending.
-    let steps: [SagaStepRecord]
     let plans: [String: SagaMachine.Plan]
     /// Runs one attempt. Throws `CancellationError` only when the task was cancelled.
     let attempt:
-        @Sendable (_ isCompensation: Bool, _ state: [UInt8], SagaContext, TimeSource) async throws(CancellationError) ->
+        @Sendable (_ isCompensation: Bool, inout Held, SagaContext, TimeSource) async throws(CancellationError) ->
             SagaMachine.Outcome
 
     init<State>(_ saga: Saga<State>) {
         name = saga.name
-        steps = saga.steps.map { SagaStepRecord(name: $0.name, hasCompensation: $0.compensation != nil) }
         plans = Dictionary(
             uniqueKeysWithValues: saga.steps.map { step in
                 let plan = SagaMachine.Plan(
@@ -24,13 +28,14 @@ struct SagaDefinition: Sendable {
                 return (step.name, plan)
             })
         let byName = Dictionary(uniqueKeysWithValues: saga.steps.map { ($0.name, $0) })
-        attempt = { isCompensation, state, context, time throws(CancellationError) in
+        attempt = { isCompensation, held, context, time throws(CancellationError) in
             guard let step = byName[context.step], let body = isCompensation ? step.compensation : step.action else {
                 return .unreadable(message: "the saga \(saga.name) has no step \(context.step)")
             }
             let decoded: State
             do {
-                decoded = try SagaState.decode(state)
+                decoded = try held.value.flatMap { $0 as? State } ?? SagaState.decode(held.json)
+                if saga.hasFixedState { held.value = decoded }
             } catch {
                 return .unreadable(
                     message:
@@ -41,11 +46,14 @@ struct SagaDefinition: Sendable {
                 let changed = try await deadline.run(on: time) {
                     var state = decoded
                     try await body(&state, context)
-                    return try SagaState.encode(state)
+                    return saga.hasFixedState ? nil : try SagaState.encode(state)
                 }
-                return .succeeded(state: changed)
+                held.json = changed ?? held.json
+                return .succeeded(state: held.json)
             } catch let abort as SagaAbort {
                 return .aborted(reason: SagaState.message(abort.reason))
+            } catch let wait as SagaWait {
+                return .waits(reason: SagaState.message(wait.reason), pause: wait.pause)
             } catch is CancellationError {
                 // Only the end of the coordinator cancels a step; anything else is the step's own doing, and a failure.
                 if Task.isCancelled { throw CancellationError() }

@@ -23,9 +23,11 @@ struct SagaExecution {
     ///
     /// - Returns: whether the saga ended.
     func run() async -> Bool {
-        var machine = SagaMachine(record: saga.record, plans: definition.plans)
+        var machine = saga.begun?.machine ?? SagaMachine(record: saga.record, plans: definition.plans)
+        var state = SagaDefinition.Held(json: saga.record.state, value: saga.begun?.fixedState)
         var random = SystemRandomNumberGenerator()
-        var actions = machine.step(beginning(machine), at: coordinator.wallClock(), using: &random)
+        let first = saga.begun.map { .saved(revision: $0.revision) } ?? beginning(machine)
+        var actions = machine.step(first, at: coordinator.wallClock(), using: &random)
         do {
             while let action = actions.first {
                 var event: SagaMachine.Event
@@ -33,7 +35,7 @@ struct SagaExecution {
                 case .save(let revision, let claim):
                     event = try await save(machine.record, claim) ? .saved(revision: revision) : .claimLost
                 case .run(let work):
-                    event = .finished(ticket: work.ticket, try await attempt(work, of: machine.record))
+                    event = .finished(ticket: work.ticket, try await attempt(work, of: machine.record, &state))
                 case .leave(let departure):
                     left(departure, machine.record)
                     return machine.record.phase.isFinal
@@ -52,6 +54,8 @@ struct SagaExecution {
     private func beginning(_ machine: SagaMachine) -> SagaMachine.Event {
         guard let step = machine.waiting else { return .claimed }
         let isCompensation = step.phase == .compensating
+        // A step that has only waited is not being retried.
+        guard (isCompensation ? step.compensationAttempts : step.attempts) > 0 else { return .claimed }
         let wait = coordinator.budgets.withdraw(
             saga.record.name, step.name, isCompensation: isCompensation, at: coordinator.time.now())
         guard let wait else { return .claimed }
@@ -64,9 +68,7 @@ struct SagaExecution {
         var attempt = 1
         while true {
             do {
-                return try await coordinator.store.save(
-                    record, token: saga.fencingToken, claim: claim,
-                    keptUntil: coordinator.wallClock() + coordinator.claimMilliseconds)
+                return try await coordinator.store.save(record, token: saga.fencingToken, claim: claim)
             } catch {
                 try Task.checkCancellation()
                 logger.warning("cannot save the saga", metadata: ["error": "\(error)", "attempt": "\(attempt)"])
@@ -77,7 +79,7 @@ struct SagaExecution {
     }
 
     private func attempt(
-        _ work: SagaMachine.Work, of record: SagaRecord
+        _ work: SagaMachine.Work, of record: SagaRecord, _ state: inout SagaDefinition.Held
     ) async throws(CancellationError) -> SagaMachine.Outcome {
         let step = record.steps[work.index].name
         let key = "\(record.id)/\(step)"
@@ -85,7 +87,7 @@ struct SagaExecution {
             sagaID: record.id, step: step, idempotencyKey: work.isCompensation ? "\(key)/compensate" : key,
             attempt: work.attempt, fencingToken: saga.fencingToken)
         let start = coordinator.time.now()
-        let outcome = try await definition.attempt(work.isCompensation, record.state, context, coordinator.time)
+        let outcome = try await definition.attempt(work.isCompensation, &state, context, coordinator.time)
         coordinator.metrics.attempted(
             record.name, step: step, isCompensation: work.isCompensation, outcome: outcome,
             took: coordinator.time.now() - start)
@@ -108,6 +110,9 @@ struct SagaExecution {
         switch departure {
         case .ended:
             coordinator.metrics.ended(record)
+            for observer in coordinator.observers.withLock({ $0 }) {
+                observer.ended(SagaStatus(ended: record, fencingToken: saga.fencingToken))
+            }
             logger.info("the saga ended", metadata: ["phase": "\(record.phase)", "error": "\(record.error ?? "none")"])
         case .stuck:
             logger.error("the saga is stuck", metadata: ["error": "\(record.error ?? "unknown")"])

@@ -29,6 +29,8 @@ struct SagaMachine: Sendable {
         case aborted(reason: String)
         /// It may have taken effect.
         case failed(message: String, decision: RetryDecision)
+        /// The step asks to be run again after `pause`.
+        case waits(reason: String, pause: Duration)
         /// The stored state does not decode; nothing was tried.
         case unreadable(message: String)
     }
@@ -221,6 +223,14 @@ struct SagaMachine: Sendable {
         case .failed(let message, let decision):
             record.steps[work.index].isUncertain = true
             return wait(work, because: message, decision: decision, at: now, using: &random)
+        case .waits(let reason, let pause):
+            record.steps[work.index].isUncertain = true
+            if work.isCompensation {
+                record.steps[work.index].compensationAttempts = 0
+            } else {
+                record.steps[work.index].attempts = 0
+            }
+            return release(work, until: now + Self.milliseconds(max(pause, .zero)), because: reason, at: now)
         }
     }
 
@@ -237,8 +247,12 @@ struct SagaMachine: Sendable {
             return compensate(from: work.index, because: message, at: now)
         }
         let delay = max(policy.delay(afterAttempt: work.attempt, using: &random), asked)
-        let due = now + Self.milliseconds(delay)
-        if !work.isCompensation, isTooLate(due, for: work.index, plan) {
+        return release(work, until: now + Self.milliseconds(delay), because: message, at: now)
+    }
+
+    private mutating func release(_ work: Work, until due: Int64, because message: String, at now: Int64) -> [Action] {
+        if !work.isCompensation, let plan = plans[record.steps[work.index].name], isTooLate(due, for: work.index, plan)
+        {
             return compensate(from: work.index, because: message, at: now)
         }
         record.steps[work.index].error = message

@@ -15,6 +15,7 @@ struct SagaMetrics: Sendable {
             switch outcome {
             case .succeeded: "succeeded"
             case .aborted: "aborted"
+            case .waits: "waits"
             case .failed, .unreadable: "failed"
             }
         let kind = isCompensation ? "compensation" : "action"

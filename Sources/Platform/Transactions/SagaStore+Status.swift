@@ -46,6 +46,14 @@ extension SagaStatus {
         startedAt = Date(milliseconds: try row.decode("created_at_ms"))
         endedAt = try row.decode("ended_at_ms", as: Int64?.self).map { Date(milliseconds: $0) }
     }
+
+    init(ended record: SagaRecord, fencingToken: Int64) {
+        self.init(
+            id: record.id, name: record.name, phase: record.phase, steps: record.steps.map { SagaStepStatus($0) },
+            error: record.error, owner: nil, fencingToken: fencingToken,
+            startedAt: Date(milliseconds: record.createdAt),
+            endedAt: record.endedAt.map { Date(milliseconds: $0) })
+    }
 }
 
 extension SagaStepStatus {

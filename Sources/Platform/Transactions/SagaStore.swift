@@ -5,6 +5,14 @@ import Foundation
 struct ClaimedSaga: Sendable {
     let record: SagaRecord
     let fencingToken: Int64
+    /// Set when its first step was saved with its row.
+    var begun: Begun?
+
+    struct Begun: Sendable {
+        let machine: SagaMachine
+        let revision: Int
+        let fixedState: (any Sendable)?
+    }
 }
 
 /// The rows of sagas. `due_at_ms` says from when on anybody may claim one: at once, when its next attempt is due, when
@@ -47,11 +55,24 @@ struct SagaStore: Sendable {
             """)
     }
 
+    /// Inserts a saga that this run has claimed from the beginning.
+    func insert(_ saga: ClaimedSaga, until expiry: Int64, in connection: any SQLConnection) throws {
+        let record = saga.record
+        try connection.execute(
+            """
+            INSERT INTO apus_sagas (id, name, phase, state, steps, owner, run, token, due_at_ms, created_at_ms)
+            VALUES (\(record.id), \(record.name), \(record.phase.rawValue), \(Self.text(record.state)),
+                \(record.steps.json()), \(owner), \(run), \(saga.fencingToken), \(expiry), \(record.createdAt))
+            """)
+    }
+
     /// Claims up to `limit` due sagas of these names, apart from those in `excluding`, oldest first.
     ///
+    /// - Parameter room: is told how many are due, and says how many of them to claim.
     /// - Returns: them, and when the next one will be due, nil when none is waiting.
     func claim(
-        _ names: [String], limit: Int, excluding active: Set<String>, at now: Int64, until expiry: Int64
+        _ names: [String], limit: Int, excluding active: Set<String>, at now: Int64, until expiry: Int64,
+        room: @escaping @Sendable (Int) -> Int = { $0 }
     ) async throws -> (sagas: [ClaimedSaga], nextDue: Int64?) {
         try await database.transaction { connection in
             let due = try connection.query(
@@ -60,8 +81,9 @@ struct SagaStore: Sendable {
                 ORDER BY due_at_ms LIMIT \(limit + active.count)
                 """)
             let ids = try due.map { try $0.decode("id", as: String.self) }.filter { !active.contains($0) }
-            let claimed = try claim(ids.prefix(limit), until: expiry, in: connection)
-            if ids.count > limit { return (claimed, now) }
+            let count = room(min(ids.count, limit))
+            let claimed = try claim(ids.prefix(count), until: expiry, in: connection)
+            if ids.count > count { return (claimed, now) }
             let next: Int64? = try connection.queryValue(
                 """
                 SELECT due_at_ms FROM apus_sagas
@@ -110,19 +132,15 @@ struct SagaStore: Sendable {
     /// Writes `record` if the claim still holds.
     ///
     /// - Returns: false when another run has claimed the saga since.
-    func save(
-        _ record: SagaRecord, token: Int64, claim: SagaMachine.Claim, keptUntil expiry: Int64
-    ) async throws -> Bool {
+    func save(_ record: SagaRecord, token: Int64, claim: SagaMachine.Claim) async throws -> Bool {
         let (state, steps) = (Self.text(record.state), try record.steps.json())
         let query: SQLQuery
         switch claim {
         case .kept:
-            // It sets no more than changes on the way, since each column costs its index. It may have waited while the claims were
-            // renewed, and must not take that back.
+            // It sets no more than changes on the way, since each column costs its index: `renew` keeps the claim.
             query = """
                 UPDATE apus_sagas SET phase = \(record.phase.rawValue), state = \(state), steps = \(steps),
-                    error = \(record.error),
-                    due_at_ms = CASE WHEN due_at_ms > \(expiry) THEN due_at_ms ELSE \(expiry) END
+                    error = \(record.error)
                 WHERE id = \(record.id) AND token = \(token) AND run = \(run)
                 """
         case .released(let due):

@@ -1,0 +1,68 @@
+/// Which sagas have one of a coordinator's places: those that run, and new ones on their way to it.
+struct ActiveSagas: Sendable {
+    var limit: Int
+    private(set) var ids: Set<String> = []
+    var isStopping = false
+    /// Something may be due in the database.
+    var wantsLook = false
+    /// More sagas may be due than there was room for: new ones must not pass them.
+    var hasBacklog = true
+    /// Places that are set aside for a claim under way.
+    private var claiming = 0
+    /// Committed with their claims, and not running yet.
+    private var ready: [ClaimedSaga] = []
+    /// Odd while claims are being renewed. A claim of an earlier session has been given up.
+    private var session = 0
+
+    init(limit: Int) {
+        self.limit = limit
+    }
+
+    var room: Int { limit - ids.count - claiming }
+
+    mutating func beginSession() {
+        (session, hasBacklog, wantsLook) = (session | 1, true, true)
+    }
+
+    mutating func endSession() {
+        session = (session | 1) + 1
+        ids.subtract(takeReady().map(\.record.id))
+    }
+
+    /// Gives a new saga a place, if it need not queue.
+    ///
+    /// - Returns: the session, for `hand(over:_:of:)`.
+    mutating func admit(_ id: String) -> Int? {
+        if room <= 0 { hasBacklog = true }
+        guard session % 2 == 1, !isStopping, !hasBacklog, ids.insert(id).inserted else { return nil }
+        return session
+    }
+
+    /// - Parameter saga: nil frees the place.
+    mutating func hand(over saga: ClaimedSaga?, _ id: String, of session: Int) {
+        if let saga, session == self.session { return ready.append(saga) }
+        ids.remove(id)
+        wantsLook = wantsLook || hasBacklog
+    }
+
+    mutating func takeReady() -> [ClaimedSaga] { exchange(&ready, with: []) }
+
+    /// Sets aside places for up to `due` sagas, instead of those set aside before.
+    mutating func setAside(_ due: Int) -> Int {
+        claiming = max(0, min(due, limit - ids.count))
+        return claiming
+    }
+
+    mutating func claimed(_ sagas: [ClaimedSaga]) {
+        claiming = 0
+        ids.formUnion(sagas.map(\.record.id))
+    }
+
+    /// - Parameter hasEnded: an end makes nothing due, and looking costs a transaction.
+    /// - Returns: whether the coordinator has something to do.
+    mutating func leave(_ id: String, hasEnded: Bool) -> Bool {
+        ids.remove(id)
+        wantsLook = wantsLook || !hasEnded || hasBacklog
+        return wantsLook || isStopping
+    }
+}
