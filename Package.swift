@@ -263,7 +263,7 @@ house.app(
     "Shop", product: "shop",
     on: [
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
-        "Gateway", "Transactions", "Storage", "Etcd", "Postgres", "Messaging", "RabbitMQ", "Security",
+        "Gateway", "Transactions", "Storage", "Etcd", "Postgres", "Messaging", "RabbitMQ", "Security", "HTTP",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .configuration, .crypto, .cryptoExtras, .httpTypes, .hummingbird,

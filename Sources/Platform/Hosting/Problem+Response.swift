@@ -1,6 +1,6 @@
 import ApusCoordination
 public import ApusRPC
-import ApusResilience
+package import ApusResilience
 import Foundation
 import HTTPTypes
 public import Hummingbird
@@ -38,7 +38,7 @@ extension Problem {
 
     /// The answer to a request that the host's own policy did not let in; nil for another error. It was not begun, so it
     /// may be sent elsewhere whatever its method.
-    init?(refusal error: ResilienceError, of policy: ResiliencePolicy) {
+    package init?(refusal error: ResilienceError, of policy: ResiliencePolicy) {
         guard error.cause == nil, error.policy.hasPrefix(policy.name + " ") else { return nil }
         switch error.code {
         case .rateLimited:

@@ -1,6 +1,7 @@
 import ApusRPC
 import Foundation
 public import Hummingbird
+import NIOCore
 
 /// JSON in and out of handlers: `request.decode(as:context:)` and whatever `ResponseEncodable` a handler returns.
 public struct ServiceJSON: RequestDecoder, ResponseEncoder {
@@ -40,7 +41,7 @@ public struct ServiceJSON: RequestDecoder, ResponseEncoder {
                 status: 415, detail: "Content-Encoding \(other) is not supported.",
                 headers: ["Accept-Encoding": "identity"])
         }
-        guard let given = request.headers[.contentType] else { return }
+        guard let given = request.headers[.contentType], given != "application/json" else { return }
         let type = MediaType(given)
         guard type.isJSON, type.charset.map(charsets.contains) ?? true else {
             throw Problem.unsupportedMediaType(String(given.prefix(100)), accepted: ["application/json"])
@@ -60,5 +61,13 @@ extension Request {
         as type: Value.Type = Value.self, context: some RequestContext
     ) async throws -> Value {
         try await ServiceJSON.decode(type, from: self, limit: context.maxUploadSize, strictly: true)
+    }
+
+    /// The same, several times as fast, for bodies of texts and whole numbers.
+    package func decodeQuickly<Value: Decodable>(as type: Value.Type, context: some RequestContext) async throws
+        -> Value
+    {
+        try ServiceJSON.checkMediaType(of: self)
+        return try JSONCoding.decodeQuickly(type, from: Array(buffer: await body.collect(upTo: context.maxUploadSize)))
     }
 }

@@ -14,26 +14,33 @@ extension LiveTests {
         static let customers = 6
 
         @Test(.timeLimit(.minutes(5)))
-        func itSurvivesTheLossOfAnyOneProcess() async throws {
+        func `every process is killed once during a sale, and the auditor sees no breach`() async throws {
             let cluster = try await LiveCluster()
             let nodes = cluster.nodes
-            let services = [
-                "user-1", "auth-2", "cart-1", "inventory-2", "payment-1", "mail-1", "order-2", "order-1", "dashboard-1",
-            ]
+            let page = try #require(cluster.url(of: "dashboard-2"))
             try await load(cluster, "cluster") { record in
                 let leader = try await Self.leader(of: nodes.map(\.url))
-                let follower = (leader + 1) % nodes.count
-                for index in [leader, follower] {
-                    try await Self.disturbing(record) { try await cluster.kill(nodes[index].name) }
+                for index in nodes.indices {
+                    try await Self.disturbing(record) {
+                        try await cluster.kill(nodes[(leader + index) % nodes.count].name)
+                    }
                 }
-                for service in services {
+                for name in ShopPart.allCases.flatMap({ ["\($0)-1", "\($0)-2"] }) where name != "dashboard-2" {
+                    // So few that they are fought over during each kill.
+                    _ = try await Customer.untilAnswered {
+                        try await Customer.call(
+                            .shared, .PUT, "\(page)/internal/stock/first-light-print", body: ["available": 3])
+                    }
                     try await record.waitForAnswers(10)
-                    try await cluster.kill(service)
+                    try await cluster.kill(name)
                 }
-                for gateway in ["gateway-1", "gateway-2"] {
-                    try await record.waitForAnswers(10)
-                    try await cluster.kill(gateway)
-                }
+                try await cluster.kill("dashboard-2")
+            }
+            try await eventually {
+                try await Customer.call(.shared, .GET, "\(cluster.doors[0])/sale").text.contains("The books agree")
+            }
+            for name in ["order-1", "order-2"] {
+                #expect(try !cluster.log(of: name).contains("the books do not agree"))
             }
             try await Mails.check(in: cluster.data)
             try await theOperatorReachesEveryProcess(cluster)
@@ -110,7 +117,7 @@ extension LiveTests {
 
         /// What is set at the one page holds in the processes of a service, which are others.
         private func theOperatorReachesEveryProcess(_ cluster: LiveCluster) async throws {
-            let page = try #require(cluster.url(of: "dashboard-2"))
+            let page = try #require(try cluster.log(of: "dashboard-2").matches(of: /dashboard-2 +(http\S+)/).last?.1)
             let keeper = Operator(client: HTTPClient.shared, url: "\(page)/internal/settings")
             let customer = try await Customer("late", client: HTTPClient.shared, doors: Doors(cluster.doors))
             #expect(try await keeper.set("order", "accepting", to: .bool(false)).status == 200)

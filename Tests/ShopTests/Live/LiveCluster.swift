@@ -75,8 +75,11 @@ final class LiveCluster: Sendable {
 
     /// How often a service or gateway has said that it is ready.
     private func announcements(of name: String) throws -> Int {
+        try log(of: name).components(separatedBy: "Part of the shop is running").count
+    }
+
+    func log(of name: String) throws -> String {
         try String(contentsOfFile: "\(data)/logs/\(name).log", encoding: .utf8)
-            .components(separatedBy: "Part of the shop is running").count
     }
 
     static func isReady(_ url: String) async -> Bool {

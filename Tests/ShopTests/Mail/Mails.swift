@@ -20,7 +20,7 @@ enum Mails {
         let site = try await DataSite(.order, at: DataLocation(database ?? data, from: ""), for: .maintenance)
         defer { site.close() }
         try await eventually(within: patience) {
-            try await OrderStore(database: site.database).pendingCount(upTo: 1) == 0
+            try await OrderStore(database: site.database).openIDs(upTo: 1).isEmpty
         }
         var expected: Set<String> = []
         for row in try await site.database.query("SELECT id, status FROM orders") {

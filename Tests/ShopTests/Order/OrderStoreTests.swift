@@ -92,13 +92,13 @@ struct OrderStoreTests {
         #expect(try await store.recent(limit: 2).map(\.id) == ["D", "C"])
     }
 
-    @Test func pendingOrdersAreCountedUpToTheLimit() async throws {
+    @Test func `open orders are listed up to the limit, oldest first`() async throws {
         let store = try await Self.makeStore()
         for id in ["A", "B", "C"] { _ = try await Self.insert(Self.order(id), into: store) }
-        #expect(try await store.pendingCount(upTo: 10) == 3)
-        #expect(try await store.pendingCount(upTo: 2) == 2)
+        #expect(try await store.openIDs(upTo: 10) == ["A", "B", "C"])
+        #expect(try await store.openIDs(upTo: 2) == ["A", "B"])
         try await store.confirm("A", at: 1)
-        #expect(try await store.pendingCount(upTo: 10) == 2)
+        #expect(try await store.openIDs(upTo: 10) == ["B", "C"])
     }
 
     @Test func theFirstReasonStays() async throws {

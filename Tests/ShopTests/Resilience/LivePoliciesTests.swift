@@ -120,7 +120,7 @@ import Testing
 
     @Test func everyPolicyHasANameOfItsOwn() {
         #expect(Set(ShopPolicies.names).count == ShopPolicies.names.count)
-        #expect(ShopPolicies.names.count == 2 * ShopPart.services.count + 4)
+        #expect(ShopPolicies.names.count == 2 * ShopPart.services.count + 6)
     }
 
     private struct Failure: Error {}

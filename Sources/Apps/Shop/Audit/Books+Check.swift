@@ -3,7 +3,7 @@ extension Books {
     func discrepancies() -> [Discrepancy] {
         let orders = Dictionary(self.orders.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
         return damages + checkOrders() + checkKeys() + checkSagas(orders) + checkStock() + checkReservations(orders)
-            + checkMoney(orders) + checkCharges(orders) + checkCheckouts(orders)
+            + checkMoney(orders) + checkBalance() + checkCharges(orders) + checkCheckouts(orders)
     }
 
     private func checkOrders() -> [Discrepancy] {
@@ -85,16 +85,8 @@ extension Books {
         let ordered = soldByOrders
         var found: [Discrepancy] = []
         for product in products {
-            func expect(_ left: Int64, _ leftName: String, _ right: Int64, _ rightName: String) {
-                guard left != right else { return }
-                found.append(
-                    .init(subject: "product \(product.id)", text: "\(leftName) is \(left), \(rightName) is \(right)"))
-            }
-            let sum = product.available.adding(product.reserved).adding(product.sold)
-            expect(product.initial, "initial stock", sum, "available + reserved + sold")
-            expect(product.reserved, "reserved", reserved[product.id] ?? 0, "the sum of open reservations")
-            expect(product.sold, "sold", committed[product.id] ?? 0, "the sum of committed reservations")
-            expect(product.sold, "sold", ordered[product.id] ?? 0, "the sum of confirmed orders")
+            found += product.discrepancies(held: reserved[product.id] ?? 0, committed: committed[product.id] ?? 0)
+            found += product.compare(product.sold, "sold", ordered[product.id] ?? 0, "the sum of confirmed orders")
         }
         let known = Set(products.map(\.id))
         for id in ordered.keys.sorted() where !known.contains(id) {
@@ -103,11 +95,11 @@ extension Books {
         return found
     }
 
-    private func checkReservations(_ orders: [String: Order]) -> [Discrepancy] {
+    func checkReservations(_ orders: [String: Order]) -> [Discrepancy] {
         var found: [Discrepancy] = []
         var committed: Set<String> = []
         for reservation in reservations {
-            let subject = "reservation \(reservation.orderID)"
+            var subject: String { "reservation \(reservation.orderID)" }
             guard let order = orders[reservation.orderID] else {
                 found.append(.init(subject: subject, text: "has no order"))
                 continue
@@ -131,6 +123,23 @@ extension Books {
             found.append(.init(subject: "order \(order.id)", text: "is confirmed, but no stock was sold for it"))
         }
         return found
+    }
+}
+
+extension Books.Product {
+    /// - Parameters:
+    ///   - held: its pieces in open reservations.
+    ///   - committed: its pieces in committed ones.
+    func discrepancies(held: Int64, committed: Int64) -> [Discrepancy] {
+        let oversold = Discrepancy(subject: "product \(id)", text: "is oversold: \(available) are available")
+        return (available < 0 ? [oversold] : [])
+            + compare(initial, "initial stock", available.adding(reserved).adding(sold), "available + reserved + sold")
+            + compare(reserved, "reserved", held, "the sum of open reservations")
+            + compare(sold, "sold", committed, "the sum of committed reservations")
+    }
+
+    fileprivate func compare(_ left: Int64, _ leftName: String, _ right: Int64, _ rightName: String) -> [Discrepancy] {
+        left == right ? [] : [.init(subject: "product \(id)", text: "\(leftName) is \(left), \(rightName) is \(right)")]
     }
 }
 

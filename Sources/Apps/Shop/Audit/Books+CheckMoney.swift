@@ -32,14 +32,12 @@ extension Books {
                         text: "is \(order.status): its balance should be \(due) \(order.currency) and is \(money)"))
             }
         }
-        if moneyKept != moneyOfConfirmedOrders {
-            found.append(
-                .init(
-                    subject: "money",
-                    text: "the balance is \(moneyKept), the total of the confirmed orders is \(moneyOfConfirmedOrders)")
-            )
-        }
         return found
+    }
+
+    func checkBalance() -> [Discrepancy] {
+        let text = "the balance is \(moneyKept), the total of the confirmed orders is \(moneyOfConfirmedOrders)"
+        return moneyKept == moneyOfConfirmedOrders ? [] : [.init(subject: "money", text: text)]
     }
 
     func checkCharges(_ orders: [String: Order]) -> [Discrepancy] {

@@ -54,12 +54,7 @@ extension Books {
 
     private mutating func readInventory(_ database: any SQLDatabase) async throws {
         (products, reservations) = try await database.read { connection in
-            let products = try connection.query("SELECT * FROM products ORDER BY position, id").map { row in
-                Product(
-                    id: try row.decode("id"), initial: try row.decode("initial"),
-                    available: try row.decode("available"), reserved: try row.decode("reserved"),
-                    sold: try row.decode("sold"))
-            }
+            let products = try Self.products(in: connection)
             let lines = try Self.lines("reservation_lines", in: connection)
             let reservations = try connection.query(
                 "SELECT order_id, state FROM reservations ORDER BY order_id"
@@ -76,11 +71,8 @@ extension Books {
             let charges = try connection.query("SELECT order_id, state FROM charges ORDER BY order_id").map { row in
                 Charge(orderID: try row.decode("order_id"), state: try row.decode("state"))
             }
-            let ledger = try connection.query("SELECT order_id, amount, currency FROM ledger ORDER BY order_id").map {
-                LedgerEntry(
-                    orderID: try $0.decode("order_id"), amount: try $0.decode("amount"),
-                    currency: try $0.decode("currency"))
-            }
+            let ledger = try connection.query("SELECT order_id, amount, currency FROM ledger ORDER BY order_id").map(
+                LedgerEntry.init)
             return (charges, ledger)
         }
     }
@@ -119,6 +111,15 @@ extension Books {
         }
     }
 
+    static func products(in connection: any SQLConnection) throws -> [Product] {
+        try connection.query("SELECT id, initial, available, reserved, sold FROM products ORDER BY position, id").map {
+            row in
+            Product(
+                id: try row.decode("id"), initial: try row.decode("initial"), available: try row.decode("available"),
+                reserved: try row.decode("reserved"), sold: try row.decode("sold"))
+        }
+    }
+
     /// The quantities of each order in a table of `order_id`, `product_id` and `quantity`.
     private static func lines(_ table: String, in connection: any SQLConnection) throws -> [String: Quantities] {
         var lines: [String: Quantities] = [:]
@@ -127,5 +128,12 @@ extension Books {
                 .add(try row.decode("quantity"))
         }
         return lines
+    }
+}
+
+extension Books.LedgerEntry {
+    init(_ row: SQLRow) throws {
+        self.init(
+            orderID: try row.decode("order_id"), amount: try row.decode("amount"), currency: try row.decode("currency"))
     }
 }

@@ -11,11 +11,11 @@ struct Books: Sendable {
     /// Products and quantities; a product is at most once in it.
     typealias Quantities = [String: Int64]
 
-    struct Reservation: Sendable, Equatable {
+    struct Reservation: Codable, Sendable, Equatable {
         let orderID: String
         /// `held`, `committed`, `expired` or `released`.
         let state: String
-        let quantities: Quantities
+        var quantities: Quantities
     }
 
     struct Charge: Sendable, Equatable {
@@ -24,7 +24,7 @@ struct Books: Sendable {
         let state: String
     }
 
-    struct LedgerEntry: Sendable, Equatable {
+    struct LedgerEntry: Codable, Sendable, Equatable {
         let orderID: String
         /// Negative for a refund.
         let amount: Int64
@@ -47,8 +47,8 @@ struct Books: Sendable {
         let total: Int64
         let currency: String
         let idempotencyKey: String?
-        let lineTotal: Int64
-        let quantities: Quantities
+        var lineTotal: Int64
+        var quantities: Quantities
     }
 
     struct Saga: Sendable, Equatable {
@@ -72,7 +72,7 @@ struct Books: Sendable {
 }
 
 /// A place where two books, or a book and its own sum, disagree.
-struct Discrepancy: Sendable, Equatable, CustomStringConvertible {
+struct Discrepancy: Codable, Sendable, Hashable, CustomStringConvertible {
     /// `product nest-box`, `order 01J…`: what it is about.
     let subject: String
     let text: String

@@ -12,7 +12,7 @@ enum CartHost {
         ) { ids in
             try await client.call(InventoryRPC.products, ids, of: .inventory).products
         }
-        let routes = CartRoutes(service: service, verifier: verifier)
+        let routes = CartRoutes(service: service, verifier: verifier, door: platform.waitingRoom())
         return platform.host(services: [verifier.revocations], rpc: CartRPC.serving(service)) { routes.add(to: $0) }
     }
 }

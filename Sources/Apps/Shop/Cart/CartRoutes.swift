@@ -6,6 +6,7 @@ import Hummingbird
 struct CartRoutes: Sendable {
     let service: CartService
     let verifier: TokenVerifier
+    let door: WaitingRoom
 
     func add(to router: Router<ServiceContext>) {
         router.get("/cart") { request, _ in
@@ -13,8 +14,8 @@ struct CartRoutes: Sendable {
         }
         router.post("/cart") { request, context in
             let caller = try await verifier.caller(of: request, needing: .cart)
-            let body = try await request.decodeStrictly(as: CartAPI.AddRequest.self, context: context)
-            return try Response.json(try await service.add(body, to: caller.userID))
+            let body = try await request.decodeQuickly(as: CartAPI.AddRequest.self, context: context)
+            return try Response.json(try await door.admit { try await service.add(body, to: caller.userID) })
         }
         router.delete("/cart/:product_id") { request, context in
             let caller = try await verifier.caller(of: request, needing: .cart)

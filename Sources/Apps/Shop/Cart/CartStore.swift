@@ -58,16 +58,19 @@ struct CartStore: Sendable {
         try await database.transaction { connection in
             let book = CartBook(connection: connection, userID: userID)
             let cart = try book.load()
-            if let line = cart.lines.first(where: { $0.productID == productID }) {
-                let (sum, overflow) = line.quantity.addingReportingOverflow(quantity)
+            var lines = cart.lines
+            if let index = lines.firstIndex(where: { $0.productID == productID }) {
+                let (sum, overflow) = lines[index].quantity.addingReportingOverflow(quantity)
                 guard !overflow, sum <= Cart.maxQuantity else { return .tooMany(overflow ? .max : sum) }
                 try book.put(productID, quantity: sum)
+                lines[index] = Cart.Line(productID: productID, quantity: sum)
             } else {
                 guard cart.lines.count < Cart.maxLines else { return .full }
                 try book.put(productID, quantity: quantity)
+                lines.append(Cart.Line(productID: productID, quantity: quantity))
             }
             try book.advance()
-            return .changed(try book.load())
+            return .changed(Cart(version: cart.version + 1, lines: lines))
         }
     }
 

@@ -64,8 +64,7 @@ enum ClusterProcess {
             ? try await ClusterPorts.free(ShopCluster.instanceCount)
             : (0..<ShopCluster.instanceCount).map { common.port + $0 }
         for port in ports { try await ShopProcess.checkAddress(common.host, port) }
-        let shop =
-            (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? CommandLine.arguments[0]
+        let shop = Spawner.ownProgram
         let apus =
             settings.apus
             ?? URL(filePath: shop).deletingLastPathComponent().appending(path: "apus").path(percentEncoded: false)

@@ -22,6 +22,8 @@ final class ChildProcess: Sendable {
         self.isOver = isOver
     }
 
+    var isRunning: Bool { !isOver.withLock { $0 } }
+
     /// Without effect once it has ended.
     func signal(_ number: Int32) {
         isOver.withLock { if !$0 { _ = kill(id, number) } }
@@ -42,6 +44,9 @@ final class Spawner: Sendable {
     private typealias Job = @Sendable () -> Void
 
     private static let guardian = "/usr/bin/setpriv"
+
+    static let ownProgram =
+        (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? CommandLine.arguments[0]
 
     /// Whether processes end with this one when it is killed.
     static let isGuarding = FileManager.default.isExecutableFile(atPath: guardian)

@@ -13,6 +13,12 @@ enum Identifiers {
         return ULID(unixMilliseconds: UInt64(max(0, clock.milliseconds)), using: &random).description
     }
 
+    /// Sorts before all identifiers that are made from this time on, in milliseconds since 1970.
+    static func first(at time: Int64) -> String {
+        var random = SeededRandom(seed: 0)
+        return String(ULID(unixMilliseconds: UInt64(max(0, time)), using: &random).description.prefix(10))
+    }
+
     /// The product that somebody means: 1 to 64 lowercase letters, digits and hyphens; nil for anything else.
     static func productID(_ typed: String) -> String? {
         let text = typed.plainCode.lowercased()

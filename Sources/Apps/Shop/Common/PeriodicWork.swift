@@ -2,7 +2,7 @@ import ApusResilience
 import Logging
 import ServiceLifecycle
 
-/// Does something again and again until the process stops. A failure is logged, and the next turn tries again.
+/// Does something again and again until the process stops. The first of several failures is logged, and each turn tries again.
 struct PeriodicWork: Service {
     let name: String
     /// The pause between two turns; read before each, so that the config center can change it.
@@ -13,12 +13,17 @@ struct PeriodicWork: Service {
 
     func run() async throws {
         await cancelWhenGracefulShutdown {
+            var isFailing = false
             while !Task.isCancelled {
                 do {
                     try await work()
+                    isFailing = false
                 } catch {
                     if Task.isCancelled { return }
-                    logger.warning("\(name) failed; retrying", metadata: ["error": "\(error)"])
+                    logger.log(
+                        level: isFailing ? .debug : .warning, "\(name) failed; retrying",
+                        metadata: ["error": "\(error)"])
+                    isFailing = true
                 }
                 try? await time.sleep(for: pause())
             }

@@ -5,13 +5,19 @@ import Mustache
 /// The page as HTML, with the headers that keep anything but its own script and style from running in it.
 struct DashboardPage: Sendable {
     private let template: MustacheTemplate
+    private let saleTemplate: MustacheTemplate
 
     init() throws {
         template = try MustacheTemplate(string: DashboardTemplate.page)
+        saleTemplate = try MustacheTemplate(string: DashboardTemplate.sale)
     }
 
     func html(_ view: DashboardView) -> String {
         template.render(view)
+    }
+
+    func html(_ view: SaleView) -> String {
+        saleTemplate.render(view)
     }
 
     /// Sent with every answer. The policy names style and script by their hashes, so injected markup stays dead text.

@@ -15,6 +15,7 @@ extension DashboardTemplate {
         h1 { font-size: 1.5rem; letter-spacing: -.01em; color: var(--accent); flex: 1; }
         h2 { font-size: 1.1rem; margin: 1.5rem 0 .5rem; }
         h3 { font-size: 1rem; display: flex; justify-content: space-between; }
+        a { color: var(--accent); } meter { width: 100%; }
         ul, ol { list-style: none; padding: 0; }
         button { font: inherit; color: var(--text); background: var(--card); border: 1px solid var(--soft);
           border-radius: .5rem; padding: .3rem .9rem; min-height: 2.25rem; cursor: pointer; }

@@ -1,7 +1,10 @@
 /// The page as Mustache, and the two texts inside it that the content security policy names by their hashes.
 enum DashboardTemplate {
+    static let page = frame(content, link: #"<a href="/sale">Sale</a>"#, refreshMilliseconds: 2000)
+
     /// Whatever is filled in is escaped: no triple braces here.
-    static let page = """
+    static func frame(_ content: String, link: String, refreshMilliseconds: Int) -> String {
+        """
         <!doctype html>
         <html lang="en">
         <head>
@@ -17,13 +20,25 @@ enum DashboardTemplate {
         <body>
         <header>
         <h1>Apus Shop</h1>
+        \(link)
         <p id="lost" role="status" hidden>The platform is not responding. Retrying.</p>
         <button id="pause" type="button" aria-pressed="false" hidden>Pause</button>
         </header>
-        <main>\(content)</main>
+        <main data-refresh="\(refreshMilliseconds)">\(content)</main>
         <script>\(script)</script>
         </body>
         </html>
+        """
+    }
+
+    /// A `DashboardView.Queue`.
+    static let card = """
+        <li class="queue">
+        <h3>{{title}}</h3>
+        <p class="count">{{place}}</p>
+        <dl>{{#figures}}<div{{#isBad}} class="bad"{{/isBad}}><dt>{{label}}</dt><dd>{{value}}</dd></div>{{/figures}}</dl>
+        {{#problem}}<p class="reason">{{.}}</p>{{/problem}}
+        </li>
         """
 
     private static let content = """
@@ -52,12 +67,7 @@ enum DashboardTemplate {
         <h2 id="queues">Queues</h2>
         <ul class="services">
         {{#queues}}
-        <li class="queue">
-        <h3>{{title}}</h3>
-        <p class="count">{{place}}</p>
-        <dl>{{#figures}}<div{{#isBad}} class="bad"{{/isBad}}><dt>{{label}}</dt><dd>{{value}}</dd></div>{{/figures}}</dl>
-        {{#problem}}<p class="reason">{{.}}</p>{{/problem}}
-        </li>
+        \(card)
         {{/queues}}
         </ul>
         </section>
@@ -102,15 +112,15 @@ enum DashboardTemplate {
         const refresh = async () => {
           if (!paused && !document.hidden) {
             try {
-              const answer = await fetch("/", { cache: "no-store", signal: AbortSignal.timeout(5000) });
+              const answer = await fetch(location.pathname, { cache: "no-store", signal: AbortSignal.timeout(5000) });
               if (!answer.ok) throw answer.status;
               const page = new DOMParser().parseFromString(await answer.text(), "text/html");
               if (!paused) main.replaceChildren(...page.querySelector("main").childNodes);
               lost.hidden = true;
             } catch { lost.hidden = false; }
           }
-          setTimeout(refresh, 2000);
+          setTimeout(refresh, main.dataset.refresh);
         };
-        setTimeout(refresh, 2000);
+        setTimeout(refresh, main.dataset.refresh);
         """
 }

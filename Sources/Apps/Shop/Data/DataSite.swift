@@ -30,7 +30,12 @@ final class DataSite: Sendable, CustomStringConvertible {
                     "\(location) is not the data folder of a complete shop: it has no \(part.databaseFile)")
             }
             do {
-                let file = try SQLiteDatabase(path: path)
+                var settings = SQLiteDatabase.Settings()
+                if purpose == .serving {
+                    // An order takes twelve commits, and a commit more CPU time than the statements in it.
+                    (settings.commitInterval, settings.queriesOnCaller) = (.milliseconds(2), true)
+                }
+                let file = try SQLiteDatabase(path: path, settings: settings)
                 (self.location, database, close) = (location, file, file.close)
             } catch {
                 throw DataFailure("cannot open the database \(path): \(error)", cause: error)

@@ -1,4 +1,5 @@
 import ApusMessaging
+import ApusRPC
 import ApusResilience
 import ApusSQL
 import Foundation
@@ -41,7 +42,7 @@ struct OrderEvent: Codable, Sendable, Equatable {
     var id: String { "\(orderID).\(kind.rawValue)" }
 
     func addToOutbox(in connection: any SQLConnection) throws {
-        let body = Array(try JSONEncoder().encode(self))
+        let body = try JSONCoding.encodeQuickly(self)
         let message = Message(id: id, key: orderID, body: body, headers: ["content-type": "application/json"])
         try Outbox.add(message, to: Self.topic.name, in: connection)
     }

@@ -6,6 +6,21 @@ enum InventoryAPI {
         let products: [Product]
     }
 
+    /// Where the pieces of a product are, and how many orders wait for them.
+    struct Stock: Codable, Hashable, Sendable {
+        let id: String
+        let name: String
+        let available: Int64
+        let reserved: Int64
+        let sold: Int64
+        let waiting: Int64
+    }
+
+    struct Restock: Codable, Hashable, Sendable {
+        let productID: String
+        let available: Int64
+    }
+
     struct ReserveRequest: Codable, Hashable, Sendable {
         let orderID: String
         let lines: [Reservation.Line]

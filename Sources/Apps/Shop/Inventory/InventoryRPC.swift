@@ -1,17 +1,28 @@
 import ApusRPC
 
-/// What the cart and the order service call of the inventory. `commit` and `release` take an order's ID.
+/// What other services call of the inventory. `commit` and `release` take an order's ID.
 enum InventoryRPC {
     static let products = RPCMethod<[String], InventoryAPI.ProductList>("shop.Inventory.Products", .safe)
     static let reserve = RPCMethod<Fenced<InventoryAPI.ReserveRequest>, Reservation.State>(
         "shop.Inventory.Reserve", .idempotent)
     static let commit = RPCMethod<Fenced<String>, Reservation.State>("shop.Inventory.Commit", .idempotent)
     static let release = RPCMethod<Fenced<String>, Reservation.State>("shop.Inventory.Release", .idempotent)
+    static let stock = RPCMethod<NoContent, [InventoryAPI.Stock]>("shop.Inventory.Stock", .safe)
+    static let restock = RPCMethod<InventoryAPI.Restock, Product>("shop.Inventory.Restock")
+    /// Takes an ID before which all orders have ended.
+    static let audit = RPCMethod<String, [Discrepancy]>("shop.Inventory.Audit", .safe)
+    /// Takes the IDs of orders.
+    static let reservations = RPCMethod<[String], [Books.Reservation]>("shop.Inventory.Reservations", .safe)
 
     static func serving(_ inventory: InventoryService) -> RPCService {
-        RPCService("shop.Inventory") { service in
+        let (database, auditor) = (inventory.store.database, StockAuditor(database: inventory.store.database))
+        return RPCService("shop.Inventory") { service in
+            service.on(stock) { _ in try await inventory.store.stock() }
+            service.on(restock) { try await inventory.restock($0) }
+            service.on(audit) { try await auditor.findings(settledBefore: $0) }
+            service.on(reservations) { try await Books.reservations(of: $0, in: database) }
             service.on(products) { InventoryAPI.ProductList(products: try await inventory.products(ids: $0)) }
-            service.on(reserve) { try await inventory.reserve($0.request, token: $0.token).state }
+            service.on(reserve) { try await inventory.reserve($0.request, token: $0.token, waits: true).state }
             service.on(commit) { try await inventory.commit(orderID: $0.request, token: $0.token).state }
             service.on(release) { try await inventory.release(orderID: $0.request, token: $0.token).state }
         }

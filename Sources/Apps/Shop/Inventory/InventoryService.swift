@@ -10,6 +10,7 @@ struct InventoryService: Sendable {
     static let maxLines = 100
     /// The most pieces of one product in one reservation.
     static let maxQuantity: Int64 = 1000
+    static let maxStock: Int64 = 1_000_000_000
     /// Reservations that one sweep ends in one transaction.
     static let sweepBatch = 100
 
@@ -46,9 +47,22 @@ struct InventoryService: Sendable {
         return product
     }
 
+    /// - Throws: `Problem`: 404, 422 naming the field.
+    func restock(_ request: InventoryAPI.Restock) async throws -> Product {
+        guard (0...Self.maxStock).contains(request.available) else {
+            throw FieldErrors.fail("available", "must be 0 to \(Self.maxStock)")
+        }
+        let id = try await product(request.productID).id
+        try await store.restock(id, available: request.available)
+        return try await product(id)
+    }
+
+    /// - Parameter waits: the caller asks again, or releases, if the `out-of-stock` has a `position` in the product's line.
     /// - Throws: `Problem`: 422 naming the field, 409 `out-of-stock`, `unknown-product`, `reservation-released`,
     ///   `reservation-differs` or `stale-fencing-token`.
-    func reserve(_ request: InventoryAPI.ReserveRequest, token: ClaimToken) async throws -> Reservation {
+    func reserve(_ request: InventoryAPI.ReserveRequest, token: ClaimToken, waits: Bool = false) async throws
+        -> Reservation
+    {
         var errors = FieldErrors()
         errors.check(Identifiers.isRecordID(request.orderID), "order_id", "must be an identifier")
         errors.check(
@@ -65,10 +79,13 @@ struct InventoryService: Sendable {
         try errors.throwIfAny()
         let now = clock.milliseconds
         let lease = tunables[InventoryTunable.reservationSeconds] * 1000
+        let terms = StockLine.Terms(
+            maxLength: tunables[InventoryTunable.lineLength], patience: tunables[InventoryTunable.lineSeconds] * 1000)
         return try Self.reservation(
             of: request.orderID, token: token,
             try await store.reserve(
-                request.lines, for: request.orderID, token: token.value, expiresAt: now + lease, now: now))
+                request.lines, for: request.orderID, token: token.value, expiresAt: now + lease, now: now,
+                waiting: waits ? terms : nil))
     }
 
     /// - Throws: `Problem`: 404 `no-reservation`, 409 as for `reserve`.
@@ -133,7 +150,7 @@ struct InventoryService: Sendable {
     }
 
     private static func outOfStock(_ shortage: ReservationOutcome.Shortage) -> Problem {
-        Problem(
+        var problem = Problem(
             "out-of-stock", status: 409, title: "Out of Stock",
             detail:
                 "Not enough “\(shortage.productID)” in stock: \(shortage.requested) requested, \(shortage.available) available.",
@@ -141,5 +158,7 @@ struct InventoryService: Sendable {
                 "product_id": .string(shortage.productID), "requested": .integer(shortage.requested),
                 "available": .integer(shortage.available),
             ])
+        problem.extensions["position"] = shortage.position.map(JSONValue.integer)
+        return problem
     }
 }

@@ -1,6 +1,6 @@
 import ApusSQL
 
-/// How a step on a reservation ended. Whatever is not `done` has changed nothing.
+/// How a step on a reservation ended. Whatever is not `done` has moved no stock.
 enum ReservationOutcome: Hashable, Sendable {
     case done(Reservation)
     case outOfStock(Shortage)
@@ -18,6 +18,11 @@ enum ReservationOutcome: Hashable, Sendable {
         let productID: String
         let requested: Int64
         let available: Int64
+        /// There would be enough if others gave back what they have reserved or wait for.
+        let mayPass: Bool
+        let ordersAhead: Int64
+        /// Set when the order waits in the product's line: from 1.
+        var position: Int64?
     }
 }
 
@@ -28,8 +33,10 @@ extension InventoryStore {
     ///   - lines: each product once, each quantity at least one.
     ///   - token: the fencing token of the caller.
     ///   - expiresAt: when the lease ends, in milliseconds since 1970.
+    ///   - waiting: the terms on which the order joins a line if its shortage may pass; nil when it does not wait.
     func reserve(
-        _ lines: [Reservation.Line], for orderID: String, token: Int64, expiresAt: Int64, now: Int64
+        _ lines: [Reservation.Line], for orderID: String, token: Int64, expiresAt: Int64, now: Int64,
+        waiting: StockLine.Terms? = nil
     ) async throws -> ReservationOutcome {
         let lines = lines.sorted { $0.productID < $1.productID }
         return try await database.transaction { connection in
@@ -41,9 +48,10 @@ extension InventoryStore {
                 guard found.lines == lines else { return .differs }
             }
             let state = found?.state
-            if state == nil || state == .expired {
-                if let obstacle = try book.obstacle(to: lines) { return obstacle }
-                try book.move(lines, from: .available, to: .reserved)
+            if state == nil || state == .expired, let obstacle = try book.take(lines, for: orderID, to: .reserved) {
+                guard let waiting, case .outOfStock(var shortage) = obstacle, shortage.mayPass else { return obstacle }
+                shortage.position = try book.line.join(orderID, for: shortage, on: waiting)
+                return .outOfStock(shortage)
             }
             let held = state != .committed
             let reservation = Reservation(
@@ -53,7 +61,7 @@ extension InventoryStore {
         }
     }
 
-    /// Sells what is set aside. When the lease has ended meanwhile, takes the stock again if it is still there.
+    /// Sells what is set aside. When the lease has ended meanwhile, takes the stock again if it is there and nobody waits for it.
     func commit(orderID: String, token: Int64, now: Int64) async throws -> ReservationOutcome {
         try await database.transaction { connection in
             let book = ReservationBook(connection: connection, now: now)
@@ -63,8 +71,7 @@ extension InventoryStore {
             case .held:
                 try book.move(found.lines, from: .reserved, to: .sold)
             case .expired:
-                if let obstacle = try book.obstacle(to: found.lines) { return obstacle }
-                try book.move(found.lines, from: .available, to: .sold)
+                if let obstacle = try book.take(found.lines, for: nil, to: .sold) { return obstacle }
             case .committed: break
             case .released: return .released
             }
@@ -87,6 +94,7 @@ extension InventoryStore {
                 case .expired, .released: break
                 }
             }
+            try book.line.leave(orderID)
             let reservation = Reservation(
                 orderID: orderID, state: .released, lines: found?.lines ?? [], expiresAt: nil)
             try book.save(reservation, token: token, isNew: found == nil)
@@ -107,7 +115,7 @@ extension InventoryStore {
                 """)
             for row in due {
                 let orderID: String = try row.decode("order_id")
-                let lines = try book.lines(of: orderID)
+                let lines = try book.find(orderID)?.lines ?? []
                 try book.move(lines, from: .reserved, to: .available)
                 try book.save(
                     Reservation(orderID: orderID, state: .expired, lines: lines, expiresAt: nil),

@@ -58,17 +58,16 @@ struct InventoryStore: Sendable {
                     """)
             }
         },
+        StockLine.migration,
     ]
 
     func products() async throws -> [Product] {
-        try await database.read { connection in
-            try connection.query(
-                """
-                SELECT id, name, description, price, currency, available FROM products
-                ORDER BY position, id LIMIT \(Catalogue.maxProducts)
-                """
-            ).map(Self.product)
-        }
+        try await database.query(
+            """
+            SELECT id, name, description, price, currency, available FROM products
+            ORDER BY position, id LIMIT \(Catalogue.maxProducts)
+            """
+        ).map(Self.product)
     }
 
     /// Those of `ids` that exist, in no particular order.
@@ -76,6 +75,29 @@ struct InventoryStore: Sendable {
         try await database.query(
             "SELECT id, name, description, price, currency, available FROM products WHERE id IN (\(list: ids))"
         ).map(Self.product)
+    }
+
+    /// Sets how many pieces may still be reserved; those that are reserved or sold stay so.
+    func restock(_ productID: String, available: Int64) async throws {
+        try await database.execute(
+            """
+            UPDATE products SET available = \(available), initial = \(available) + reserved + sold
+            WHERE id = \(productID)
+            """)
+    }
+
+    func stock() async throws -> [InventoryAPI.Stock] {
+        try await database.query(
+            """
+            SELECT id, name, available, reserved, sold,
+                (SELECT COUNT(*) FROM stock_line WHERE product_id = products.id) AS waiting
+            FROM products ORDER BY position, id LIMIT \(Catalogue.maxProducts)
+            """
+        ).map { row in
+            InventoryAPI.Stock(
+                id: try row.decode("id"), name: try row.decode("name"), available: try row.decode("available"),
+                reserved: try row.decode("reserved"), sold: try row.decode("sold"), waiting: try row.decode("waiting"))
+        }
     }
 
     private static func product(_ row: SQLRow) throws -> Product {

@@ -9,16 +9,17 @@ struct Shop: AsyncParsableCommand {
         abstract: "An order platform on Apus: seven services, a gateway and a dashboard.",
         discussion: """
             `shop` alone starts all of it in one process and prints how to place an order; `shop cluster` starts it as \
-            many processes. `shop audit` checks the books. `shop help run` and so on tell more.
+            many processes. `shop audit` checks the books, `shop bench` the speed. `shop help run` and so on tell more.
             """,
         version: ApusVersion.text,
         subcommands: [
             RunCommand.self, ClusterCommand.self, AuditCommand.self, MoveCommand.self, BackupCommand.self,
-            RestoreCommand.self, ClientsCommand.self, HealthCommand.self,
+            RestoreCommand.self, ClientsCommand.self, HealthCommand.self, LoadCommand.self,
         ],
         defaultSubcommand: RunCommand.self)
 
     static func main() async {
+        FileLimit.raise()
         do {
             var command = try parseAsRoot()
             if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }

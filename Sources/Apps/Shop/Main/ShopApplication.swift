@@ -40,6 +40,9 @@ struct ShopApplication: Sendable {
         controls = ShopControls(store: store, allowsFaults: settings.allowsFaults, logger: logger)
         let client = PeerClient(ServiceClient(directory: directory), controls: controls)
         var gatewaySettings = GatewaySettings(host: settings.host, port: settings.port)
+        gatewaySettings.maxConnections = WaitingRoom.maxRequests
+        // In a rush, a connection that is closed for being idle is opened again a moment later.
+        gatewaySettings.maxIdlePerInstance = 1_024
         gatewaySettings.cors = try Self.cors(for: settings.corsOrigins)
         gateway =
             settings.parts.contains(.gateway)
@@ -98,6 +101,7 @@ struct ShopApplication: Sendable {
 
     static let routes = [
         GatewayRoute(.exact("/"), to: "dashboard", methods: ["GET", "HEAD"]),
+        GatewayRoute(.exact("/sale"), to: "dashboard", methods: ["GET", "HEAD"]),
         GatewayRoute(.prefix("/users"), to: "user"),
         GatewayRoute(.prefix("/auth"), to: "auth"),
         GatewayRoute(.exact("/.well-known/jwks.json"), to: "auth"),

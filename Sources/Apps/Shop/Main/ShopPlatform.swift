@@ -43,13 +43,17 @@ struct ShopPlatform: Sendable {
 
     private func config(of part: ShopPart) -> ConfigCenter {
         let center = ConfigCenter(store: store, namespace: part.rawValue, defaults: part.settings, logger: logger)
-        controls.settings.add(center)
+        controls.settings.add(center) { part == .order ? OrderSettings.flaw(ofKey: $0, $1) : nil }
         return center
     }
 
     /// A policy that the config center can change under its name, counted in the metrics.
     func policy(_ name: String, _ configuration: ResiliencePolicy.Configuration) -> ResiliencePolicy {
         controls.policy(name, configuration)
+    }
+
+    func waitingRoom() -> WaitingRoom {
+        WaitingRoom(policy: policy(ShopPolicies.waitingRoom(of: instance.part), WaitingRoom.standard))
     }
 
     /// The host of this instance.
@@ -63,6 +67,13 @@ struct ShopPlatform: Sendable {
         settings.host = instance.host
         settings.port = instance.port
         settings.rpcPort = instance.port == 0 ? 0 : instance.port + 1
+        if ShopPolicies.withWaitingRoom.contains(instance.part) {
+            // A fixed limit: the time that requests wait there would lower an adaptive one.
+            let most = WaitingRoom.maxRequests
+            (settings.minConcurrentRequests, settings.maxConcurrentRequests, settings.maxConnections) = (
+                most, most, most
+            )
+        }
         let faults = controls.faults.map { FaultMiddleware(service: instance.service, desk: $0) }
         var rpc = rpc?.within(DatabaseProblems(logger: logger))
         if let faults { rpc = rpc?.within(faults) }

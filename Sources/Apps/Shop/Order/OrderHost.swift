@@ -25,19 +25,51 @@ enum OrderHost {
             coordinator.update(retryBudget: $0.retryBudget)
         }
         let config = platform.config()
+        let open = OpenOrders(store: store, concurrency: settings.maxConcurrent)
+        coordinator.onEnd(open.ended)
         let service = OrderService(
-            store: store, peers: peers, coordinator: coordinator, saga: saga,
+            store: store, open: open, peers: peers, coordinator: coordinator, saga: saga,
             fingerprint: CardFingerprint(key: platform.data.key), clock: platform.clock,
             settings: { OrderSettings(config) })
         let verifier = TokenVerifier.make(platform)
-        let routes = OrderRoutes(service: service) { try await verifier.caller(of: $0, needing: .orders).userID }
+        let routes = OrderRoutes(service: service, door: platform.waitingRoom()) {
+            try await verifier.caller(of: $0, needing: .orders).userID
+        }
         let sagas = AfterPeers(peers: OrderSaga.peers, directory: platform.directory, work: coordinator)
         let brokers = try platform.eventBrokers()
+        let rush = Rush(of: open, clock: platform.clock) { .seconds(service.settings().eventDelaySeconds) }
         let relay = OutboxRelay(from: database, interval: relayInterval, logger: platform.logger) {
+            try await rush.wait(with: $0)
             try await brokers.publish($0, to: $1)
         }
-        let services: [any Service] = [config, verifier.revocations, brokers, relay, sagas]
-        return platform.host(services: services, rpc: OrderRPC.serving(service)) { routes.add(to: $0) }
+        let auditor = LiveAuditor(
+            store: store, peers: .init(calling: platform.client), clock: platform.clock, logger: platform.logger)
+        let rounds = PeriodicWork(
+            name: "the live audit", pause: { LiveAuditor.pause }, time: .continuous, logger: platform.logger
+        ) {
+            if service.settings().isAuditing { try await auditor.round() }
+        }
+        let audit = AfterPeers(peers: [.inventory, .payment], directory: platform.directory, work: rounds)
+        let services: [any Service] = [
+            config, Pace(config: config, service: service), verifier.revocations, brokers, relay, sagas, audit,
+        ]
+        return platform.host(services: services, rpc: OrderRPC.serving(service, auditor)) { routes.add(to: $0) }
+    }
+
+    /// Follows the setting `max_running`.
+    private struct Pace: Service {
+        let config: ConfigCenter
+        let service: OrderService
+
+        func run() async {
+            await cancelWhenGracefulShutdown {
+                for await _ in config.changes() {
+                    let count = service.settings().maxRunning
+                    service.open.update(concurrency: count)
+                    service.coordinator.update(maxConcurrent: count)
+                }
+            }
+        }
     }
 
     /// Each batch costs a write that orders share the database with, and no mail is urgent.

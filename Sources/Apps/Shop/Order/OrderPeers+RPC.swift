@@ -1,4 +1,5 @@
 import ApusRPC
+import ApusTransactions
 
 extension OrderPeers {
     /// The services of the shop. Each knows a repeated step by its order's ID.
@@ -53,7 +54,7 @@ extension CartSnapshot {
 extension PeerClient {
     /// One call of a saga's step.
     ///
-    /// - Throws: `OrderRefusal` for a no, `OrderClaimLost`, or whatever leaves open what has happened.
+    /// - Throws: `OrderRefusal` for a no, `OrderClaimLost`, `SagaWait`, or whatever leaves open what has happened.
     fileprivate func step<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, of part: ShopPart)
         async throws
     {
@@ -69,6 +70,11 @@ extension Problem {
     /// What an answer means for the step of a saga.
     var asStepError: any Error {
         if slug == "stale-fencing-token" { return OrderClaimLost() }
+        if slug == "out-of-stock", case .integer(let position) = extensions["position"] {
+            // The further back, the less likely is a piece, and the more there are who ask.
+            return SagaWait(
+                "number \(position) in the line for stock", pause: .milliseconds(100 + 10 * min(position, 500)))
+        }
         // Of the client's errors, these say that the request came at a bad moment, not that it is refused.
         let passing: Set = [401, 403, 408, 421, 425, 429]
         guard (400..<500).contains(status), !passing.contains(status) else { return self }

@@ -7,8 +7,11 @@ import Hummingbird
 struct OrderRoutes: Sendable {
     /// The most orders that `GET /internal/orders/recent` returns.
     static let maxRecent = 50
+    /// The longest `wait_ms`: less than a request may take.
+    static let maxWaitMilliseconds = 8_000
 
     let service: OrderService
+    let door: WaitingRoom
     /// Who calls, by the bearer token.
     let authenticate: @Sendable (Request) async throws -> String
 
@@ -25,12 +28,13 @@ struct OrderRoutes: Sendable {
     private func place(_ request: Request, _ context: ServiceContext) async throws -> Response {
         let user = try await authenticate(request)
         let key = try Self.idempotencyKey(of: request)
-        let body = try await request.decodeStrictly(as: OrderRequest.self, context: context)
+        let body = try await request.decodeQuickly(as: OrderRequest.self, context: context)
         guard let card = CardNumber(body.cardNumber) else {
             throw FieldErrors.fail("card_number", "must be a card number with a valid check digit")
         }
-        let placement = try await service.place(user: user, card: card, key: key)
-        var response = try Response.json(OrderReceipt(placement.order), status: placement.isNew ? .created : .ok)
+        let placement = try await door.admit { try await service.place(user: user, card: card, key: key) }
+        var response = try Response.json(
+            OrderReceipt(placement.order, queue: placement.place), status: placement.isNew ? .created : .ok)
         response.headers[.location] = "/orders/\(placement.order.id)"
         return response
     }
@@ -46,8 +50,9 @@ struct OrderRoutes: Sendable {
 
     private func show(_ request: Request, _ context: ServiceContext) async throws -> Response {
         let user = try await authenticate(request)
-        let found = try await service.order(try context.identifier("id"), of: user)
-        return try Response.json(OrderView(found.order, steps: found.steps))
+        let wait = try request.queryNumber("wait_ms", in: 0...Self.maxWaitMilliseconds) ?? 0
+        return try Response.json(
+            try await service.order(try context.identifier("id"), of: user, waiting: .milliseconds(wait)))
     }
 
     private static func idempotencyKey(of request: Request) throws -> IdempotencyKey? {

@@ -13,7 +13,7 @@ enum OrderSaga {
     static let peers = [ShopPart.cart, .inventory, .payment]
 
     static func definition(_ steps: OrderSteps) -> Saga<OrderSagaState> {
-        Saga(
+        var saga = Saga(
             "order",
             steps: [
                 step(.create, steps.takeCart, undo: steps.returnCart),
@@ -21,6 +21,8 @@ enum OrderSaga {
                 step(.charge, timeout: .seconds(20), steps.charge, undo: steps.uncharge),
                 step(.confirm, retry: untilAnswered, deadline: nil, steps.confirm, undo: nil),
             ])
+        saga.hasFixedState = true
+        return saga
     }
 
     /// About half a minute in all, which outlasts the restart of a service.

@@ -1,4 +1,7 @@
+import ApusChannels
+import ApusPrimitives
 import ApusRPC
+import ApusResilience
 import ApusTransactions
 
 extension OrderService {
@@ -31,11 +34,42 @@ extension OrderService {
         return id
     }
 
+    /// - Parameter wait: how long to hold the answer back while the order is pending.
     /// - Throws: `Problem` 404, also for another user's order, so as not to reveal that it exists.
-    func order(_ id: String, of user: String) async throws -> (order: Order, steps: [OrderStep]) {
-        guard let order = try await store.order(id, of: user) else { throw Problem.notFound("There is no such order.") }
-        return (order, try await steps(of: id))
+    func order(_ id: String, of user: String, waiting wait: Duration = .zero) async throws -> OrderView {
+        let time = TimeSource.continuous
+        let limit = time.now() + wait
+        return try await open.watching(id) { end in
+            var pause = Self.firstPause
+            while true {
+                guard var order = try await store.order(id, of: user) else {
+                    throw Problem.notFound("There is no such order.")
+                }
+                guard order.status == .pending else { return OrderView(order, steps: try await steps(of: id)) }
+                guard time.now() < limit else {
+                    let steps = try await steps(of: id)
+                    let isQueued = steps.first?.phase == SagaStepPhase.pending.rawValue
+                    return OrderView(order, steps: steps, queue: isQueued ? try await open.queue().place(of: id) : nil)
+                }
+                let saga = try? await Deadline(expires: min(time.now() + pause, limit)).run { try await end.value }
+                try Task.checkCancellation()
+                if let saga {
+                    let steps = saga.steps.map(OrderStep.init)
+                    // Only the row has the reason of a cancellation.
+                    if saga.phase == .succeeded {
+                        order.status = .confirmed
+                    } else {
+                        order = try await store.order(id, of: user) ?? order
+                    }
+                    return OrderView(order, steps: steps)
+                }
+                pause = min(pause * 2, .seconds(1))
+            }
+        }
     }
+
+    /// Another instance may run the order, and only the database tells of that.
+    private static let firstPause = Duration.milliseconds(150)
 
     /// The latest orders of all users, without the users.
     func recent(limit: Int) async throws -> RecentOrders {

@@ -1,4 +1,5 @@
 import ApusRPC
+import ApusResilience
 import ApusSQL
 import ApusSecurity
 import ApusTransactions
@@ -6,6 +7,7 @@ import ApusTransactions
 /// What can be done with orders, apart from HTTP.
 struct OrderService: Sendable {
     let store: OrderStore
+    let open: OpenOrders
     let peers: OrderPeers
     let coordinator: SagaCoordinator
     let saga: Saga<OrderSagaState>
@@ -17,16 +19,24 @@ struct OrderService: Sendable {
         let order: Order
         /// False when the key had this order already.
         let isNew: Bool
+        /// Where it stood when it was accepted, if it had to queue.
+        let place: OrderQueue.Place?
+    }
+
+    private enum Obstacle: Sendable {
+        case exists(Order, fingerprint: [UInt8])
+        case refused(Problem)
     }
 
     /// Accepts an order for what is in the user's cart now. Its saga runs on after this returns.
     ///
     /// - Parameter key: makes a repetition of the same request return the same order.
-    /// - Throws: `Problem`: 422 for an empty cart or a key that was used with another card; 503.
+    /// - Throws: `Problem`: 422 for an empty cart or a key that was used with another card; those of `BuyerLimits`; 503.
     func place(user: String, card: CardNumber, key: IdempotencyKey?) async throws -> Placement {
         let attempt = key.map { OrderStore.Attempt(key: $0, fingerprint: fingerprint(card)) }
         if let placed = try await find(attempt, of: user) { return placed }
-        try await checkCapacity()
+        let settings = settings()
+        try await checkCapacity(settings)
         let cart = try await Self.needing("cart") { try await peers.cart(user) }
         guard !cart.lines.isEmpty else {
             // The first of two equal requests may have taken the cart since this one looked for its order.
@@ -36,12 +46,14 @@ struct OrderService: Sendable {
         }
         guard cart.isSound else { throw Problem.badGateway("The cart's prices do not add up to its total.") }
         let token = try await Self.needing("payment") { try await peers.tokenize(card) }
-        return try await accept(cart, token, attempt, of: user)
+        return try await accept(cart, token, attempt, of: user, within: settings.limits)
     }
 
     private func accept(
-        _ cart: CartSnapshot, _ cardToken: String, _ attempt: OrderStore.Attempt?, of user: String
+        _ cart: CartSnapshot, _ cardToken: String, _ attempt: OrderStore.Attempt?, of user: String,
+        within limits: BuyerLimits
     ) async throws -> Placement {
+        let place = try await nextPlace()
         let order = Order(
             id: Identifiers.next(at: clock), userID: user, status: .pending, reason: nil, total: cart.total,
             currency: Money.currency, lines: cart.lines, createdAt: clock.milliseconds)
@@ -49,37 +61,54 @@ struct OrderService: Sendable {
             orderID: order.id, userID: user, cartVersion: cart.version,
             lines: cart.lines.map { .init(productID: $0.productID, quantity: $0.quantity) }, total: order.total,
             currency: order.currency, cardToken: cardToken)
-        let (coordinator, saga) = (coordinator, saga)
-        let insertion = try await store.database.transaction { connection in
-            let insertion = try OrderStore.insert(order, attempt: attempt, in: connection)
-            if case .inserted = insertion {
-                try coordinator.enqueue(saga, id: order.id, state: state, in: connection)
+        let obstacle = try await coordinator.start(saga, id: order.id, state: state) { connection -> Obstacle? in
+            if let refusal = try limits.refusal(of: order, in: connection) {
+                // What is in the way may be this very order.
+                let found = try attempt.flatMap { try OrderStore.find(user: user, key: $0.key, in: connection) }
+                return found.map { .exists($0.order, fingerprint: $0.fingerprint) } ?? .refused(refusal)
             }
-            return insertion
+            if case .exists(let found, let fingerprint) = try OrderStore.insert(order, attempt: attempt, in: connection)
+            {
+                return .exists(found, fingerprint: fingerprint)
+            }
+            if let place { try OrderStore.insert(place, of: order.id, in: connection) }
+            return nil
         }
-        switch insertion {
-        case .inserted:
-            coordinator.wake()
-            return Placement(order: order, isNew: true)
-        case .exists(let found, let fingerprint):
-            return try Self.repeated(found, fingerprint, attempt)
+        switch obstacle {
+        case .exists(let found, let fingerprint): return try await repeated(found, fingerprint, attempt)
+        case .refused(let problem): throw problem
+        case nil: open.accepted()
+        }
+        if place != nil { await takeCartEarly(state) }
+        return Placement(order: order, isNew: true, place: place)
+    }
+
+    /// Nil when a new order would begin at once, however many wait for a retry or for stock.
+    func nextPlace() async throws -> OrderQueue.Place? {
+        coordinator.isSaturated ? try await open.queue().nextPlace : nil
+    }
+
+    /// Whoever queues goes on shopping, and a changed cart would cancel the order. The saga repeats the call, and judges the answer.
+    private func takeCartEarly(_ state: OrderSagaState) async {
+        try? await Deadline(after: .seconds(1), from: TimeSource.continuous.now()).run {
+            try await peers.checkOut(state, OrderPeers.Call(fencingToken: 0))
         }
     }
 
     private func find(_ attempt: OrderStore.Attempt?, of user: String) async throws -> Placement? {
         guard let attempt, let found = try await store.order(of: user, key: attempt.key) else { return nil }
-        return try Self.repeated(found.order, found.fingerprint, attempt)
+        return try await repeated(found.order, found.fingerprint, attempt)
     }
 
-    private static func repeated(
-        _ order: Order, _ fingerprint: [UInt8], _ attempt: OrderStore.Attempt?
-    ) throws -> Placement {
+    private func repeated(_ order: Order, _ fingerprint: [UInt8], _ attempt: OrderStore.Attempt?) async throws
+        -> Placement
+    {
         guard let attempt, Secrets.equal(fingerprint, attempt.fingerprint) else {
             throw Problem(
                 "idempotency-key-reuse", status: 422, title: "Idempotency Key Reuse",
                 detail: "This Idempotency-Key was already used with another card. Use a new key.")
         }
-        return Placement(order: order, isNew: false)
+        return Placement(order: order, isNew: false, place: try await store.firstPlace(of: order.id))
     }
 
     /// Without an answer of `service` there is no order: nothing is written down yet, so nothing is lost or in doubt.
@@ -99,16 +128,18 @@ struct OrderService: Sendable {
         }
     }
 
-    private func checkCapacity() async throws {
-        let settings = settings()
+    private func checkCapacity(_ settings: OrderSettings) async throws {
         guard settings.isAccepting else {
             throw Problem.unavailable(
                 "New orders are not accepted at the moment.", policy: "order.accepting", retryAfter: .seconds(30))
         }
-        guard try await store.pendingCount(upTo: settings.maxPending) < settings.maxPending else {
-            throw Problem.unavailable(
-                "The limit of \(settings.maxPending) open orders is reached.", policy: "order.max_pending",
-                retryAfter: .seconds(5))
-        }
+        guard try await open.queue().length >= settings.maxPending else { return }
+        let queue = try await open.queue(isFull: true)
+        guard queue.length >= settings.maxPending else { return }
+        // When half of the queue is free: soon enough to keep it busy, and late enough not to be refused again.
+        let wait = queue.time(for: queue.length - settings.maxPending / 2)
+        throw Problem.unavailable(
+            "The limit of \(settings.maxPending) open orders is reached.", policy: "order.max_pending",
+            retryAfter: min(max(wait, .seconds(1)), .seconds(60)))
     }
 }

@@ -43,12 +43,13 @@ struct OrderSteps: Sendable {
         try await refusable(state, call) {
             try await peers.charge(state, call)
         } undo: {
-            try await peers.refund(state, call)
+            try await uncharge(state, call)
         }
     }
 
     func uncharge(_ state: OrderSagaState, _ call: OrderPeers.Call) async throws {
         try await peers.refund(state, call)
+        try await store.noteUnpaid(state.orderID, of: state.userID, at: clock.milliseconds)
     }
 
     /// The point of no return: the goods are sold, and then the order says so.

@@ -36,13 +36,6 @@ extension OrderStore {
         }
     }
 
-    /// How many orders have no end yet, counted no further than `limit`.
-    func pendingCount(upTo limit: Int) async throws -> Int {
-        try await database.query(
-            "SELECT COUNT(*) FROM (SELECT id FROM orders WHERE status = 'pending' LIMIT \(limit)) AS open"
-        )[0].decode(at: 0)
-    }
-
     static func find(
         user: String, key: IdempotencyKey, in connection: any SQLConnection
     ) throws -> (order: Order, fingerprint: [UInt8])? {

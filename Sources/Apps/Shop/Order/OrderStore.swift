@@ -1,13 +1,13 @@
 import ApusMessaging
 import ApusSQL
 
-/// The order service's tables. Every statement about orders is here and in `OrderStore+Read`.
+/// The order service's tables. Every statement about orders is here and in its extensions.
 ///
 /// The transaction that gives an order a status also adds its event to the outbox.
 struct OrderStore: Sendable {
     let database: any SQLDatabase
 
-    static let migrations = tables + Outbox.migrations
+    static let migrations = tables + Outbox.migrations + [saleTables]
 
     private static let tables = [
         SQLMigration(

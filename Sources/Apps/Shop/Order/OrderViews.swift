@@ -18,13 +18,15 @@ struct OrderReceipt: Encodable, Sendable {
     let currency: String
     let lines: [OrderLine]
     let createdAt: String
+    let queue: OrderQueue.Place?
 
     enum CodingKeys: String, CodingKey {
-        case id, status, total, currency, lines
+        case id, status, total, currency, lines, queue
         case createdAt = "created_at"
     }
 
-    init(_ order: Order) {
+    init(_ order: Order, queue: OrderQueue.Place?) {
+        self.queue = queue
         id = order.id
         status = .pending
         total = order.total
@@ -44,13 +46,15 @@ struct OrderView: Encodable, Sendable {
     let lines: [OrderLine]
     let createdAt: String
     let steps: [OrderStep]?
+    let queue: OrderQueue.Place?
 
     enum CodingKeys: String, CodingKey {
-        case id, status, reason, total, currency, lines, steps
+        case id, status, reason, total, currency, lines, steps, queue
         case createdAt = "created_at"
     }
 
-    init(_ order: Order, steps: [OrderStep]?) {
+    init(_ order: Order, steps: [OrderStep]?, queue: OrderQueue.Place? = nil) {
+        self.queue = queue
         id = order.id
         status = order.status
         reason = order.status == .cancelled ? order.reason : nil

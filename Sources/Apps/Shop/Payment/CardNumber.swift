@@ -9,7 +9,9 @@ struct CardNumber: Hashable, Sendable, CustomStringConvertible, CustomDebugStrin
     init?(_ input: String) {
         guard input.utf8.count <= 200 else { return nil }
         // Japanese keyboards have the long vowel where others have the hyphen.
-        let digits = Array(input.plainCode.filter { !$0.isWhitespace && $0 != "-" && $0 != "ー" }.utf8)
+        let isBare = input.utf8.allSatisfy { (48...57).contains($0) }
+        let digits = Array(
+            (isBare ? input : input.plainCode.filter { !$0.isWhitespace && $0 != "-" && $0 != "ー" }).utf8)
         guard (12...19).contains(digits.count), digits.allSatisfy({ (48...57).contains($0) }), Self.passesLuhn(digits)
         else { return nil }
         self.digits = String(decoding: digits, as: UTF8.self)

@@ -8,9 +8,12 @@ enum PaymentRPC {
     static let charge = RPCMethod<Fenced<PaymentAPI.ChargeRequest>, Charge.State>("shop.Payments.Charge", .idempotent)
     /// By the order's ID.
     static let refund = RPCMethod<Fenced<String>, Charge.State>("shop.Payments.Refund", .idempotent)
+    /// Takes the IDs of orders.
+    static let ledger = RPCMethod<[String], [Books.LedgerEntry]>("shop.Payments.Ledger", .safe)
 
     static func serving(_ payments: PaymentService) -> RPCService {
         RPCService("shop.Payments") { service in
+            service.on(ledger) { try await Books.ledger(of: $0, in: payments.store.database) }
             service.on(tokenize) { try await payments.keep($0) }
             service.on(charge) { try await payments.charge($0.request, token: $0.token).state }
             service.on(refund) { try await payments.refund(orderID: $0.request, token: $0.token).state }

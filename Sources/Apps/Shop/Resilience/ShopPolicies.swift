@@ -9,6 +9,11 @@ enum ShopPolicies {
     /// The policy for admission control of a service's instances.
     static func host(of part: ShopPart) -> String { "\(part.rawValue)-host" }
 
+    /// The services that have a `WaitingRoom`.
+    static let withWaitingRoom = [ShopPart.cart, .order]
+
+    static func waitingRoom(of part: ShopPart) -> String { "\(part.rawValue)-waiting-room" }
+
     /// Names and prices in a cart that is only displayed.
     static let cartPrices = "cart-prices"
     /// The list of orders on the dashboard.
@@ -21,7 +26,7 @@ enum ShopPolicies {
     static let orderSteps = "order-steps"
 
     static let names =
-        ShopPart.services.flatMap { [calls(of: $0), host(of: $0)] } + [
+        ShopPart.services.flatMap { [calls(of: $0), host(of: $0)] } + withWaitingRoom.map(waitingRoom) + [
             cartPrices, dashboardOrders, serviceClient, orderSteps,
         ]
 

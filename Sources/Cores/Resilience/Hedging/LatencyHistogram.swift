@@ -4,20 +4,22 @@ import ApusPrimitives
 /// whatever the number of calls.
 ///
 /// The layout is that of HdrHistogram (G. Tene) with four significant bits; from 1 µs to 19 hours.
-struct LatencyHistogram: Sendable {
+package struct LatencyHistogram: Sendable {
     private static let highestExponent = 35
     private static let bucketCount = (highestExponent - 3) * 16 + 16
 
     private var counts = [UInt32](repeating: 0, count: Self.bucketCount)
-    private(set) var count = 0
+    package private(set) var count = 0
 
-    mutating func record(_ latency: Duration) {
+    package init() {}
+
+    package mutating func record(_ latency: Duration) {
         counts[Self.bucket(of: latency)] += 1
         count += 1
     }
 
     /// The latency that a share `rank` (0 to 1) of the calls stayed under; nil when nothing was recorded.
-    func quantile(_ rank: Double) -> Duration? {
+    package func quantile(_ rank: Double) -> Duration? {
         guard count > 0 else { return nil }
         let position = min(max(rank, 0), 1) * Double(count)
         var below = 0

@@ -19,6 +19,11 @@ public enum JSONCoding {
         return try decode(type, fromChecked: try checked(bytes), strictly: strictly)
     }
 
+    /// A strict `decode`, several times as fast for what is usual.
+    package static func decodeQuickly<Value: Decodable>(_ type: Value.Type, from bytes: [UInt8]) throws -> Value {
+        try JSONReader.decode(type, from: bytes) ?? decode(type, from: bytes, strictly: true)
+    }
+
     /// - Returns: the text in UTF-8, to be taken apart.
     /// - Throws: `Problem` 400 as `decode`.
     static func checked(_ bytes: some Collection<UInt8>) throws -> [UInt8] {

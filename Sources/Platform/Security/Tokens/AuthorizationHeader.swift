@@ -6,7 +6,7 @@ public enum AuthorizationHeader {
     public static func bearerToken(in value: String) -> String? { credentials(in: value, scheme: "bearer") }
 
     static func credentials(in value: String, scheme: String) -> String? {
-        let parts = value.split(separator: " ", maxSplits: 1)
+        let parts = value.utf8.split(separator: UInt8(ascii: " "), maxSplits: 1).map(Substring.init)
         return parts.count == 2 && parts[0].lowercased() == scheme ? parts[1].trimmed : nil
     }
 }

@@ -1,9 +1,9 @@
 import Foundation
 
 /// Each connection is an open file, and the usual soft limit is 1,024.
-enum FileLimit {
+package enum FileLimit {
     /// Raises the limit to what an administrator allows, as Go's runtime does.
-    static func raise() {
+    package static func raise() {
         var limit = rlimit()
         guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0, limit.rlim_cur < limit.rlim_max
         else { return }

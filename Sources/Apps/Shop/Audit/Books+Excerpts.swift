@@ -1,0 +1,79 @@
+import ApusSQL
+
+/// What each service has written down about some orders, for the `LiveAuditor`.
+extension Books {
+    /// The most orders in one excerpt.
+    static let maxExcerpt = 2_048
+    /// All lists have this length, so that they share one prepared statement.
+    private static let listLength = 32
+
+    /// Those of `ids` that have ended, and for each that shares its Idempotency-Key a finding.
+    static func endedOrders(of ids: [String], in database: any SQLDatabase) async throws -> ([Order], [Discrepancy]) {
+        let rows = try await rows(of: ids, in: database) {
+            """
+            SELECT id, user_id, status, orders.total, currency, product_id, quantity,
+                (SELECT MIN(twin.id) FROM orders AS twin WHERE twin.user_id = orders.user_id
+                    AND twin.idempotency_key = orders.idempotency_key AND twin.id <> orders.id)
+            FROM orders LEFT JOIN order_lines ON order_id = id WHERE id IN (\(list: $0)) AND status <> 'pending' ORDER BY id
+            """
+        }
+        var (orders, twins) = ([Order](), [Discrepancy]())
+        for row in rows {
+            let id: String = try row.decode(at: 0)
+            if orders.last?.id != id {
+                orders.append(
+                    Order(
+                        id: id, userID: try row.decode(at: 1), status: try row.decode(at: 2),
+                        total: try row.decode(at: 3),
+                        currency: try row.decode(at: 4), idempotencyKey: nil, lineTotal: 0, quantities: [:]))
+                if let twin: String = try row.decode(at: 7) {
+                    twins.append(.init(subject: "order \(id)", text: "has the same Idempotency-Key as order \(twin)"))
+                }
+            }
+            if let product: String = try row.decode(at: 5) {
+                orders[orders.count - 1].quantities[product, default: 0].add(try row.decode(at: 6))
+            }
+        }
+        return (orders, twins)
+    }
+
+    static func reservations(of ids: [String], in database: any SQLDatabase) async throws -> [Reservation] {
+        let rows = try await rows(of: ids, in: database) {
+            """
+            SELECT reservations.order_id, state, product_id, quantity FROM reservations LEFT JOIN reservation_lines USING (order_id)
+            WHERE reservations.order_id IN (\(list: $0)) ORDER BY reservations.order_id
+            """
+        }
+        var found: [Reservation] = []
+        for row in rows {
+            let id: String = try row.decode(at: 0)
+            if found.last?.orderID != id {
+                found.append(Reservation(orderID: id, state: try row.decode(at: 1), quantities: [:]))
+            }
+            if let product: String = try row.decode(at: 2) {
+                found[found.count - 1].quantities[product] = try row.decode(at: 3, as: Int64.self)
+            }
+        }
+        return found
+    }
+
+    static func ledger(of ids: [String], in database: any SQLDatabase) async throws -> [LedgerEntry] {
+        try await rows(of: ids, in: database) {
+            "SELECT order_id, amount, currency FROM ledger WHERE order_id IN (\(list: $0))"
+        }.map(LedgerEntry.init)
+    }
+
+    /// - Throws: `Problem` 422.
+    private static func rows(
+        of ids: [String], in database: any SQLDatabase, _ query: @escaping @Sendable ([String]) -> SQLQuery
+    ) async throws -> [SQLRow] {
+        guard ids.count <= maxExcerpt, ids.allSatisfy(Identifiers.isRecordID) else {
+            throw FieldErrors.fail("ids", "must be at most \(maxExcerpt) identifiers")
+        }
+        return try await database.read { connection in
+            try stride(from: 0, to: ids.count, by: listLength).flatMap { start in
+                try connection.query(query((start..<start + listLength).map { ids[min($0, ids.count - 1)] }))
+            }
+        }
+    }
+}

@@ -1,0 +1,123 @@
+import ApusPrimitives
+import ApusSQL
+import ApusSecurity
+import Logging
+import Metrics
+
+/// Checks the books while the shop runs: the stock on a snapshot of the inventory, and each order that has ended against its
+/// reservation and its money. It goes on through older orders in a circle.
+///
+/// A finding of two rounds in a row is a breach: the services are read at different moments, perhaps from replicas.
+final class LiveAuditor: Sendable {
+    static let pause = Duration.milliseconds(200)
+    /// Older orders that are checked again in each round.
+    static let revisits = 32
+    /// The most findings that are kept, and orders that are checked again for them.
+    static let maxFindings = 100
+    /// How long a transaction may take from reading the clock to its commit, in milliseconds. What takes longer is left to the circle.
+    private static let commitLag: Int64 = 400
+
+    struct Status: Codable, Sendable, Equatable {
+        var rounds = 0
+        /// Checks of orders that had just ended.
+        var orders = 0
+        /// When the last round was completed, in milliseconds since 1970.
+        var checkedAt: Int64?
+        var breaches: [Discrepancy] = []
+
+        enum CodingKeys: String, CodingKey {
+            case rounds, orders, breaches
+            case checkedAt = "checked_at_ms"
+        }
+    }
+
+    /// What the auditor asks of the other services.
+    struct Peers: Sendable {
+        let stock: @Sendable (_ settledBefore: String) async throws -> [Discrepancy]
+        let reservations: @Sendable ([String]) async throws -> [Books.Reservation]
+        let ledger: @Sendable ([String]) async throws -> [Books.LedgerEntry]
+    }
+
+    private struct State {
+        /// The orders that ended up to this time, and at it up to this ID, have been checked.
+        var ended: (time: Int64, id: String) = (0, "")
+        var revisited = ""
+        var findings: [Discrepancy] = []
+        var suspects: [String] = []
+        var status = Status()
+    }
+
+    private let store: OrderStore
+    private let peers: Peers
+    private let clock: WallClock
+    private let logger: Logger
+    private let state = Locked(State())
+
+    init(store: OrderStore, peers: Peers, clock: WallClock, logger: Logger) {
+        (self.store, self.peers, self.clock, self.logger) = (store, peers, clock, logger)
+    }
+
+    var status: Status { state.withLock { $0.status } }
+
+    /// One at a time. A round that fails is repeated by the next.
+    func round() async throws {
+        var next = state.withLock { $0 }
+        // A crash may have come before the last ends were checked.
+        if next.status.rounds == 0 { next.ended.time = (try await store.lastEnd() ?? 0) - 5 * Self.commitLag }
+        let settled = clock.milliseconds - Self.commitLag
+        let (oldestOpen, fresh, old) = try await store.database.read { [next] connection in
+            (
+                try OrderStore.oldestOpen(in: connection),
+                try OrderStore.ended(
+                    after: next.ended, upTo: settled, limit: Books.maxExcerpt - Self.revisits - Self.maxFindings,
+                    in: connection),
+                try OrderStore.ids(after: next.revisited, limit: Self.revisits, in: connection)
+            )
+        }
+        let recent = Identifiers.first(at: settled)
+        var findings = try await peers.stock(min(oldestOpen ?? recent, recent))
+        let ids = Set(fresh.map(\.id) + old + next.suspects).sorted()
+        if !ids.isEmpty { findings += try await check(ids) }
+        findings = Array(findings.prefix(Self.maxFindings))
+
+        let before = Set(next.findings.map(\.subject))
+        let breaches = findings.filter { before.contains($0.subject) }
+        report(breaches, after: next.status.breaches)
+        next.suspects = ids.filter { id in findings.contains { $0.subject.hasSuffix(id) } }
+        (next.ended, next.findings) = (fresh.last ?? next.ended, findings)
+        next.revisited = old.count < Self.revisits ? "" : old.last ?? ""
+        next.status = Status(
+            rounds: next.status.rounds + 1, orders: next.status.orders + fresh.count, checkedAt: clock.milliseconds,
+            breaches: breaches)
+        state.withLock { $0 = next }
+    }
+
+    private func check(_ ids: [String]) async throws -> [Discrepancy] {
+        // The orders first: an order ends after all that the others do for it.
+        let (orders, twins) = try await Books.endedOrders(of: ids, in: store.database)
+        let ended = orders.map(\.id)
+        let books = Books(
+            reservations: try await peers.reservations(ended), ledger: try await peers.ledger(ended), orders: orders)
+        let byID = Dictionary(zip(ended, orders)) { $1 }
+        return twins + books.checkReservations(byID) + books.checkMoney(byID)
+    }
+
+    private func report(_ breaches: [Discrepancy], after earlier: [Discrepancy]) {
+        Meter(label: "shop_audit_breaches").set(Double(breaches.count))
+        Counter(label: "shop_audit_rounds_total").increment()
+        let known = Set(earlier.map(\.subject))
+        for breach in breaches where !known.contains(breach.subject) {
+            logger.error(
+                "the books do not agree", metadata: ["subject": "\(breach.subject)", "finding": "\(breach.text)"])
+        }
+    }
+}
+
+extension LiveAuditor.Peers {
+    init(calling client: PeerClient) {
+        self.init(
+            stock: { try await client.call(InventoryRPC.audit, $0, of: .inventory) },
+            reservations: { try await client.call(InventoryRPC.reservations, $0, of: .inventory) },
+            ledger: { try await client.call(PaymentRPC.ledger, $0, of: .payment) })
+    }
+}

@@ -1,0 +1,41 @@
+import ApusRPC
+import Foundation
+
+/// What a shop answered.
+struct BenchAnswer: Sendable {
+    let status: Int
+    let body: [UInt8]
+
+    var text: String { String(decoding: body.prefix(500), as: UTF8.self) }
+
+    /// The first member of this name, at any depth: a number, or a string without escapes. Decoding all of the JSON would cost a
+    /// good part of what the shop spends on the request.
+    subscript(name: String) -> String? {
+        var key = "\"\(name)\":"
+        let end = key.withUTF8 { key in
+            body.withUnsafeBufferPointer { body -> Int? in
+                guard let start = body.baseAddress, let wanted = key.baseAddress, body.count > key.count else {
+                    return nil
+                }
+                return (0..<body.count - key.count).first {
+                    start[$0 + 1] == wanted[1] && memcmp(start + $0, wanted, key.count) == 0
+                }
+                .map { $0 + key.count }
+            }
+        }
+        guard let end else { return nil }
+        let quote = UInt8(ascii: "\"")
+        let value =
+            body[end] == quote
+            ? body[(end + 1)...].prefix { $0 != quote } : body[end...].prefix { (48...57).contains($0) }
+        return String(decoding: value, as: UTF8.self)
+    }
+
+    /// - Throws: `BenchFailure` unless it is a success with such a body.
+    func decode<Value: Decodable>(_ type: Value.Type, of what: String) throws -> Value {
+        guard status / 100 == 2, let value = try? JSONCoding.decode(type, from: body) else { throw unexpected(what) }
+        return value
+    }
+
+    func unexpected(_ what: String) -> BenchFailure { BenchFailure(description: "\(what): \(status) \(text)") }
+}

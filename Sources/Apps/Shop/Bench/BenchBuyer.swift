@@ -1,0 +1,106 @@
+import ApusChannels
+import ApusPrimitives
+
+/// One customer of the bench. Every latency counts from when the visit was due, not from when the buyer got to it.
+struct BenchBuyer: Sendable {
+    /// How long one request waits for the end of an order, and how long an order may take.
+    private static let wait = (request: 2_000, order: Duration.seconds(600))
+
+    let number: Int
+    private let client: BenchClient
+    private let tally: BenchTally
+    private let credentials: String
+    private var authorization = ""
+    private var orderCount = 0
+    private let time = TimeSource.continuous
+
+    /// Signs up and logs in.
+    ///
+    /// - Parameter run: makes the address differ from those of other runs.
+    init(_ number: Int, of run: String, client: BenchClient, tally: BenchTally) async throws {
+        (self.number, self.client, self.tally) = (number, client, tally)
+        credentials = #""email":"buyer-\#(number)@\#(run).bench.example","password":"\#(run) aloft""#
+        let answer = try await client.untilAnswered("sign-up") { [credentials] in
+            try await client.send("POST", "/users", body: #"{"name":"Buyer \#(number)",\#(credentials)}"#)
+        }
+        // 409: an attempt without an answer did it.
+        guard [201, 409].contains(answer.status) else { throw answer.unexpected("sign-up") }
+        try await logIn()
+    }
+
+    mutating func browse(_ path: String, due: MonotonicTime) async throws {
+        let answer = try await call("GET", path)
+        guard answer.status == 200 else { throw answer.unexpected("GET \(path)") }
+        tally.record(.browse, since: due)
+    }
+
+    mutating func add(_ quantity: Int, of product: String, due: MonotonicTime) async throws {
+        let answer = try await call(
+            "POST", "/cart", body: #"{"product_id":"\#(product)","quantity":\#(quantity)}"#, unlessInCart: product)
+        // 422: the cart is full of what could not be ordered.
+        guard [200, 422].contains(answer.status) else { throw answer.unexpected("POST /cart") }
+        tally.record(.cart, since: due)
+    }
+
+    /// Orders the cart, and waits for the end.
+    mutating func order(with card: TestCard, due: MonotonicTime) async throws {
+        orderCount += 1
+        var answer = try await call(
+            "POST", "/orders", headers: "Idempotency-Key: \(orderCount)\r\n",
+            body: #"{"card_number":"\#(card.rawValue)"}"#)
+        guard ![422, 429].contains(answer.status) else { return tally.count { $0.rejected += 1 } }
+        guard answer.status / 100 == 2, let id = answer["id"] else { throw answer.unexpected("POST /orders") }
+        let (accepted, estimate) = (time.now(), answer["estimated_wait_ms"].flatMap(Int.init))
+        tally.record(.accepted, since: due)
+        var pause = Duration.milliseconds(10)
+        while answer["status"] == "pending" {
+            guard time.now() - accepted < Self.wait.order else {
+                throw BenchFailure(description: "the order \(id) does not end")
+            }
+            // Far back in the queue, a request that waits would only hold a connection.
+            let left = answer["estimated_wait_ms"].flatMap(Int.init) ?? 0
+            let isFar = left > 2 * Self.wait.request
+            if left > Self.wait.request / 2 { try await time.sleep(for: .milliseconds(min(left / 2, 4_000))) }
+            let asked = time.now()
+            answer = try await call("GET", "/orders/\(id)?wait_ms=\(isFar ? 0 : Self.wait.request)")
+            guard answer.status == 200 else { throw answer.unexpected("the order \(id) was accepted, and then") }
+            // A shop of an earlier release does not wait.
+            if !isFar, answer["status"] == "pending" { try await time.sleep(until: asked + pause) }
+            pause = min(pause * 2, .seconds(1))
+        }
+        let isConfirmed = answer["status"] == "confirmed"
+        tally.record(isConfirmed ? .confirmed : .cancelled, since: due)
+        tally.ended(
+            .init(id: id, pays: card == .approves, isConfirmed: isConfirmed), took: time.now() - accepted,
+            estimate: estimate)
+    }
+
+    /// - Parameter product: for `POST /cart`, which must not be repeated if an attempt without an answer did it.
+    private mutating func call(
+        _ method: String, _ path: String, headers: String = "", body: String = "", unlessInCart product: String? = nil
+    ) async throws -> BenchAnswer {
+        let isInDoubt = Locked(false)
+        let answer = try await client.untilAnswered("\(method) \(path)") { [tally] refusal in
+            tally.count { if refusal?.status == 503 { $0.refused += 1 } else { $0.unanswered += 1 } }
+            if refusal?.status != 503 { isInDoubt.withLock { $0 = true } }
+        } _: { [client, tally, authorization] in
+            if let product, isInDoubt.withLock({ $0 }) {
+                let cart = try await client.send("GET", "/cart", headers: authorization)
+                if cart.status != 200 || cart.body.contains(Array("\"\(product)\"".utf8)) { return cart }
+            }
+            tally.count { $0.requests += 1 }
+            return try await client.send(method, path, headers: authorization + headers, body: body)
+        }
+        guard answer.status == 401, answer.text.contains("expired") else { return answer }
+        try await logIn()
+        return try await call(method, path, headers: headers, body: body, unlessInCart: product)
+    }
+
+    private mutating func logIn() async throws {
+        let answer = try await client.untilAnswered("login") { [client, credentials] in
+            try await client.send("POST", "/auth/login", body: "{\(credentials)}")
+        }
+        guard let token = answer["access_token"] else { throw answer.unexpected("login") }
+        authorization = "Authorization: Bearer \(token)\r\n"
+    }
+}

@@ -1,0 +1,113 @@
+import ApusChannels
+import ApusPrimitives
+import ArgumentParser
+import NIOCore
+import NIOPosix
+
+/// A pool of connections to the gateways of a shop.
+final class BenchClient: Sendable {
+    struct Address: Sendable, CustomStringConvertible {
+        let host: String
+        let port: Int
+
+        var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+
+        /// - Throws: `ValidationError`.
+        init(_ url: String, from flag: String) throws {
+            guard
+                let parts = url.wholeMatch(
+                    of: /\s*(?:(?i)http:\/\/)?(?:\[([\w:.]+)\]|([\w.\-]+))(?::(\d{1,5}))?\/?\s*/),
+                let host = parts.1 ?? parts.2, let port = Int(parts.3 ?? "80"), (1...65_535).contains(port)
+            else { throw ValidationError("\(flag): '\(url)' is not an address such as http://127.0.0.1:8080") }
+            (self.host, self.port) = (String(host), port)
+        }
+    }
+
+    private struct Link: Sendable {
+        let channel: any NIOCore.Channel
+        let connection: NIOLoopBound<BenchConnection>
+        let host: String
+    }
+
+    /// Longer than a shop takes to answer that it has no answer.
+    private static let silence = TimeAmount.seconds(30)
+    /// How long a request is repeated.
+    static let patience = Duration.seconds(60)
+
+    private let addresses: [Address]
+    private let loop: any EventLoop
+    private let places: ApusChannels.Semaphore
+    private let state = Locked((idle: [Link](), turn: 0))
+
+    init(_ addresses: [Address], connections: Int, on loop: any EventLoop) {
+        (self.addresses, self.loop, places) = (addresses, loop, ApusChannels.Semaphore(permits: connections))
+    }
+
+    /// - Parameter headers: whole lines.
+    /// - Throws: when there is no answer; the request may have been carried out.
+    func send(_ method: String, _ path: String, headers: String = "", body: String = "") async throws -> BenchAnswer {
+        try await places.withPermit {
+            let link = try await link()
+            var bytes = ByteBuffer()
+            bytes.reserveCapacity(256 + headers.utf8.count + body.utf8.count)
+            for part in [method, " ", path, " HTTP/1.1\r\nHost: ", link.host, "\r\n", headers] {
+                bytes.writeString(part)
+            }
+            if !body.isEmpty {
+                bytes.writeString("Content-Type: application/json\r\nContent-Length: \(body.utf8.count)\r\n")
+            }
+            bytes.writeString("\r\n")
+            bytes.writeString(body)
+            let answer = try await withCheckedThrowingContinuation { [bytes] continuation in
+                loop.execute { link.connection.value.send(bytes, on: link.channel, answering: continuation) }
+            }
+            state.withLock { $0.idle.append(link) }
+            return answer
+        }
+    }
+
+    /// Repeats what gets no answer, or a 5xx, when the shop says; only for requests that may be carried out twice.
+    ///
+    /// - Parameter onRetry: gets the answer, if there was one.
+    /// - Throws: `BenchFailure` after `patience`.
+    func untilAnswered(
+        _ what: @autoclosure () -> String, onRetry: (BenchAnswer?) -> Void = { _ in },
+        _ send: () async throws -> BenchAnswer
+    ) async throws -> BenchAnswer {
+        let end = TimeSource.continuous.now() + Self.patience
+        while true {
+            var (refusal, reason) = (BenchAnswer?.none, "")
+            do {
+                let answer = try await send()
+                guard answer.status >= 500 else { return answer }
+                (refusal, reason) = (answer, answer.text)
+            } catch {
+                reason = "\(error)"
+            }
+            guard TimeSource.continuous.now() < end else { throw BenchFailure(description: "\(what()): \(reason)") }
+            onRetry(refusal)
+            let asked = refusal?["retry_after_seconds"].flatMap(Double.init) ?? 0.1
+            // Those who were refused together must not come back together.
+            try await TimeSource.continuous.sleep(for: .seconds(min(asked, 30) * .random(in: 1..<1.5)))
+        }
+    }
+
+    private func link() async throws -> Link {
+        while let link = state.withLock({ $0.idle.popLast() }) {
+            if link.channel.isActive { return link }
+        }
+        let address = state.withLock { state in
+            state.turn += 1
+            return addresses[state.turn % addresses.count]
+        }
+        return try await ClientBootstrap(group: loop).connect(host: address.host, port: address.port) { channel in
+            channel.eventLoop.makeCompletedFuture {
+                let connection = BenchConnection()
+                try channel.pipeline.syncOperations.addHandlers(IdleStateHandler(allTimeout: Self.silence), connection)
+                return Link(
+                    channel: channel, connection: NIOLoopBound(connection, eventLoop: channel.eventLoop),
+                    host: "\(address)")
+            }
+        }
+    }
+}

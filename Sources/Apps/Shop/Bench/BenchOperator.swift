@@ -1,0 +1,40 @@
+import ApusChannels
+
+/// What the bench does at the dashboard's own port.
+struct BenchOperator: Sendable {
+    let client: BenchClient
+
+    /// Thousands of sign-ups at the usual cost of a password hash would take an hour.
+    func makeSignUpCheap() async throws {
+        for (key, value) in [("scrypt_log2_n", 10), ("scrypt_p", 1)] {
+            _ = try await call(
+                "PUT", "/internal/settings/user/\(key)", #"{"value":\#(value)}"#, OperatorSettings.Setting.self)
+        }
+    }
+
+    func restock(_ product: String, available: Int64) async throws {
+        _ = try await call("PUT", "/internal/stock/\(product)", #"{"available":\#(available)}"#, Product.self)
+    }
+
+    /// What the auditor says once it has caught up; nil when it does not run.
+    func audit() async throws -> LiveAuditor.Status? {
+        var seen: Set<Int> = []
+        for _ in 0..<50 {
+            if let audit = try await call("GET", "/internal/sale", "", SaleStatus.self).orders?.audit {
+                guard audit.checkedAt != nil else { return nil }
+                seen.insert(audit.rounds)
+                if seen.count > 4 { return audit }
+            }
+            try await TimeSource.continuous.sleep(for: LiveAuditor.pause)
+        }
+        return nil
+    }
+
+    private func call<Value: Decodable>(_ method: String, _ path: String, _ body: String, _ type: Value.Type)
+        async throws -> Value
+    {
+        let what = "--dashboard: \(method) \(path)"
+        return try await client.untilAnswered(what) { try await client.send(method, path, body: body) }.decode(
+            type, of: what)
+    }
+}

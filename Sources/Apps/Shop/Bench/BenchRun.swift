@@ -1,0 +1,151 @@
+import ApusChannels
+import ApusPrimitives
+import ApusSecurity
+
+/// One run of the bench, from the sign-ups to the report.
+struct BenchRun: Sendable {
+    /// Enough to keep a shop's password hashing busy, and too few to overflow its queue.
+    private static let signUpsAtOnce = 16
+    private static let browsePause = Duration.milliseconds(50)
+
+    let plan: BenchPlan
+    let client: BenchClient
+    /// Has its own connections, so that it measures the shop and not the pool.
+    let browser: BenchClient
+    let keeper: BenchOperator?
+    private let products: [String]
+    private let tally = BenchTally()
+    private let visits = Locked(0)
+    private let time = TimeSource.continuous
+
+    init(plan: BenchPlan, client: BenchClient, browser: BenchClient, keeper: BenchOperator?) {
+        (self.plan, self.client, self.browser, self.keeper, products) = (plan, client, browser, keeper, plan.products)
+    }
+
+    func report() async throws -> BenchReport {
+        for product in products {
+            do {
+                _ = try await client.send("GET", "/products/\(product)").decode(
+                    Product.self, of: "the product \(product)")
+            } catch {
+                throw error as? BenchFailure ?? BenchFailure(description: "cannot reach the shop: \(error)")
+            }
+            try await keeper?.restock(
+                product, available: plan.scenario == .flashSale ? plan.pieces : InventoryService.maxStock)
+        }
+        let (pieces, buyers) = (try await available(), try await signUp())
+        StandardError.print("\(buyers.count) buyers are logged in.")
+        let start = time.now()
+        let window =
+            plan.scenario == .flashSale
+            ? start ..< .distantFuture : start + .seconds(plan.ramp)..<start + .seconds(plan.ramp + plan.seconds)
+        tally.measure(window)
+        try await withThrowingDiscardingTaskGroup { beside in
+            beside.addTask { await showProgress(since: start) }
+            if plan.scenario != .boutique { beside.addTask { await browse() } }
+            try await withThrowingDiscardingTaskGroup { crowd in
+                for buyer in buyers {
+                    crowd.addTask { try await shop(as: buyer, from: start, until: window.upperBound) }
+                }
+            }
+            beside.cancelAll()
+        }
+        let isSale = plan.scenario == .flashSale
+        var report = BenchReport(plan, tally.state, seconds: isSale ? (time.now() - start).seconds : plan.seconds)
+        if isSale { report.judgeSale(of: pieces, left: try await available(), ends: tally.state.ends) }
+        report.add(try await keeper?.audit())
+        return report
+    }
+
+    private func available() async throws -> Int64 {
+        let path = "/products/\(products[0])"
+        return try await client.untilAnswered(path) { try await client.send("GET", path) }.decode(
+            Product.self, of: path
+        ).available
+    }
+
+    private func signUp() async throws -> [BenchBuyer] {
+        let (run, buyers) = (Identifiers.next(at: .system).lowercased(), Locked([BenchBuyer]()))
+        try await withWaitGroup(atMost: Self.signUpsAtOnce) { group in
+            for number in 0..<plan.buyers {
+                if number > 0, number % 1_000 == 0 { StandardError.print("Signing up: \(number) of \(plan.buyers)") }
+                try await group.go {
+                    let buyer = try await BenchBuyer(number, of: run, client: client, tally: tally)
+                    buyers.withLock { $0.append(buyer) }
+                }
+            }
+        }
+        return buyers.withLock { $0 }
+    }
+
+    private func shop(as buyer: BenchBuyer, from start: MonotonicTime, until end: MonotonicTime) async throws {
+        var buyer = buyer
+        guard plan.scenario != .flashSale else {
+            let due = start + .seconds(plan.rate.map { plan.arrival(buyer.number, at: $0) } ?? 0)
+            try await time.sleep(until: due)
+            try await buyer.add(1, of: products[0], due: due)
+            return try await buyer.order(with: plan.card(ofBuyer: buyer.number), due: due)
+        }
+        var due = start + .seconds(plan.ramp * Double(buyer.number) / Double(plan.buyers))
+        while true {
+            let visit = visits.withLock { visits in
+                defer { visits += 1 }
+                return visits
+            }
+            if let rate = plan.rate { due = start + .seconds(plan.arrival(visit, at: rate)) }
+            guard due < end else { return }
+            guard time.now() < end else {
+                guard plan.rate != nil else { return }
+                tally.count { $0.missed += 1 }
+                continue
+            }
+            if due > time.now() { try await time.sleep(until: due) }
+            if plan.scenario == .boutique {
+                try await visitBoutique(as: &buyer, due: due)
+            } else {
+                try await buyer.add(1, of: products[visit % products.count], due: due)
+                try await buyer.order(with: .approves, due: due)
+            }
+            due = time.now() + .seconds(plan.scenario == .boutique ? Double.random(in: 1...10) : 0)
+        }
+    }
+
+    /// The weights of Online Boutique's load generator: home 1, set currency 2, product 10, add to cart 2, view cart 3, checkout 1.
+    /// The shop has one currency, so both of the first list the products.
+    private func visitBoutique(as buyer: inout BenchBuyer, due: MonotonicTime) async throws {
+        let (product, task) = (products.randomElement() ?? "", Int.random(in: 0..<19))
+        try await buyer.browse(task < 3 ? "/products" : task < 6 ? "/cart" : "/products/\(product)", due: due)
+        if task >= 16 { try await buyer.add(.random(in: 1...10), of: product, due: due) }
+        if task == 18 { try await buyer.order(with: .approves, due: due) }
+    }
+
+    /// Somebody who only looks, at a steady pace.
+    private func browse() async {
+        var due = time.now()
+        await withDiscardingTaskGroup { looks in
+            while (try? await time.sleep(until: due)) != nil, !Task.isCancelled {
+                looks.addTask { [due] in
+                    if (try? await browser.untilAnswered("browse") { try await browser.send("GET", "/products") })
+                        != nil
+                    {
+                        tally.record(.browse, since: due)
+                    }
+                }
+                due = due + Self.browsePause
+            }
+        }
+    }
+
+    private func showProgress(since start: MonotonicTime) async {
+        var last = BenchTally.Counts()
+        for second in 1... {
+            guard (try? await time.sleep(until: start + .seconds(second))) != nil else { return }
+            let now = tally.state.counts
+            StandardError.print(
+                "\(second) s: \(now.requests - last.requests) requests, \(now.accepted - last.accepted) orders accepted, "
+                    + "\(now.confirmed - last.confirmed) confirmed, \(now.cancelled - last.cancelled) cancelled, "
+                    + "\(now.refused - last.refused) refused; \(now.accepted - now.confirmed - now.cancelled) open")
+            last = now
+        }
+    }
+}

@@ -1,0 +1,61 @@
+import Foundation
+
+/// A shop that the bench starts for itself, in a temporary folder.
+struct BenchShop {
+    private static let startLimit = Duration.seconds(60)
+
+    let url: String
+    let dashboard: String
+    private let folder: URL
+    private let process: ChildProcess
+
+    /// Returns when it is open.
+    init(port: Int) async throws {
+        folder = FileManager.default.temporaryDirectory.appending(path: "shop-bench-\(UUID().uuidString)")
+        try ShopFolder.prepare(folder)
+        let log = folder.appending(path: "shop.log").path
+        let member = ClusterMember(
+            name: "shop", kind: .service, program: Spawner.ownProgram,
+            arguments: ["run", "--port", "\(port)", "--data", folder.path],
+            // Those of the shop might name a database that is in use.
+            environment: ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("SHOP_") }, url: nil)
+        process = try await Spawner().start(member, log: log)
+        let end = ContinuousClock.now + Self.startLimit
+        while true {
+            let (isRunning, text) = (process.isRunning, try String(contentsOfFile: log, encoding: .utf8))
+            if let found = text.firstMatch(of: /(?s)dashboard-1 +(\S+).*The shop is open at (\S+)\n/) {
+                (dashboard, url) = (String(found.1), String(found.2))
+                return
+            }
+            guard isRunning, ContinuousClock.now < end else {
+                process.signal(SIGKILL)
+                try? FileManager.default.removeItem(at: folder)
+                throw BenchFailure(
+                    description: "its shop did not start: \(text.split(separator: "\n").last ?? "no output")")
+            }
+            try await Task.sleep(for: .milliseconds(20))
+        }
+    }
+
+    /// Stops the shop after `measure`, and checks its books. The folder is kept if something is wrong.
+    func audited(_ measure: () async throws -> BenchReport) async throws -> BenchReport {
+        let outcome: Result<BenchReport, any Error>
+        do { outcome = .success(try await measure()) } catch { outcome = .failure(error) }
+        process.signal(SIGTERM)
+        _ = await process.end()
+        var isKept = true
+        defer {
+            if isKept {
+                StandardError.print("The data and the log are kept in \(folder.path)")
+            } else {
+                try? FileManager.default.removeItem(at: folder)
+            }
+        }
+        var report = try outcome.get()
+        let findings = try await Books(at: .folder(folder)).discrepancies()
+        report.faults += findings.prefix(LiveAuditor.maxFindings).map(\.description)
+        report.booksAgree = findings.isEmpty
+        isKept = !report.faults.isEmpty
+        return report
+    }
+}

@@ -1,0 +1,84 @@
+import ApusHTTP
+import ApusRPC
+import ArgumentParser
+import Foundation
+import NIOCore
+import NIOPosix
+
+struct LoadCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "bench",
+        abstract: "Put a shop under load, and report its rate and latencies.",
+        discussion: """
+            Scenarios:
+              orders      each buyer fills a cart, orders, waits for the end, and begins again
+              flash-sale  all buyers want one piece of one product, at the same moment
+              boutique    the mix of Online Boutique's load generator: mostly browsing
+
+            Without --url it starts a shop of its own in a temporary folder, and audits its books at the end. With --url it \
+            signs up buyers there and places real orders.
+
+            Progress goes to standard error; a table, and a line of JSON, to standard output.
+
+            Exit status: 0; 1 if a promise of the shop was broken, or it cannot be reached; 64 for an invalid flag.
+            """)
+
+    @OptionGroup var plan: BenchPlan
+
+    @Option(help: .init("The gateway of a running shop; may be repeated.", valueName: "http://host:port"))
+    var url: [String] = []
+
+    @Option(
+        help: .init(
+            "Its dashboard's own address; may be repeated. Lets the bench set the stock, and ask the auditor.",
+            valueName: "http://host:port"))
+    var dashboard: [String] = []
+
+    @Option(help: .init("The port of the bench's own shop; 0 picks a free one.", valueName: "number"))
+    var port: UInt16 = 0
+
+    @Flag(help: "Print only the JSON.")
+    var json = false
+
+    func validate() throws {
+        _ = try (
+            url.map { try BenchClient.Address($0, from: "--url") },
+            dashboard.map { try BenchClient.Address($0, from: "--dashboard") }
+        )
+        guard dashboard.isEmpty || !url.isEmpty else { throw ValidationError("--dashboard: needs --url") }
+    }
+
+    func run() async throws {
+        let report = try await reportingFailure {
+            guard url.isEmpty else { return try await measure(url, dashboard) }
+            let shop = try await BenchShop(port: Int(port))
+            return try await shop.audited { try await measure([shop.url], [shop.dashboard], isOwn: true) }
+        }
+        if !json { print(report.text) }
+        print(String(decoding: try JSONCoding.encode(report), as: UTF8.self))
+        if !report.faults.isEmpty { throw ExitCode(1) }
+    }
+
+    private func measure(_ gateways: [String], _ dashboards: [String], isOwn: Bool = false) async throws -> BenchReport
+    {
+        // Buyers run on the thread of their connections: the bench may share its cores with the shop.
+        let loop = MultiThreadedEventLoopGroup.singleton.next()
+        func client(_ urls: [String], _ connections: Int) throws -> BenchClient {
+            BenchClient(try urls.map { try .init($0, from: "") }, connections: connections, on: loop)
+        }
+        let keeper = dashboards.isEmpty ? nil : BenchOperator(client: try client(dashboards, 1))
+        let run = BenchRun(
+            plan: plan, client: try client(gateways, plan.connections), browser: try client(gateways, 16),
+            keeper: keeper)
+        return try await withTaskExecutorPreference(LoopExecutor(loop)) {
+            if isOwn { try await keeper?.makeSignUpCheap() }
+            StandardError.print("Watch it at \(gateways[0])/sale")
+            return try await run.report()
+        }
+    }
+}
+
+/// The bench cannot go on.
+struct BenchFailure: Error, CustomStringConvertible {
+    let description: String
+}

@@ -1,0 +1,34 @@
+import ApusRPC
+import ApusResilience
+
+/// A sale at one moment: the answer of `GET /internal/sale`. What a service did not tell is absent.
+struct SaleStatus: Codable, Sendable {
+    struct Orders: Codable, Sendable {
+        let open: Int
+        let limit: Int
+        /// Where a new order would stand.
+        let next: OrderQueue.Place?
+        /// Orders that ended in the last second.
+        let perSecond: Int
+        let audit: LiveAuditor.Status
+
+        enum CodingKeys: String, CodingKey {
+            case open, limit, next, audit
+            case perSecond = "ended_per_second"
+        }
+    }
+
+    let orders: Orders?
+    let stock: [InventoryAPI.Stock]?
+}
+
+extension SaleStatus {
+    private static let timeout = Duration.seconds(2)
+
+    init(asking client: PeerClient) async {
+        let deadline = Deadline(after: Self.timeout, from: TimeSource.continuous.now())
+        async let orders = deadline.run { try await client.call(OrderRPC.sale, NoContent(), of: .order) }
+        async let stock = deadline.run { try await client.call(InventoryRPC.stock, NoContent(), of: .inventory) }
+        self.init(orders: try? await orders, stock: try? await stock)
+    }
+}

@@ -1,0 +1,98 @@
+import ApusSQL
+import ApusSecurity
+import Logging
+import TestSupport
+import Testing
+
+@testable import shop
+
+struct LiveAuditorTests {
+    private let clock = MovableClock()
+    /// The tables of all three services.
+    private let database: SQLiteDatabase
+    private let auditor: LiveAuditor
+
+    init() async throws {
+        let database = try await Fixtures.database([ShopPart.order, .inventory, .payment].flatMap(\.migrations))
+        let stock = StockAuditor(database: database)
+        self.database = database
+        auditor = LiveAuditor(
+            store: OrderStore(database: database),
+            peers: .init(
+                stock: { try await stock.findings(settledBefore: $0) },
+                reservations: { try await Books.reservations(of: $0, in: database) },
+                ledger: { try await Books.ledger(of: $0, in: database) }), clock: clock.clock,
+            logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
+    }
+
+    /// With a round after each step, which must find nothing.
+    private func sell(_ id: String) async throws {
+        let (inventory, token) = (InventoryService(database: database), ClaimToken(1))
+        let payment = PaymentService(database: database, vault: Fixtures.vault)
+        let line = OrderLine(productID: "wind-vane", name: "Vane", unitPrice: 5, quantity: 2, total: 10)
+        let order = Order(
+            id: id, userID: "ada", status: .pending, reason: nil, total: 10, currency: "EUR", lines: [line],
+            createdAt: 0)
+        let attempt = IdempotencyKey(id).map { OrderStore.Attempt(key: $0, fingerprint: []) }
+        _ = try await database.transaction { try OrderStore.insert(order, attempt: attempt, in: $0) }
+        _ = try await inventory.reserve(InventoryServiceTests.request(id, [("wind-vane", 2)]), token: token)
+        let card = try await payment.keep(.init(cardNumber: TestCard.approves.rawValue)).cardToken
+        _ = try await payment.charge(
+            .init(orderID: id, amount: Money(10), currency: "EUR", cardToken: card), token: token)
+        #expect(try await breaches() == [])
+        _ = try await inventory.commit(orderID: id, token: token)
+        try await OrderStore(database: database).confirm(id, at: 0)
+        try await database.execute(
+            """
+            INSERT INTO apus_sagas (id, name, phase, state, steps, token, due_at_ms, created_at_ms, ended_at_ms)
+            VALUES (\(id), 'order', 'succeeded', '', '', 1, 0, 0, \(clock.milliseconds))
+            """)
+        #expect(try await breaches() == [])
+    }
+
+    private func breaches() async throws -> [String] {
+        for _ in 1...2 {
+            clock.advance(seconds: 1)
+            try await auditor.round()
+        }
+        return auditor.status.breaches.map(\.description)
+    }
+
+    @Test(arguments: [
+        (
+            ["UPDATE products SET available = available + 1, sold = sold - 1 WHERE id = 'wind-vane'"],
+            "product wind-vane: sold is 3"
+        ),
+        (
+            ["UPDATE products SET available = available - 1, reserved = 1 WHERE id = 'nest-box'"],
+            "product nest-box: reserved is 1"
+        ),
+        (
+            ["UPDATE reservation_lines SET quantity = 3 WHERE order_id = '00A'"],
+            "the sum of committed reservations is 5"
+        ),
+        (["DELETE FROM reservations WHERE order_id = '00B'"], "order 00B: is confirmed, but no stock was sold"),
+        (["UPDATE orders SET status = 'cancelled' WHERE id = '00A'"], "reservation 00A: has sold stock"),
+        (["UPDATE ledger SET amount = 20 WHERE order_id = '00B'"], "order 00B: is confirmed: its balance should be 10"),
+        (
+            ["DROP INDEX orders_by_key", "UPDATE orders SET idempotency_key = 'k'"],
+            "order 00A: has the same Idempotency-Key as order 00B"
+        ),
+    ])
+    func `a planted breach is found, with its rows`(statements: [String], finding: String) async throws {
+        for id in ["00A", "00B"] { try await sell(id) }
+        #expect(auditor.status.orders == 2)
+        for statement in statements { try await database.execute(SQLQuery(unchecked: statement)) }
+        try await eventually { try await breaches().contains { $0.contains(finding) } }
+    }
+
+    @Test func `a finding of one round is no breach, and a repair ends one`() async throws {
+        try await sell("00A")
+        try await database.execute("UPDATE ledger SET amount = 20")
+        try await auditor.round()
+        #expect(auditor.status.breaches == [])
+        #expect(try await breaches().count == 1)
+        try await database.execute("UPDATE ledger SET amount = 10")
+        #expect(try await breaches() == [])
+    }
+}

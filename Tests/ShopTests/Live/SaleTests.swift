@@ -1,0 +1,112 @@
+import ApusRPC
+import ApusSQL
+import AsyncHTTPClient
+import Foundation
+import TestSupport
+import Testing
+
+@testable import shop
+
+extension LiveTests {
+    struct SaleTests {
+        private func bench(_ arguments: String...) async throws -> BenchReport {
+            let output = try await ForeignProgram([BuiltProgram.url("shop").path, "bench", "--json"] + arguments).run()
+            return try JSONDecoder().decode(
+                BenchReport.self, from: Data((output.split(separator: "\n").last { $0.hasPrefix("{") } ?? "").utf8))
+        }
+
+        @Test func `a flash sale sells every piece exactly once, to those who came first and paid`() async throws {
+            let (buyers, pieces) = (Search.count(100, of: 10_000), Search.count(20, of: 100))
+            let report = try await bench(
+                "flash-sale", "--buyers", "\(buyers)", "--pieces", "\(pieces)", "--declined", "0.3")
+            #expect(report.sale?.sold == pieces && report.sale?.left == 0 && report.totals.cancelled == buyers - pieces)
+            #expect(report.sale?.overtaken ?? .max < 64)
+            #expect(report.booksAgree == true && report.audit?.breaches == [] && report.faults == [])
+        }
+
+        @Test func `orders queue up to a bound, within limits that change while the shop runs`() async throws {
+            let shop = try await LiveShop()
+            try await shop.start()
+            let boss = try Operator(of: shop, client: .shared)
+            try await boss.makeSignUpCheap()
+            let customer = try await Customer("ada", client: .shared, url: shop.url)
+            try await queue(boss, customer)
+            try await limits(boss, customer)
+            let mix = try await bench(
+                "boutique", "--url", shop.url, "--buyers", "2", "--rate", "20", "--seconds", "1", "--ramp", "0")
+            #expect(mix.totals.requests > 0 && mix.totals.accepted == mix.totals.confirmed && mix.faults == [])
+            try await plantedOversell(in: shop, customer)
+            #expect(try await shop.stop() == 0, "\(shop.log)")
+            #expect(try await shop.audit().status == 0)
+        }
+
+        private struct Queued: Decodable {
+            let id: String
+            let queue: OrderQueue.Place?
+        }
+
+        private func order(_ customer: Customer, _ key: String, _ card: TestCard = .approves) async throws
+            -> Customer.Answer
+        {
+            #expect(try await customer.add("star-map", quantity: 1).status == 200)
+            return try await customer.order(card: card.rawValue, key: key)
+        }
+
+        /// One order runs at a time, and the first waits for the bank.
+        private func queue(_ boss: Operator, _ customer: Customer) async throws {
+            try await boss.mustSet("order", "max_running", to: 1)
+            try await boss.mustSet("order", "max_pending", to: 3)
+            try await boss.mustSet("payment", "bank_slow_milliseconds", to: 6_000)
+            let first = try await order(customer, "q1", .isSlow).decode(Queued.self)
+            try await eventually { try await customer.get("/cart").decode(Customer.Cart.self).lines.isEmpty }
+            let (second, third) = (try await order(customer, "q2").decode(Queued.self), try await order(customer, "q3"))
+            let refusal = try await order(customer, "q4").decode(Problem.self)
+            let last = try third.decode(Queued.self)
+            #expect([first, second, last].map(\.queue?.position) == [nil, 2, 3] && last.queue?.waitMilliseconds != 0)
+            #expect(refusal.status == 503 && refusal.extensions["retry_after_seconds"] != nil)
+            #expect(try await customer.get("/orders/\(last.id)").decode(Queued.self).queue?.position == 3)
+            #expect(try await customer.get("/orders/\(last.id)?wait_ms=8001").status == 400)
+            try await eventually {
+                try await customer.get("/orders/\(last.id)?wait_ms=8000").text.contains("confirmed")
+            }
+            // The cart has changed since each of them, and none minds.
+            #expect(try await customer.orders().map(\.status) == ["confirmed", "confirmed", "confirmed"])
+            #expect(try await customer.order(card: TestCard.approves.rawValue, key: "q3").body == third.body)
+            for key in ["max_running", "max_pending"] { #expect(try await boss.reset("order", key).status == 200) }
+        }
+
+        private func limits(_ boss: Operator, _ customer: Customer) async throws {
+            #expect(try await boss.set("order", "purchase_limits", to: "star-map").status == 422)
+            try await boss.mustSet("order", "purchase_limits", to: "star-map=1")
+            #expect(try await order(customer, "l1").decode(Problem.self).slug == "purchase-limit")
+            #expect(try await boss.reset("order", "purchase_limits").status == 200)
+            try await boss.mustSet("order", "max_unpaid_per_hour", to: 1)
+            let unpaid = try await order(customer, "l2", .declines).decode(Queued.self).id
+            try await eventually {
+                try await customer.get("/orders/\(unpaid)?wait_ms=8000").text.contains("was declined")
+            }
+            #expect(
+                try await order(customer, "l3").decode(Problem.self).extensions["policy"] == "order.max_unpaid_per_hour"
+            )
+            #expect(try await customer.order(card: TestCard.declines.rawValue, key: "l2").status == 200)
+        }
+
+        private func plantedOversell(in shop: LiveShop, _ customer: Customer) async throws {
+            try await eventually { try await customer.get("/sale").text.contains("The books agree") }
+            let inventory = try SQLiteDatabase(path: "\(shop.data)/inventory.db")
+            defer { inventory.close() }
+            func unsell(_ pieces: Int) async throws {
+                try await inventory.execute(
+                    "UPDATE products SET available = available + \(pieces), sold = sold - \(pieces) WHERE id = 'star-map'"
+                )
+            }
+            try await unsell(1)
+            let start = ContinuousClock.now
+            try await eventually { shop.log.contains("product star-map") }
+            print("a planted oversell was found after \(start.duration(to: .now))")
+            if Search.isWhole { #expect(start.duration(to: .now) < .seconds(1)) }
+            try await eventually { try await customer.get("/sale").text.contains("product star-map: sold is") }
+            try await unsell(-1)
+        }
+    }
+}

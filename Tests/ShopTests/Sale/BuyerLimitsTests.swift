@@ -1,0 +1,59 @@
+import ApusRPC
+import ApusSQL
+import Testing
+
+@testable import shop
+
+struct BuyerLimitsTests {
+    private let store: OrderStore
+
+    init() async throws { store = OrderStore(database: try await Fixtures.database(OrderStore.migrations)) }
+
+    /// - Returns: nil when the order was taken.
+    private func place(_ id: String, _ limits: BuyerLimits, user: String = "ada", mugs: Int64 = 1, second: Int64 = 0)
+        async throws -> Problem?
+    {
+        let line = OrderLine(productID: "mug", name: "Mug", unitPrice: 1, quantity: mugs, total: mugs)
+        let order = Order(
+            id: id, userID: user, status: .pending, reason: nil, total: mugs, currency: "EUR", lines: [line],
+            createdAt: second * 1000)
+        return try await store.database.transaction { connection in
+            if let refusal = try limits.refusal(of: order, in: connection) { return refusal }
+            _ = try OrderStore.insert(order, attempt: nil, in: connection)
+            return nil
+        }
+    }
+
+    @Test func `a purchase limit counts all of a buyer's orders but the cancelled ones`() async throws {
+        let limits = BuyerLimits(pieces: ["mug": 3])
+        #expect(try await place("A", limits, mugs: 2) == nil)
+        #expect(try await place("B", limits, mugs: 2)?.slug == "purchase-limit")
+        #expect(try await place("C", limits, user: "bob", mugs: 3) == nil)
+        try await store.cancel("A", reason: "declined", at: 1)
+        #expect(try await place("D", limits, mugs: 3) == nil)
+    }
+
+    @Test func `limits in time say when they end`() async throws {
+        let limits = BuyerLimits(maxPerMinute: 2, maxUnpaidPerHour: 1)
+        #expect(try await [place("A", limits), place("B", limits, second: 10)] == [nil, nil])
+        #expect(try await place("C", limits, second: 20)?.retryAfter == .seconds(40))
+        #expect(try await place("D", limits, second: 60) == nil)
+        try await store.noteUnpaid("D", of: "ada", at: 100_000)
+        #expect(try await place("E", limits, second: 200)?.retryAfter == .seconds(3_500))
+        #expect(try await place("F", limits, second: 3_700) == nil)
+    }
+
+    @Test func `open orders are limited until one ends`() async throws {
+        let limits = BuyerLimits(maxOpen: 1)
+        #expect(try await [place("A", limits)?.status, place("B", limits)?.status] == [nil, 429])
+        try await store.confirm("A", at: 1)
+        #expect(try await place("C", limits) == nil)
+    }
+
+    @Test func `purchase limits are read as people type them, and a wrong entry is named`() {
+        #expect(BuyerLimits.pieces(in: " Wind‑Vane = １,\nnest-box=2; ") == (["wind-vane": 1, "nest-box": 2], nil))
+        for wrong in ["mug", "mug=0", "mug=two", "=1", "a=2"] {
+            #expect(BuyerLimits.pieces(in: "a=1, \(wrong)").flaw?.hasPrefix("'\(wrong)'") == true)
+        }
+    }
+}
