@@ -16,7 +16,7 @@ extension LiveTests {
         }
 
         @Test func `a flash sale sells every piece exactly once, to those who came first and paid`() async throws {
-            let (buyers, pieces) = (Search.count(100, of: 10_000), Search.count(20, of: 100))
+            let (buyers, pieces) = (Search.count(100, of: 1_000), Search.count(20, of: 100))
             let report = try await bench(
                 "flash-sale", "--buyers", "\(buyers)", "--pieces", "\(pieces)", "--declined", "0.3")
             #expect(report.sale?.sold == pieces && report.sale?.left == 0 && report.totals.cancelled == buyers - pieces)

@@ -1,10 +1,27 @@
 import ApusChannels
 import ApusPrimitives
+import ApusSecurity
 
 /// One customer of the bench. Every latency counts from when the visit was due, not from when the buyer got to it.
 struct BenchBuyer: Sendable {
-    /// How long one request waits for the end of an order, and how long an order may take.
-    private static let wait = (request: 2_000, order: Duration.seconds(600))
+    /// How long a request waits for the end of an order and a buyer trusts an estimate, in milliseconds; how long an order may take.
+    private static let wait = (request: 1_000, longestSleep: 15_000, order: Duration.seconds(600))
+
+    /// How long an order took by the shop's clock. The buyer's would agree with any estimate that it has slept for.
+    private struct Ended: Decodable {
+        let createdAt: String
+        let steps: [OrderStep]
+
+        enum CodingKeys: String, CodingKey {
+            case steps
+            case createdAt = "created_at"
+        }
+
+        var milliseconds: Double? {
+            steps.compactMap(\.endedAt).max().flatMap { WallClock.milliseconds(from: createdAt, to: $0) }.map(
+                Double.init)
+        }
+    }
 
     let number: Int
     private let client: BenchClient
@@ -59,8 +76,8 @@ struct BenchBuyer: Sendable {
             }
             // Far back in the queue, a request that waits would only hold a connection.
             let left = answer["estimated_wait_ms"].flatMap(Int.init) ?? 0
-            let isFar = left > 2 * Self.wait.request
-            if left > Self.wait.request / 2 { try await time.sleep(for: .milliseconds(min(left / 2, 4_000))) }
+            let isFar = left > Self.wait.request / 2
+            if isFar { try await time.sleep(for: .milliseconds(min(left, Self.wait.longestSleep))) }
             let asked = time.now()
             answer = try await call("GET", "/orders/\(id)?wait_ms=\(isFar ? 0 : Self.wait.request)")
             guard answer.status == 200 else { throw answer.unexpected("the order \(id) was accepted, and then") }
@@ -70,9 +87,12 @@ struct BenchBuyer: Sendable {
         }
         let isConfirmed = answer["status"] == "confirmed"
         tally.record(isConfirmed ? .confirmed : .cancelled, since: due)
-        tally.ended(
-            .init(id: id, pays: card == .approves, isConfirmed: isConfirmed), took: time.now() - accepted,
-            estimate: estimate)
+        // Of a sample, since it takes a decoder.
+        let ratio = try estimate.flatMap { estimate in
+            (number + orderCount) % 8 == 0
+                ? try answer.decode(Ended.self, of: id).milliseconds.map { $0 / Double(max(estimate, 1)) } : nil
+        }
+        tally.ended(.init(id: id, pays: card == .approves, isConfirmed: isConfirmed), ratioToEstimate: ratio)
     }
 
     /// - Parameter product: for `POST /cart`, which must not be repeated if an attempt without an answer did it.
@@ -88,7 +108,7 @@ struct BenchBuyer: Sendable {
                 let cart = try await client.send("GET", "/cart", headers: authorization)
                 if cart.status != 200 || cart.body.contains(Array("\"\(product)\"".utf8)) { return cart }
             }
-            tally.count { $0.requests += 1 }
+            defer { tally.count { $0.requests += 1 } }
             return try await client.send(method, path, headers: authorization + headers, body: body)
         }
         guard answer.status == 401, answer.text.contains("expired") else { return answer }

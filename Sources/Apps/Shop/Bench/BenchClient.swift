@@ -35,7 +35,7 @@ final class BenchClient: Sendable {
     static let patience = Duration.seconds(60)
 
     private let addresses: [Address]
-    private let loop: any EventLoop
+    let loop: any EventLoop
     private let places: ApusChannels.Semaphore
     private let state = Locked((idle: [Link](), turn: 0))
 

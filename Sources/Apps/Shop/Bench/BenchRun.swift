@@ -1,4 +1,5 @@
 import ApusChannels
+import ApusHTTP
 import ApusPrimitives
 import ApusSecurity
 
@@ -10,7 +11,7 @@ struct BenchRun: Sendable {
 
     let plan: BenchPlan
     let client: BenchClient
-    /// Has its own connections, so that it measures the shop and not the pool.
+    /// Has its own connections and thread, so that it measures the shop and not the crowd.
     let browser: BenchClient
     let keeper: BenchOperator?
     private let products: [String]
@@ -42,7 +43,9 @@ struct BenchRun: Sendable {
         tally.measure(window)
         try await withThrowingDiscardingTaskGroup { beside in
             beside.addTask { await showProgress(since: start) }
-            if plan.scenario != .boutique { beside.addTask { await browse() } }
+            if plan.scenario != .boutique {
+                beside.addTask(executorPreference: LoopExecutor(browser.loop)) { await browse() }
+            }
             try await withThrowingDiscardingTaskGroup { crowd in
                 for buyer in buyers {
                     crowd.addTask { try await shop(as: buyer, from: start, until: window.upperBound) }

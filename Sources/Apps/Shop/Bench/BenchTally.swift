@@ -37,7 +37,7 @@ final class BenchTally: Sendable {
         var inWindow: [Kind: Int] = [:]
         /// Of the first `maxKept` orders.
         var ends: [End] = []
-        /// For those of them that queued: the time they took, divided by the shop's estimate.
+        /// For some of them that queued: the time they took, divided by the shop's estimate.
         var estimates: [Double] = []
     }
 
@@ -67,12 +67,11 @@ final class BenchTally: Sendable {
         }
     }
 
-    /// - Parameter estimate: in milliseconds.
-    func ended(_ end: End, took: Duration, estimate: Int?) {
+    func ended(_ end: End, ratioToEstimate: Double?) {
         locked.withLock { state in
             guard state.ends.count < Self.maxKept else { return }
             state.ends.append(end)
-            if let estimate { state.estimates.append(took.seconds * 1000 / Double(max(estimate, 1))) }
+            if let ratioToEstimate { state.estimates.append(ratioToEstimate) }
         }
     }
 }

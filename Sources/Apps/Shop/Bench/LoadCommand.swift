@@ -63,12 +63,14 @@ struct LoadCommand: AsyncParsableCommand {
     {
         // Buyers run on the thread of their connections: the bench may share its cores with the shop.
         let loop = MultiThreadedEventLoopGroup.singleton.next()
-        func client(_ urls: [String], _ connections: Int) throws -> BenchClient {
+        let quiet = MultiThreadedEventLoopGroup.singleton.next()
+        func client(_ urls: [String], _ connections: Int, on loop: any EventLoop) throws -> BenchClient {
             BenchClient(try urls.map { try .init($0, from: "") }, connections: connections, on: loop)
         }
-        let keeper = dashboards.isEmpty ? nil : BenchOperator(client: try client(dashboards, 1))
+        let keeper = dashboards.isEmpty ? nil : BenchOperator(client: try client(dashboards, 1, on: loop))
         let run = BenchRun(
-            plan: plan, client: try client(gateways, plan.connections), browser: try client(gateways, 16),
+            plan: plan, client: try client(gateways, plan.connections, on: loop),
+            browser: try client(gateways, 16, on: quiet),
             keeper: keeper)
         return try await withTaskExecutorPreference(LoopExecutor(loop)) {
             if isOwn { try await keeper?.makeSignUpCheap() }

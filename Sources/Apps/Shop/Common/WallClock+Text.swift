@@ -1,9 +1,17 @@
 import ApusObservability
 import ApusSecurity
+import Foundation
 
 extension WallClock {
     /// `milliseconds` since 1970 as RFC 3339 writes it, in UTC, to the millisecond.
     static func text(milliseconds: Int64) -> String {
         Timestamp.text(unixMilliseconds: max(0, milliseconds))
+    }
+
+    /// Between two such texts; nil for others, or an end before the start.
+    static func milliseconds(from start: String, to end: String) -> Int? {
+        let style = Date.ISO8601FormatStyle(includingFractionalSeconds: true)
+        guard let start = try? style.parse(start), let end = try? style.parse(end), end >= start else { return nil }
+        return Int((end.timeIntervalSince(start) * 1000).rounded())
     }
 }

@@ -1,5 +1,4 @@
 import ApusSecurity
-import Foundation
 
 extension DashboardView {
     init(_ snapshot: DashboardSnapshot) {
@@ -86,11 +85,9 @@ extension DashboardView.Step {
 
     /// How long a step took, waits between its tries included.
     private static func took(_ step: OrderStep) -> String {
-        let style = Date.ISO8601FormatStyle(includingFractionalSeconds: true)
-        guard let start = step.startedAt.flatMap({ try? style.parse($0) }),
-            let end = step.endedAt.flatMap({ try? style.parse($0) }), end >= start
+        guard let start = step.startedAt, let end = step.endedAt,
+            let milliseconds = WallClock.milliseconds(from: start, to: end)
         else { return "" }
-        let milliseconds = Int((end.timeIntervalSince(start) * 1000).rounded())
         return milliseconds < 1000
             ? " in \(milliseconds) ms" : " in \(milliseconds / 100 / 10).\(milliseconds / 100 % 10) s"
     }

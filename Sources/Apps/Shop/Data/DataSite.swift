@@ -32,7 +32,7 @@ final class DataSite: Sendable, CustomStringConvertible {
             do {
                 var settings = SQLiteDatabase.Settings()
                 if purpose == .serving {
-                    // An order takes twelve commits, and a commit more CPU time than the statements in it.
+                    // An order takes thirteen commits, and a commit more CPU time than the statements in it.
                     (settings.commitInterval, settings.queriesOnCaller) = (.milliseconds(2), true)
                 }
                 let file = try SQLiteDatabase(path: path, settings: settings)

@@ -29,7 +29,6 @@ final class SQLiteThread: Sendable {
     }
 
     private func serve() {
-        Thread.current.name = "apus.sql"
         #if os(Linux)
             // SCHED_BATCH of sched(7), unless the operator has chosen a policy.
             var parameters = sched_param()

@@ -6,7 +6,7 @@ struct CheckedTokens: Sendable {
     typealias Entry = (header: JSONWebToken.Header, key: JSONWebKeySet.Key, claims: JWTClaims)
 
     /// When the tokens are this long together it begins anew, which costs each one more check.
-    static let maxBytes = 4 << 20
+    static let maxBytes = 8 << 20
 
     /// By digest, so that the time of a look-up tells nothing about a token.
     private let state = Locked((entries: [SHA256Digest: Entry](), bytes: 0))
