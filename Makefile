@@ -21,11 +21,13 @@ SOAK_SECONDS ?= 240
 # How long the thread sanitizer watches.
 TSAN_SECONDS ?= 20
 
-.PHONY: help run run-cluster package test prove prove-package attack simulate resilience-figures tsan bench bench-channels bench-gateway bench-grpc bench-kv bench-log bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql smoke soak format lint tidy clean
+.PHONY: help run run-cluster flash-sale profile-orders package test prove prove-package attack simulate resilience-figures tsan bench bench-channels bench-gateway bench-grpc bench-kv bench-log bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql smoke soak format lint tidy clean
 
 help:
 	@echo 'make run      build and start the order platform;  PORT=8080 DATA=shop-data CONFIGURATION=debug'
 	@echo 'make run-cluster  the same as 21 processes: three control-plane nodes, two of each service;  PORT=8080 (and 8081) DATA=shop-cluster-data'
+	@echo 'make flash-sale  10,000 buyers for 100 pieces, with a page to watch;  PORT=8080'
+	@echo 'make profile-orders  where the time of an order goes, as root'
 	@echo 'make package  a Debian package and an archive of apus and shop, in dist/'
 	@echo 'make test     build and run every test, with a slice of the long searches'
 	@echo 'make prove    the same with all of each search, planted bugs, 100,000 Raft clusters and a long attack;  takes hours'
@@ -51,6 +53,12 @@ run-cluster:
 	scripts/build --configuration $(CONFIGURATION) --product shop
 	@exec "$$(swift build --configuration $(CONFIGURATION) --show-bin-path)/shop" cluster --port $(PORT) \
 		--data "$(if $(filter file,$(origin DATA)),shop-cluster-data,$(DATA))"
+
+# A debug build would take a quarter of an hour to sign the buyers up.
+flash-sale:
+	@scripts/prepare
+	swift build --configuration release --static-swift-stdlib -debug-info-format none --product shop
+	@"$$(swift build --configuration release --show-bin-path)/shop" bench flash-sale --port $(PORT)
 
 package:
 	@scripts/prepare package
@@ -129,10 +137,14 @@ bench-log:
 	swift build --configuration release --package-path Benchmarks --product raftlog
 	Benchmarks/raftlog.py --folder "$${BENCH_DISK:-/tmp}"
 
-# The CPU time of an order, beside that of the first release, which is built once.
+# Beside the first release, which is built once.
 bench-orders:
-	@scripts/prepare bench
+	@scripts/prepare
 	Benchmarks/orders.py
+
+profile-orders:
+	@scripts/prepare profile
+	Benchmarks/ordersprofile.py
 
 bench-messages:
 	@scripts/prepare bench

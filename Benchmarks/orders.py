@@ -1,26 +1,32 @@
 #!/usr/bin/env python3
-"""Measures the CPU time that the shop needs for a confirmed order, beside an earlier commit, and prints a Markdown table.
+"""Measures the shop under `shop bench`, beside an earlier commit, and prints Markdown tables.
 
-usage: Benchmarks/orders.py [--seconds N] [--rounds N] [--buyers N] [--before COMMIT|PROGRAM] [--now PROGRAM]
+usage: Benchmarks/orders.py [--seconds N] [--rounds N] [--buyers N] [--before COMMIT|PROGRAM] [--now PROGRAM] [--only PART]
 
-Each round starts `shop run` of both on a new folder, and ends with `shop audit`. CPU is user and system time of the whole shop,
-gateway included, after the buyers have logged in and warmed it up. Each figure is the median of the rounds.
+Each round starts `shop run` on a new folder, and ends with `shop audit`. CPU is user and system time of the whole shop, gateway
+included, from when the buyers have logged in. Each figure is the median of the rounds.
 """
 
 import argparse
 import contextlib
+import json
 import os
 import re
 import sqlite3
+import statistics
 import subprocess
+import sys
 import tempfile
 import time
+import types
 import urllib.request
 
-from programs import HERE, build_go, build_swift, cpu_seconds, free_port, median
+from programs import HERE, build_swift, cpu_seconds, free_port, median
 
-WARM_UP_SECONDS = 4
+RAMP_SECONDS = 2
 RESTOCK = "UPDATE products SET initial = initial + 100000000, available = available + 100000000"
+# As the package links it.
+STATIC = ["--static-swift-stdlib", "-debug-info-format", "none"]
 
 
 def build_commit(commit):
@@ -29,76 +35,158 @@ def build_commit(commit):
         archive = subprocess.check_output(["git", "archive", commit], cwd=os.path.dirname(HERE))
         os.makedirs(folder)
         subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
-    return build_swift("shop", folder)
+    return build_swift("shop", folder, STATIC)
 
 
-def prepare(shop, data, server):
-    """Waits until the shop is open, then makes signing up cheap and the stock endless."""
-    opening = ""
-    for line in shop.stdout:
-        opening += line
-        if "The shop is open" in line:
-            break
-    dashboard = re.search(r"dashboard-1 +(\S+)", opening).group(1)
-    for key, value in (("scrypt_log2_n", 10), ("scrypt_p", 1)):
-        request = urllib.request.Request(f"{dashboard}/internal/settings/user/{key}", b'{"value":%d}' % value,
-                                         {"Content-Type": "application/json"}, method="PUT")
-        urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request).close()
-    if server:
-        subprocess.run(["psql", "-Xq", server, "-c", "SET search_path = shop_inventory; " + RESTOCK], check=True)
-    else:
-        with contextlib.closing(sqlite3.connect(os.path.join(data, "inventory.db"))) as database, database:
-            database.execute(RESTOCK)
+def build_now(product="shop"):
+    return build_swift(product, os.path.dirname(HERE), STATIC)
 
 
-def measure(program, buyers, arguments, server=None, more=()):
-    """`server` is the URL of an empty PostgreSQL database; `more` has the flags of each of several processes."""
+def change(shop, setting, value):
+    request = urllib.request.Request(f"{shop.dashboard}/internal/settings/{setting}", json.dumps({"value": value}).encode(),
+                                     {"Content-Type": "application/json"}, method="PUT")
+    urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request).close()
+
+
+@contextlib.contextmanager
+def running(program, server=None, more=()):
+    """A shop with cheap sign-ups and endless stock, audited at its end.
+
+    `server` is the URL of an empty PostgreSQL database; `more` has the flags of each of several processes.
+    """
     with tempfile.TemporaryDirectory() as data:
         place = ["--data", data] + (["--database", server] if server else [])
         with contextlib.ExitStack() as stack:
-            def start(*command):
-                process = stack.enter_context(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
+            def start(*flags):
+                process = stack.enter_context(subprocess.Popen([program, "run", *place, *flags], stdout=subprocess.PIPE, text=True))
                 stack.callback(process.terminate)
                 return process
 
-            def counts(after):
-                time.sleep(after)
-                print(file=load.stdin, flush=True)
-                return [*map(int, load.stdout.readline().split()), cpu_seconds(shop.pid), time.monotonic()]
-
-            port = free_port()
-            shop = start(program, "run", "--port", str(port), *place, *(more[0] if more else ()))
-            prepare(shop, data, server)
+            port, opening = free_port(), ""
+            process = start("--port", str(port), *(more[0] if more else ()))
+            for line in process.stdout:
+                opening += line
+                if "The shop is open" in line:
+                    break
+            shop = types.SimpleNamespace(pid=process.pid, data=data, url=f"http://127.0.0.1:{port}",
+                                         dashboard=re.search(r"dashboard-1 +(\S+)", opening).group(1))
+            change(shop, "user/scrypt_log2_n", 10)
+            change(shop, "user/scrypt_p", 1)
+            if server:
+                subprocess.run(["psql", "-Xq", server, "-c", "SET search_path = shop_inventory; " + RESTOCK], check=True)
+            else:
+                with contextlib.closing(sqlite3.connect(os.path.join(data, "inventory.db"))) as database, database:
+                    database.execute(RESTOCK)
             for flags in more[1:]:
-                start(program, "run", *place, *flags).stdout.readline()
-            load = start(buyers, f"http://127.0.0.1:{port}", str(arguments.buyers))
-            counts(0)
-            first, last = counts(WARM_UP_SECONDS), counts(arguments.seconds)
+                start(*flags).stdout.readline()
+            yield shop
         subprocess.run([program, "audit", *place], check=True, stdout=subprocess.DEVNULL)
-    orders, requests, refused, cpu, seconds = (end - begin for begin, end in zip(first, last))
-    return {"rate": orders / seconds, "cpu": cpu * 1000 / orders, "requests": requests / orders, "refused": refused}
+
+
+@contextlib.contextmanager
+def load(bench, shop, *flags):
+    """Runs `shop bench`. The body begins when the buyers have logged in; `report` is there after it."""
+    command = [bench, "bench", "--json", "--url", shop.url, "--ramp", str(RAMP_SECONDS), *map(str, flags)]
+    with tempfile.TemporaryFile("w+") as output, subprocess.Popen(command, stdout=output, stderr=subprocess.PIPE, text=True) as process:
+        said = ""
+        while "are logged in" not in said and (line := process.stderr.readline()):
+            said = line
+        yield process
+        said += process.stderr.read()
+        if process.wait():
+            sys.exit(said[-2000:])
+        output.seek(0)
+        process.report = json.load(output)
+
+
+def accepted(shop):
+    with contextlib.closing(sqlite3.connect(os.path.join(shop.data, "order.db"))) as database:
+        return database.execute("SELECT COALESCE(MAX(rowid), 0) FROM orders").fetchone()[0]
+
+
+def measure(program, bench, arguments, server=None, more=(), flags=(), settings=()):
+    with running(program, server, more) as shop:
+        for setting in settings:
+            change(shop, *setting)
+        with load(bench, shop, "--buyers", arguments.buyers, "--seconds", arguments.seconds, *flags) as process:
+            before = cpu_seconds(shop.pid)
+        cpu = cpu_seconds(shop.pid) - before
+    rows, totals = process.report["measured"], process.report["totals"]
+    return {"rate": rows["confirmed"]["per_second"], "cpu": cpu * 1000 / totals["confirmed"], "refused": totals["refused"],
+            **{name: rows[name]["p99_ms"] for name in ("accepted", "confirmed", "browse")}}
+
+
+def rates(now, arguments):
+    before = arguments.before if os.path.isfile(arguments.before) else build_commit(arguments.before)
+    many = "nest-box,binoculars,field-guide,sky-notebook,call-player,enamel-mug,wind-vane,window-film"
+    sides = {
+        os.path.basename(arguments.before): lambda: measure(before, now, arguments),
+        "now": lambda: measure(now, now, arguments),
+        "now, mails not held back": lambda: measure(now, now, arguments, settings=[("order/event_delay_seconds", 0)]),
+        "now, eight products": lambda: measure(now, now, arguments, flags=["--product", many]),
+    }
+    results = {name: [] for name in sides}
+    for _ in range(arguments.rounds):
+        for name, side in sides.items():
+            results[name].append(side())
+    print("| | orders /s (least to most) | ratio | CPU ms an order | p99 ms: accepted | confirmed | browse |")
+    print("| --- | --- | --- | --- | --- | --- | --- |")
+    for name, rows in results.items():
+        rate, each = median(rows, "rate"), [row["rate"] for row in rows]
+        print(f"| {name} | {rate:,.0f} ({min(each):,.0f} to {max(each):,.0f}) | {rate / median(next(iter(results.values())), 'rate'):.2f} | "
+              f"{median(rows, 'cpu'):.2f} | " + " | ".join(f"{median(rows, key):.0f}" for key in ("accepted", "confirmed", "browse")) + " |")
+
+
+def overload(now, arguments):
+    """Counts in the shop's database: a buyer far back in the queue sleeps, and hears of the end later."""
+    def served(*flags):
+        with running(now) as shop:
+            with load(now, shop, "--seconds", 2 * arguments.seconds, *flags) as process:
+                end = (time.time() + RAMP_SECONDS + 2 * arguments.seconds) * 1000
+            with contextlib.closing(sqlite3.connect(os.path.join(shop.data, "order.db"))) as database:
+                query = "SELECT COUNT(*) FROM orders WHERE status = 'confirmed' AND ended_at BETWEEN ? AND ?"
+                count = database.execute(query, (end - 2000 * arguments.seconds, end)).fetchone()[0]
+        return count / (2 * arguments.seconds), process.report
+
+    print("\n| capacity /s | confirmed /s at three times that | share | refused | p99 ms: browse |\n| --- | --- | --- | --- | --- |")
+    for _ in range(arguments.rounds):
+        capacity, _ = served("--buyers", arguments.buyers)
+        rate, report = served("--rate", 3 * capacity, "--buyers", 2000)
+        print(f"| {capacity:,.0f} | {rate:,.0f} | {rate / capacity:.2f} | {report['totals']['refused']:,} | "
+              f"{report['measured']['browse']['p99_ms']:.0f} |", flush=True)
+
+
+def auditor(now, arguments):
+    """The auditor is on for every other half second, and then catches up: so half the difference is its cost."""
+    pairs = []
+    with running(now) as shop, load(now, shop, "--seconds", 8 * arguments.seconds):
+        time.sleep(RAMP_SECONDS)
+        for _ in range(7 * arguments.seconds):
+            pair = []
+            for is_on in (False, True):
+                change(shop, "order/auditing", is_on)
+                first, start = accepted(shop), time.monotonic()
+                time.sleep(0.5)
+                pair.append((accepted(shop) - first) / (time.monotonic() - start))
+            pairs.append(pair)
+    costs = [100 * (off - on) / (off + on) for off, on in pairs]
+    print(f"\nThe auditor costs {statistics.mean(costs):.1f} % of the rate, with a standard error of {statistics.stdev(costs) / len(costs) ** 0.5:.1f}.")
 
 
 def main():
+    parts = {part.__name__: part for part in (rates, overload, auditor)}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--seconds", type=int, default=10)
-    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--seconds", type=int, default=6)
+    parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--buyers", type=int, default=64)
     parser.add_argument("--before", default="4400101")
     parser.add_argument("--now")
+    parser.add_argument("--only", choices=parts)
     arguments = parser.parse_args()
-    before = arguments.before if os.path.isfile(arguments.before) else build_commit(arguments.before)
-    programs = {arguments.before: before, "now": arguments.now or build_swift("shop")}
-    buyers, results = build_go("buyers"), {name: [] for name in programs}
-    for _ in range(arguments.rounds):
-        for name, program in programs.items():
-            results[name].append(measure(program, buyers, arguments))
-    print("| | CPU ms an order (least to most) | ratio | orders /s | requests an order | refused |")
-    print("| --- | --- | --- | --- | --- | --- |")
-    for name, rows in results.items():
-        cpu, each = median(rows, "cpu"), [row["cpu"] for row in rows]
-        print(f"| {name} | {cpu:.2f} ({min(each):.2f} to {max(each):.2f}) | {cpu / median(results[arguments.before], 'cpu'):.2f} | "
-              f"{median(rows, 'rate'):,.0f} | {median(rows, 'requests'):.2f} | {median(rows, 'refused'):.0f} |")
+    now = arguments.now or build_now()
+    for name, part in parts.items():
+        if arguments.only in (None, name):
+            part(now, arguments)
 
 
 if __name__ == "__main__":

@@ -19,8 +19,8 @@ def build_go(name):
     return program
 
 
-def build_swift(product, package=HERE):
-    swift = ["swift", "build", "--configuration", "release", "--package-path", package, "--product", product]
+def build_swift(product, package=HERE, flags=()):
+    swift = ["swift", "build", "--configuration", "release", "--package-path", package, "--product", product, *flags]
     subprocess.run(swift, check=True, stdout=sys.stderr)
     return os.path.join(subprocess.check_output(swift + ["--show-bin-path"], text=True).strip(), product)
 

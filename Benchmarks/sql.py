@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures ApusPostgres beside pgbench, and the shop on PostgreSQL beside SQLite; prints Markdown tables.
 
-usage: Benchmarks/sql.py [--seconds N] [--rounds N] [--buyers N] [--only statements|shop]
+usage: Benchmarks/sql.py [--seconds N] [--rounds N] [--buyers N] [--only statements|shop] [--shop PROGRAM] [--apus PROGRAM]
 
 The server has its default settings (synchronous_commit=on), and is reached by TCP on the loopback. Each figure is the median of the
 rounds, in which the sides alternate.
@@ -17,7 +17,7 @@ import tempfile
 import uuid
 
 import orders
-from programs import build_go, build_swift, free_port, medians, run
+from programs import build_swift, free_port, medians, run
 
 STATEMENTS = {
     "select": "SELECT abalance FROM pgbench_accounts WHERE aid = :id",
@@ -69,7 +69,7 @@ def statements(url, arguments):
 
 
 def shop(new_database, arguments):
-    program, apus, buyers = build_swift("shop"), build_swift("apus"), build_go("buyers")
+    program, apus = arguments.shop or orders.build_now(), arguments.apus or orders.build_now("apus")
 
     def with_control_plane(count):
         plane, peer = (f"http://127.0.0.1:{free_port()}" for _ in range(2))
@@ -79,13 +79,13 @@ def shop(new_database, arguments):
             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
         ) as node:
             try:
-                return orders.measure(program, buyers, arguments, new_database(), flags[:count])["rate"]
+                return orders.measure(program, program, arguments, new_database(), flags[:count])["rate"]
             finally:
                 node.terminate()
 
     sides = {
-        "SQLite": lambda: orders.measure(program, buyers, arguments)["rate"],
-        "PostgreSQL": lambda: orders.measure(program, buyers, arguments, new_database())["rate"],
+        "SQLite": lambda: orders.measure(program, program, arguments)["rate"],
+        "PostgreSQL": lambda: orders.measure(program, program, arguments, new_database())["rate"],
         "PostgreSQL and a control plane": lambda: with_control_plane(1),
         "the same, with each service also in a second process": lambda: with_control_plane(2),
     }
@@ -100,6 +100,8 @@ def main():
     parser.add_argument("--seconds", type=int, default=8)
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--buyers", type=int, default=64)
+    parser.add_argument("--shop", help="a program that is built already")
+    parser.add_argument("--apus", help="likewise")
     parser.add_argument("--only", choices=["statements", "shop"])
     arguments = parser.parse_args()
     with postgres() as new_database:
