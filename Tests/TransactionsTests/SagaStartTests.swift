@@ -47,17 +47,17 @@ struct SagaStartTests {
         coordinator.register(saga)
         try await whileRunning(coordinator) {
             try await ready(coordinator)
-            for number in 0..<30 {
+            for number in 0..<34 {
                 // One ends just before each of the later ones arrives.
-                state.withLock { $0.allowed = number - 5 }
+                let ended = max(0, number - 5)
+                state.withLock { $0.allowed = ended }
                 bench.clock.advance(by: .milliseconds(1))
-                try await coordinator.start(saga, id: "s\(number)", state: number)
+                if number < 30 { try await coordinator.start(saga, id: "s\(number)", state: number) }
+                try await eventually { state.withLock { $0.begun.count >= min(number + 1, ended + 2) } }
             }
-            state.withLock { $0.allowed = .max }
-            try await eventually { state.withLock { $0.begun.count == 30 } }
         }
         let (begun, _, _, most) = state.withLock { $0 }
-        #expect(most == 2 && begun.enumerated().allSatisfy { $0.element <= $0.offset + 1 }, "\(begun)")
+        #expect(most == 2 && begun == Array(0..<30), "\(begun)")
     }
 
     @Test func `waiting uses no attempt and no budget, and a step that has waited is compensated`() async throws {
