@@ -57,7 +57,7 @@ run-cluster:
 # A debug build would take a quarter of an hour to sign the buyers up.
 flash-sale:
 	@scripts/prepare
-	swift build --configuration release --static-swift-stdlib -debug-info-format none --product shop
+	scripts/build --configuration release --static-swift-stdlib -debug-info-format none --product shop
 	@"$$(swift build --configuration release --show-bin-path)/shop" bench flash-sale --port $(PORT)
 
 package:
@@ -174,7 +174,7 @@ soak:
 
 smoke:
 	@scripts/prepare
-	swift build --product shop
+	scripts/build --product shop
 	scripts/smoke "$$(swift build --show-bin-path)/shop"
 
 format:
