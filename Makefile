@@ -187,4 +187,4 @@ tidy:
 	scripts/tidy
 
 clean:
-	rm -rf .build .build-tsan dist
+	rm -rf .build .build-simulate .build-tsan dist
