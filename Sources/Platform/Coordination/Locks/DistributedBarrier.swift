@@ -13,6 +13,6 @@ public struct DistributedBarrier: Sendable {
     /// - Throws: as `DistributedMutex.withLock`. After an error, the others may still have passed.
     public func wait(atMost timeout: Duration? = nil) async throws {
         let content = LockEntry.Content(kind: .barrier(parties: parties), holder: client.holder)
-        try await client.acquire(name, content, until: client.limit(after: timeout)) { _, _ in }
+        try await client.acquire(name, content, until: client.calls.limit(after: timeout)) { _, _ in }
     }
 }

@@ -1,5 +1,5 @@
 /// A lock with one holder at a time, across processes. Made by `LockClient.mutex(_:)`.
-public struct DistributedMutex: Sendable {
+public struct DistributedMutex: ExclusiveLock {
     let client: LockClient
     let name: String
 

@@ -6,6 +6,10 @@ public struct HeldLock: Sendable {
     public let token: FencingToken
     let lease: LockLease
 
+    package init(token: FencingToken, lease: LockLease) {
+        (self.token, self.lease) = (token, lease)
+    }
+
     /// False from before the lease can expire, also right after a pause of the process. Does not ask the store.
     public var isHeld: Bool { (try? check()) != nil }
 

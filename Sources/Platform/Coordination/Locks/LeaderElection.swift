@@ -31,7 +31,7 @@ public struct LeaderElection: Sendable {
         let name = try LockName(name)
         var reported = LockClaim??.none
         while true {
-            let (leader, revision) = try await client.retrying { try await read(name) }
+            let (leader, revision) = try await client.calls.retrying { try await read(name) }
             if reported != .some(leader) { try await changed(leader) }
             reported = .some(leader)
             try await client.waitForChange(
@@ -41,7 +41,7 @@ public struct LeaderElection: Sendable {
 
     private func read(_ name: LockName) async throws -> (leader: LockClaim?, revision: Revision) {
         let oldest = RangeRequest(name.range, limit: 1, sortOrder: .ascend, sortTarget: .create)
-        let found = try await client.limited { try await client.store.range(oldest) }
+        let found = try await client.calls.limited { try await client.store.range(oldest) }
         return (try found.kvs.first.map { LockClaim(try LockEntry($0), of: name) }, found.revision)
     }
 }

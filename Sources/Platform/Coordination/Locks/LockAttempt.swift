@@ -7,11 +7,12 @@ struct LockAttempt: Sendable {
     let client: LockClient
     let name: LockName
     let content: LockEntry.Content
+    let leaseID: LeaseID
     let lease: LockLease
     /// When to stop waiting.
     let limit: MonotonicTime
 
-    private var key: Bytes { name.key(of: lease.id) }
+    private var key: Bytes { name.key(of: leaseID) }
     private var store: any CoordinationStore { client.store }
 
     /// Joins the queue and returns when it is this claim's turn.
@@ -45,7 +46,7 @@ struct LockAttempt: Sendable {
     /// Safe to repeat after a lost answer: the key is written only once.
     private func join() async throws -> RangeResponse {
         let list = Operation.range(RangeRequest(name.range))
-        let put = Operation.put(PutRequest(key: key, value: try content.encoded(), lease: lease.id))
+        let put = Operation.put(PutRequest(key: key, value: try content.encoded(), lease: leaseID))
         do {
             let response = try await call {
                 try await store.txn(TxnRequest(compares: [.absent(key)], success: [put, list], failure: [list]))
@@ -105,8 +106,8 @@ struct LockAttempt: Sendable {
     /// Notices an operator who deletes the key or revokes the lease.
     private func watchForRemoval(of own: LockEntry) async throws {
         while true {
-            let found = try await client.retrying {
-                try await client.limited { try await store.range(RangeRequest(.key(key), keysOnly: true)) }
+            let found = try await client.calls.retrying {
+                try await client.calls.limited { try await store.range(RangeRequest(.key(key), keysOnly: true)) }
             }
             guard found.kvs.first?.createRevision == own.kv.createRevision else {
                 return lease.lose("its claim was removed from the store")
@@ -116,6 +117,6 @@ struct LockAttempt: Sendable {
     }
 
     private func call<Value: Sendable>(_ body: @Sendable () async throws -> Value) async throws -> Value {
-        try await client.retrying(until: limit) { try await client.limited(body) }
+        try await client.calls.retrying(until: limit) { try await client.calls.limited(body) }
     }
 }

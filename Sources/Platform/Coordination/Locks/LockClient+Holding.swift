@@ -1,3 +1,4 @@
+import ApusKV
 import ApusPrimitives
 import ApusResilience
 
@@ -7,7 +8,7 @@ extension LockClient {
         _ name: String, _ content: LockEntry.Content, waitingAtMost timeout: Duration?,
         _ body: @escaping @Sendable (HeldLock) async throws -> Value
     ) async throws -> Value {
-        let limit = limit(after: timeout)
+        let limit = calls.limit(after: timeout)
         while true {
             var wasAcquired = false
             do {
@@ -30,14 +31,19 @@ extension LockClient {
     ) async throws -> Value {
         let name = try LockName(name)
         if let problem = content.kind.problem { throw CoordinationError(.invalidRequest, "\(name): \(problem)") }
-        return try await LockLease.with(for: name, client: self, until: limit) { lease in
-            let attempt = LockAttempt(client: self, name: name, content: content, lease: lease, limit: limit)
+        let (sent, grant) = try await calls.retrying(until: limit) {
+            (time.now(), try await calls.limited { try await store.grantLease(ttlSeconds: ttlSeconds) })
+        }
+        let lease = LockLease(for: name, ttl: .seconds(grant.ttlSeconds), sent: sent, calls: calls) {
+            _ = try await store.keepAlive(grant.id)
+        } release: {
+            try await store.revokeLease(grant.id)
+        }
+        return try await lease.keeping {
+            let attempt = LockAttempt(
+                client: self, name: name, content: content, leaseID: grant.id, lease: lease, limit: limit)
             let own = try await lease.guarding { try await attempt.acquire() }
             return try await body(attempt, own)
         }
-    }
-
-    func limit(after timeout: Duration?) -> MonotonicTime {
-        min(timeout.map { time.now() + $0 } ?? .distantFuture, Deadline.current?.expires ?? .distantFuture)
     }
 }

@@ -20,8 +20,9 @@ public struct LockClient: Sendable {
     let store: any CoordinationStore
     let holder: String
     let ttlSeconds: Int64
-    let time: TimeSource
-    let logger: Logger
+    let calls: LockCalls
+
+    var time: TimeSource { calls.time }
 
     /// - Parameters:
     ///   - holder: who this is, for listings and error messages; need not be unique.
@@ -34,8 +35,7 @@ public struct LockClient: Sendable {
         self.store = store
         self.holder = holder
         ttlSeconds = max(leaseTTLSeconds, 1)
-        self.time = time
-        self.logger = logger
+        calls = LockCalls(ttl: .seconds(ttlSeconds), time: time, logger: logger)
     }
 
     public func mutex(_ name: String) -> DistributedMutex {

@@ -1,6 +1,5 @@
 import ApusChannels
-import ApusKV
-import ApusPrimitives
+package import ApusPrimitives
 import ApusResilience
 import Logging
 
@@ -8,7 +7,7 @@ import Logging
 ///
 /// The store starts the time to live when a renewal arrives, the owner counts from when it was sent and subtracts a
 /// margin. So the owner gives up first, whatever the network does. Source: Burrows, *The Chubby lock service*, section 2.8.
-final class LockLease: Sendable {
+package final class LockLease: Sendable {
     private struct State {
         /// When the last successful grant or renewal was sent.
         var renewed: MonotonicTime
@@ -16,33 +15,33 @@ final class LockLease: Sendable {
         var loss: String?
     }
 
-    let id: LeaseID
     private let name: LockName
-    private let client: LockClient
     private let ttl: Duration
+    private let calls: LockCalls
+    private let extend: @Sendable () async throws -> Void
+    private let release: @Sendable () async throws -> Void
     private let state: Locked<State>
     private let lost = Signal<Void>()
 
-    private init(for name: LockName, client: LockClient) async throws {
-        state = Locked(State(renewed: client.time.now()))
-        let grant = try await client.limited { try await client.store.grantLease(ttlSeconds: client.ttlSeconds) }
-        id = grant.id
-        ttl = .seconds(grant.ttlSeconds)
-        self.name = name
-        self.client = client
+    /// - Parameters:
+    ///   - sent: when the request was sent that granted it.
+    ///   - extend: starts the time to live again, or throws `CoordinationError`.
+    package init(
+        for name: LockName, ttl: Duration, sent: MonotonicTime, calls: LockCalls,
+        extend: @escaping @Sendable () async throws -> Void, release: @escaping @Sendable () async throws -> Void
+    ) {
+        (self.name, self.ttl, self.calls, self.extend, self.release) = (name, ttl, calls, extend, release)
+        state = Locked(State(renewed: sent))
     }
 
-    /// Runs `body` with a new lease, which is renewed meanwhile and revoked afterwards.
-    static func with<Value>(
-        for name: LockName, client: LockClient, until limit: MonotonicTime, _ body: (LockLease) async throws -> Value
-    ) async throws -> Value {
-        let lease = try await client.retrying(until: limit) { try await LockLease(for: name, client: client) }
+    /// Renews the lease while `body` runs, and releases it afterwards.
+    package func keeping<Value>(_ body: () async throws -> Value) async throws -> Value {
         let done = Signal<Void>()
         // Not a child task: a cancelled holder keeps the lock while it winds up, and then releases it.
-        let keeper = Task { await lease.keep(until: done) }
+        let keeper = Task { await keep(until: done) }
         let outcome: Result<Value, any Error>
-        do { outcome = .success(try await body(lease)) } catch { outcome = .failure(error) }
-        lease.lose("it was released")
+        do { outcome = .success(try await body()) } catch { outcome = .failure(error) }
+        lose("it was released")
         done.send()
         await keeper.value
         return try outcome.get()
@@ -50,7 +49,7 @@ final class LockLease: Sendable {
 
     /// Reads the clock, because after a pause of the process no timer has fired yet.
     func check(cause: (any Error)? = nil) throws {
-        if client.time.now() >= validUntil { lose("its lease could not be renewed in time") }
+        if calls.time.now() >= validUntil { lose("its lease could not be renewed in time") }
         guard let loss = state.withLock({ $0.loss }) else { return }
         throw CoordinationError(.lockLost, "\(name) is no longer held: \(loss)", cause: cause)
     }
@@ -61,7 +60,7 @@ final class LockLease: Sendable {
     }
 
     /// Runs `body`, and cancels it when the lease is lost. Whatever it returns or throws after that becomes `.lockLost`.
-    func guarding<Value: Sendable>(_ body: @escaping @Sendable () async throws -> Value) async throws -> Value {
+    package func guarding<Value: Sendable>(_ body: @escaping @Sendable () async throws -> Value) async throws -> Value {
         let outcome = await withThrowingTaskGroup(of: Value?.self) { group -> Result<Value, any Error> in
             group.addTask { .some(try await body()) }
             group.addTask {
@@ -92,10 +91,10 @@ final class LockLease: Sendable {
             group.cancelAll()
         }
         do {
-            try await client.limited { try await self.client.store.revokeLease(self.id) }
+            try await calls.limited(release)
         } catch {
             guard (error as? CoordinationError)?.code != .leaseNotFound else { return }
-            client.logger.warning(
+            calls.logger.warning(
                 "not released: the lock expires with its lease",
                 metadata: ["lock": "\(name.text)", "error": "\(error)"])
         }
@@ -104,11 +103,11 @@ final class LockLease: Sendable {
     private func renew() async {
         do {
             while true {
-                try await client.time.sleep(until: renewed + ttl / 4)
-                try await client.retrying {
+                try await calls.time.sleep(until: renewed + ttl / 4)
+                try await calls.retrying {
                     try check()
-                    let sent = client.time.now()
-                    _ = try await client.limited { try await self.client.store.keepAlive(self.id) }
+                    let sent = calls.time.now()
+                    try await calls.limited(extend)
                     state.withLock { $0.renewed = sent }
                 }
             }
@@ -119,7 +118,7 @@ final class LockLease: Sendable {
 
     private func watchClock() async throws {
         while true {
-            try await client.time.sleep(until: validUntil)
+            try await calls.time.sleep(until: validUntil)
             try check()
         }
     }

@@ -3,15 +3,15 @@ import ApusPrimitives
 import Foundation
 
 /// A valid name of a lock. Its claims have the keys `apus/locks/<name>#<lease>`.
-struct LockName: Sendable, CustomStringConvertible {
+package struct LockName: Sendable, CustomStringConvertible {
     static let keyPrefix: Bytes = "apus/locks/"
     static let maxBytes = 256
     private static let separator = UInt8(ascii: "#")
 
     /// Normalized, because strings that Swift calls equal must be the same lock.
-    let text: String
+    package let text: String
 
-    init(_ name: String) throws {
+    package init(_ name: String) throws {
         text = name.precomposedStringWithCanonicalMapping
         guard (1...Self.maxBytes).contains(text.utf8.count),
             !text.utf8.contains(where: { $0 == Self.separator || $0 < 0x20 || $0 == 0x7F })
@@ -27,7 +27,7 @@ struct LockName: Sendable, CustomStringConvertible {
         try self.init(Bytes(key.array.dropFirst(Self.keyPrefix.count).prefix { $0 != Self.separator }).text)
     }
 
-    var description: String { "lock '\(text)'" }
+    package var description: String { "lock '\(text)'" }
 
     var range: KeyRange { .prefix(Self.keyPrefix + Bytes("\(text)#")) }
 

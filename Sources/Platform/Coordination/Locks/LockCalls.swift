@@ -1,15 +1,22 @@
-import ApusKV
-import ApusPrimitives
-import ApusResilience
-import Logging
+package import ApusPrimitives
+package import ApusResilience
+package import Logging
 
-extension LockClient {
+/// How a client of locks calls its store, whichever that is.
+package struct LockCalls: Sendable {
     private static let maxCallTime = Duration.seconds(30)
 
-    private var ttl: Duration { .seconds(ttlSeconds) }
+    /// Of a lease.
+    package let ttl: Duration
+    package let time: TimeSource
+    let logger: Logger
+
+    package init(ttl: Duration, time: TimeSource, logger: Logger) {
+        (self.ttl, self.time, self.logger) = (ttl, time, logger)
+    }
 
     /// One call to the store, short enough to leave time for another before the lease expires.
-    func limited<Value: Sendable>(_ call: @Sendable () async throws -> Value) async throws -> Value {
+    package func limited<Value: Sendable>(_ call: @Sendable () async throws -> Value) async throws -> Value {
         let timeout = min(ttl / 4, Self.maxCallTime)
         do {
             // Renewal and release must outlast the deadline of the caller.
@@ -22,7 +29,7 @@ extension LockClient {
     }
 
     /// Repeats `body` while the store is unavailable, but not after `limit`.
-    func retrying<Value>(
+    package func retrying<Value>(
         until limit: MonotonicTime = .distantFuture, _ body: () async throws -> Value
     ) async throws -> Value {
         let policy = RetryPolicy(
@@ -45,28 +52,8 @@ extension LockClient {
         }
     }
 
-    /// Returns when `range` may have changed since `revision`, at `limit` at the latest.
-    func waitForChange(of range: KeyRange, after revision: Revision, until limit: MonotonicTime = .distantFuture)
-        async throws
-    {
-        // A store that was restored from a backup changes without an event, so no watch is trusted for long.
-        let deadline = Deadline(expires: min(limit, time.now() + ttl))
-        try await retrying(until: limit) {
-            do {
-                try await Deadline.$current.withValue(nil) {
-                    try await deadline.run(on: time) { try await nextEvent(in: range, after: revision) }
-                }
-            } catch let error as CoordinationError where error.code == .compacted {
-                return
-            } catch is ResilienceError {
-                return
-            }
-        }
-    }
-
-    private func nextEvent(in range: KeyRange, after revision: Revision) async throws {
-        let watch = try await store.watch(range, from: revision.next)
-        defer { watch.cancel() }
-        for try await batch in watch where !batch.events.isEmpty { return }
+    /// When to stop waiting for a lock.
+    package func limit(after timeout: Duration?) -> MonotonicTime {
+        min(timeout.map { time.now() + $0 } ?? .distantFuture, Deadline.current?.expires ?? .distantFuture)
     }
 }
