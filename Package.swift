@@ -210,6 +210,9 @@ house.platform(
     "Messaging", on: ["Primitives", "Channels", "Resilience", "KV", "SQL", "Storage", "Coordination", "RPC"],
     using: [.deque, .heap, .lifecycle, .logging, .metrics, .nioCore])
 house.platform(
+    "Cache", on: ["Primitives", "Channels", "Resilience", "Placement", "KV", "Coordination"],
+    using: [.deque, .lifecycle, .logging, .metrics])
+house.platform(
     "Hosting", on: ["Primitives", "Channels", "Resilience", "Observability", "HTTP", "GRPC", "Coordination", "RPC"],
     using: [
         .configuration, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioHTTPTypes,
@@ -253,6 +256,9 @@ house.adapter(
     using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf])
 house.adapter("Postgres", on: ["Primitives", "Resilience", "SQL"], using: [.deque])
 house.adapter(
+    "Redis", on: ["Primitives", "Channels", "Resilience", "Coordination", "Cache"],
+    using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
+house.adapter(
     "RabbitMQ", on: ["Primitives", "Channels", "Resilience", "Messaging"],
     using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
 house.adapter(
@@ -263,7 +269,8 @@ house.app(
     "Shop", product: "shop",
     on: [
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
-        "Gateway", "Transactions", "Storage", "Etcd", "Postgres", "Messaging", "RabbitMQ", "Security", "HTTP",
+        "Gateway", "Transactions", "Storage", "Etcd", "Postgres", "Messaging", "RabbitMQ", "Security", "HTTP", "Cache",
+        "Redis",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .configuration, .crypto, .cryptoExtras, .httpTypes, .hummingbird,
@@ -352,6 +359,10 @@ house.tests(
         "Messaging", "Postgres", "RabbitMQ",
     ],
     support: ["DiskSimulation", "TestSupport"], using: [.lifecycle, .logging])
+house.tests(
+    "Cache", on: ["Primitives", "Channels", "Resilience", "KV", "Coordination", "Messaging", "Cache", "Redis"],
+    support: ["TestSupport"], using: [.lifecycle, .logging], except: ["Stores/peer.py"])
+house.tests("Redis", on: ["Primitives", "Channels", "Redis"], support: ["TestSupport"], using: [.logging])
 house.tests(
     "Hosting",
     on: ["Primitives", "Resilience", "KV", "Coordination", "Observability", "HTTP", "GRPC", "RPC", "Hosting"],

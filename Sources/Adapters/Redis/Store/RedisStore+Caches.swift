@@ -1,0 +1,102 @@
+public import ApusCache
+import ApusPrimitives
+import ApusResilience
+import Logging
+
+extension RedisStore {
+    public func lookUp(_ claim: CacheClaim, unlessFreshFor freshness: Duration?) async throws -> CacheLookup {
+        try await translating {
+            let reply = try await client.evaluate(
+                StoreScripts.lookUp, keys: keys.entry(claim.key, in: claim.cache),
+                arguments: [
+                    claim.token, claim.ttl.redisMilliseconds,
+                    freshness.map { String($0.nanoseconds / 1_000_000) } ?? "",
+                ])
+            let entry = try reply[1].optional.map {
+                SharedEntry(
+                    json: try $0.bytes(), version: Int64(try reply[4].text()),
+                    freshFor: .milliseconds(try reply[2].integer()),
+                    staleFor: .milliseconds(try reply[3].integer()))
+            }
+            let outcomes: [String: CacheLookup.Claim] = ["needless": .needless, "granted": .granted, "taken": .taken]
+            return CacheLookup(entry: entry, claim: outcomes[try reply[0].text()] ?? .impossible)
+        }
+    }
+
+    public func update(_ claim: CacheClaim, _ action: CacheClaim.Action) async throws -> Bool {
+        let details: [any RedisArgument] =
+            switch action {
+            case .release: []
+            case .extend: [claim.ttl.redisMilliseconds]
+            case .fill(let entry):
+                [
+                    (entry.freshFor + entry.staleFor).redisMilliseconds, entry.staleFor.nanoseconds / 1_000_000,
+                    entry.version.map(String.init) ?? "", entry.json,
+                ]
+            }
+        return try await translating {
+            try await client.evaluate(
+                StoreScripts.update, keys: keys.entry(claim.key, in: claim.cache), arguments: [claim.token] + details)
+        } == .integer(1)
+    }
+
+    /// Tracking tells only of a key that Redis had, and an instance may hold one that it had no room for: so each is also
+    /// published. An empty message stands for all.
+    public func invalidate(_ invalidated: [String]?, in cache: String) async throws {
+        let channel = keys.start(ofCache: cache)
+        try await translating {
+            let entries = invalidated?.map { keys.entry($0, in: cache) }
+            if entries == nil {
+                // Claims first, or one might be filled behind the search for values.
+                for start in [String(keys.companion("claim", of: channel).dropLast()), channel] {
+                    try await client.scan(matching: StoreKeys.pattern(start)) {
+                        try await send($0.map { RedisCommand("UNLINK", $0) })
+                    }
+                }
+            }
+            try await send(entries?.map { RedisCommand("UNLINK", $0) } ?? [])
+            // Only now, or a listener might read the old entry again.
+            try await send((entries?.map { $0[0] } ?? [""]).map { RedisCommand("PUBLISH", channel, $0) })
+        }
+    }
+
+    public func watch(_ cache: String, _ changed: @escaping @Sendable (CacheChange) -> Void) async throws {
+        let start = keys.start(ofCache: cache)
+        var isTracking = true
+        while true {
+            do {
+                try await Listening(
+                    client: client, channels: [start], patterns: [], prefixes: isTracking ? [start] : nil
+                ).run {
+                    for change in Self.changes(by: $0, after: start) { changed(change) }
+                }
+            } catch let error as RedisError {
+                // Some hosted servers forbid tracking; the messages tell of all but the writes of other programs.
+                let isRefusal = ["ERR", "NOPERM"].contains(error.code.rawValue)
+                let pause: Duration = isTracking && isRefusal ? .zero : .seconds(10)
+                client.logger.warning(
+                    pause == .zero
+                        ? "Redis refuses tracking: trying with messages alone" : "cannot watch a cache in Redis",
+                    metadata: ["cache": "\(cache)", "error": "\(error)"])
+                isTracking = pause > .zero
+                try await TimeSource.continuous.sleep(for: pause)
+            }
+        }
+    }
+
+    private static func changes(by event: RedisEvent, after start: String) -> [CacheChange] {
+        switch event {
+        case .listening: [.began]
+        case .interrupted: [.lost]
+        case .flushed: [.all]
+        case .message(let name, _): [name.isEmpty ? .all : .key(StoreKeys.key(of: name, after: start))]
+        case .invalidated(let names): names.map { .key(StoreKeys.key(of: $0, after: start)) }
+        }
+    }
+
+    private func send(_ commands: [RedisCommand]) async throws {
+        var commands = commands
+        for index in commands.indices { commands[index].isRepeatable = true }
+        for reply in try await client.pipeline(commands) { try reply.get() }
+    }
+}

@@ -1,0 +1,66 @@
+/// Which primary has which slots. Without a cluster, one has all.
+struct ServerMap: Sendable {
+    /// In the order of their slots.
+    private(set) var primaries: [RedisEndpoint]
+    /// Others that can be asked for the map: replicas, or further sentinels.
+    var informants: [RedisEndpoint] = []
+    /// For each slot an index into `primaries`, or -1; empty without a cluster.
+    private var owners: [Int16] = []
+
+    init(primary: RedisEndpoint) { primaries = [primary] }
+
+    /// From the reply of `asked` to `CLUSTER SLOTS`.
+    init(slots reply: RedisValue, from asked: RedisEndpoint) throws(RedisError) {
+        primaries = []
+        owners = Array(repeating: -1, count: HashSlot.count)
+        var ranges: [(slots: ClosedRange<Int>, nodes: [RedisEndpoint])] = []
+        for range in try reply.elements() {
+            let (first, last) = (Int(try range[0].integer()), Int(try range[1].integer()))
+            let nodes = try range.elements().dropFirst(2).map { node throws(RedisError) in
+                RedisEndpoint(
+                    host: try node[0].optional?.text() ?? "", port: Int(try node[1].integer()), namedBy: asked)
+            }
+            guard 0 <= first, first <= last, last < HashSlot.count, !nodes.isEmpty else {
+                throw .unexpected(range, wanted: "a range of slots")
+            }
+            ranges.append((first...last, nodes))
+        }
+        for (slots, nodes) in ranges.sorted(by: { $0.slots.lowerBound < $1.slots.lowerBound }) {
+            owners.replaceSubrange(slots, with: repeatElement(index(of: nodes[0]), count: slots.count))
+            informants += nodes.dropFirst().filter { !informants.contains($0) }
+        }
+        guard !primaries.isEmpty else { throw .unavailable("the cluster of \(asked) has no slots assigned") }
+    }
+
+    var isCluster: Bool { !owners.isEmpty }
+
+    /// An index into `primaries`. Any of them tells where a slot is, or that nobody has it.
+    func owner(of slot: Int?) -> Int { isCluster ? max(0, Int(slot.map { owners[$0] } ?? 0)) : 0 }
+
+    private mutating func index(of primary: RedisEndpoint) -> Int16 {
+        if let index = primaries.firstIndex(of: primary) { return Int16(index) }
+        primaries.append(primary)
+        return Int16(primaries.count - 1)
+    }
+}
+
+extension RedisEndpoint {
+    /// A node that does not know the host of another one means its own.
+    init(host: String, port: Int, namedBy node: RedisEndpoint) {
+        self.init(host: host.isEmpty || host == "?" ? node.host : host, port: port)
+    }
+}
+
+/// The answer of a cluster's node that another one has the key: `MOVED 3999 127.0.0.1:6381`, or `ASK` while it moves.
+struct Redirect {
+    let target: RedisEndpoint
+    let isTemporary: Bool
+
+    init?(_ error: RedisError, from node: RedisEndpoint) {
+        guard ["MOVED", "ASK"].contains(error.code.rawValue), let place = error.message.split(separator: " ").last,
+            let colon = place.lastIndex(of: ":"), let port = Int(place[place.index(after: colon)...]), port > 0
+        else { return nil }
+        target = RedisEndpoint(host: String(place[..<colon]), port: port, namedBy: node)
+        isTemporary = error.code.rawValue == "ASK"
+    }
+}

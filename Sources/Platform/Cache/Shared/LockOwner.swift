@@ -1,0 +1,28 @@
+import ApusPrimitives
+import Foundation
+
+/// Who holds a best-effort lock, or leads an election.
+public struct LockOwner: Hashable, Sendable {
+    private struct Stored: Codable {
+        let holder: String
+        let announcement: String?
+        let id: String
+    }
+
+    /// The name that its `BestEffortLockClient` was given; of a lock that another program took, the whole value.
+    public let holder: String
+    /// What a candidate of an election announced.
+    public let announcement: String?
+
+    init(holder: String, announcement: String?) { (self.holder, self.announcement) = (holder, announcement) }
+
+    init(_ value: Bytes) {
+        let stored = try? JSONDecoder().decode(Stored.self, from: Data(value.array))
+        (holder, announcement) = (stored?.holder ?? value.text, stored?.announcement)
+    }
+
+    /// What one attempt stores as the lock's value.
+    func uniqueValue() throws -> Bytes {
+        Bytes(try JSONEncoder().encode(Stored(holder: holder, announcement: announcement, id: randomName())))
+    }
+}

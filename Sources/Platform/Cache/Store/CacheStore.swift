@@ -1,0 +1,66 @@
+public import ApusPrimitives
+public import ApusResilience
+
+/// Fast state that instances share and that may be lost: the shared tier of caches, locks, rate limits, sessions.
+///
+/// `EmbeddedCacheStore` is it in the process, `RedisStore` on Redis. Programs use it through `Cache`, `BestEffortLockClient`,
+/// `SharedRateLimiter`, `SessionStore` and `RevokedTokens`. Each call is atomic, and throws `CacheError` or `CancellationError`.
+public protocol CacheStore: Sendable {
+    func get(_ key: String) async throws -> Bytes?
+
+    /// - Returns: whether it was stored.
+    @discardableResult
+    func set(_ key: String, to value: Bytes, ttl: Duration, onlyIfPresent: Bool) async throws -> Bool
+
+    /// Starts the time to live again, if the key is there and has the value `expected` (any for nil).
+    @discardableResult
+    func extend(_ key: String, ttl: Duration, ifEqualTo expected: Bytes?) async throws -> Bool
+
+    /// Deletes the key, if it is there and has the value `expected` (any for nil).
+    @discardableResult
+    func delete(_ key: String, ifEqualTo expected: Bytes?) async throws -> Bool
+
+    /// Sets the key to `owner`, unless it has another value.
+    func lock(_ key: String, for owner: Bytes, ttl: Duration) async throws -> LockAnswer
+
+    /// Asks a token bucket for `permits`, at most its burst, and takes them if they can be had within `patience`.
+    ///
+    /// - Returns: the time until they can be had.
+    func reserve(_ permits: Int, of key: String, limit: RateLimiter.Configuration, patience: Duration) async throws
+        -> Duration
+
+    /// Reads an entry of a cache, and tries to take the claim unless that is fresh for longer than `freshness`.
+    ///
+    /// - Parameter freshness: nil tries in any case.
+    func lookUp(_ claim: CacheClaim, unlessFreshFor freshness: Duration?) async throws -> CacheLookup
+
+    /// - Returns: false, with nothing done, if the claim has expired or its key was invalidated.
+    @discardableResult
+    func update(_ claim: CacheClaim, _ action: CacheClaim.Action) async throws -> Bool
+
+    /// Deletes entries and their claims, and tells all who watch the cache.
+    ///
+    /// - Parameter keys: nil for all, which need not be atomic.
+    func invalidate(_ keys: [String]?, in cache: String) async throws
+
+    /// Tells `changed` what happens to a cache, also through outages, until the task is cancelled.
+    func watch(_ cache: String, _ changed: @escaping @Sendable (CacheChange) -> Void) async throws
+}
+
+/// What a store answers to a request for a lock.
+public enum LockAnswer: Hashable, Sendable {
+    /// With a fencing token: greater than those that the key had before.
+    case granted(token: Int64)
+    case held(by: Bytes)
+}
+
+/// What the watcher of a cache hears.
+public enum CacheChange: Hashable, Sendable {
+    /// Every invalidation from now on will be told; earlier ones may have been missed.
+    case began
+    /// Invalidations are missed from now on.
+    case lost
+    /// The entry was invalidated, or has changed in another way.
+    case key(String)
+    case all
+}

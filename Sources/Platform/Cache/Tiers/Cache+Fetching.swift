@@ -1,0 +1,140 @@
+import ApusChannels
+import ApusPrimitives
+import ApusResilience
+import Synchronization
+
+extension Cache {
+    /// Joins the flight of the key, or begins it.
+    ///
+    /// - Parameter refreshing: also loads a shared entry again that is about to expire.
+    func fetch(_ key: ExactKey, refreshing: Bool = false) async throws -> CacheReading<Value> {
+        let asked = time.now()
+        var (reading, began) = try await join(key, refreshing: refreshing)
+        // A cache that keeps nothing in the process misses no confirmed invalidation, not even one that is still on its way.
+        if began < asked, local.maxWeight == 0 { reading = try await join(key, refreshing: refreshing).reading }
+        if reading.isStale, !refreshing { count(\.staleReads) }
+        return reading
+    }
+
+    /// Loads within the budget, and caches nothing.
+    func readOrigin(_ key: String) async throws -> CacheReading<Value> {
+        let (value, version) = try await load(key)
+        return CacheReading(value: value, version: version, source: .origin, isStale: false)
+    }
+
+    func load(_ key: String) async throws -> (value: Value?, version: Int64?) {
+        do {
+            let now = time.now()
+            let wait = try state.withLock { try $0.rate?.acquire(at: now) } ?? .zero
+            if wait > .zero { try await time.sleep(for: wait) }
+            try await bulkhead.acquire()
+        } catch let refusal as ResilienceError {
+            count(\.refusedLoads)
+            throw CacheError(
+                .overloaded, "the origin of '\(name)' is at its limit",
+                retry: .after(refusal.retryAfter ?? .seconds(1)),
+                cause: refusal)
+        }
+        defer { bulkhead.release() }
+        count(\.loads)
+        do {
+            return try await Deadline(after: settings.loadTimeout, from: time.now()).run(on: time) {
+                try await origin.load(key)
+            }
+        } catch {
+            if !Task.isCancelled { count(\.failedLoads) }
+            throw error
+        }
+    }
+
+    /// Loads, and gives the value its time to live.
+    func loadEntry(_ key: ExactKey, for fetch: CacheFetch) async throws -> CacheEntry<Value> {
+        let began = time.now()
+        let (value, version) = try await load(key.text)
+        let random = state.withLock { Double.random(in: 0..<1, using: &$0.random) }
+        let freshUntil = began + settings.freshness(isAbsent: value == nil, random: random)
+        return CacheEntry(value, version: version, freshUntil: freshUntil, fetch: fetch)
+    }
+
+    private func join(_ key: ExactKey, refreshing: Bool) async throws -> (
+        reading: CacheReading<Value>, began: MonotonicTime
+    ) {
+        try await flights.run(key) { [self] in
+            let (fetch, mayUseStore) = try takeOff(key)
+            defer { land(key, fetch) }
+            // Another flight may have landed since the reader looked.
+            if !refreshing, let entry = held(key), fetch.began < freshUntil(entry) {
+                return (entry.reading(from: .process), fetch.began)
+            }
+            // The flight serves all its readers, not just the first.
+            return try await Deadline.$current.withValue(nil) {
+                (
+                    try await fly(key, fetch, mayUseStore: mayUseStore, freshness: refreshing ? refreshWindow : .zero),
+                    fetch.began
+                )
+            }
+        }
+    }
+
+    private func held(_ key: ExactKey) -> CacheEntry<Value>? {
+        guard let entry = local.peek(key), !entry.fetch.isVoid.load(ordering: .acquiring) else { return nil }
+        return entry as? CacheEntry<Value>
+    }
+
+    private func fly(_ key: ExactKey, _ fetch: CacheFetch, mayUseStore: Bool, freshness: Duration) async throws
+        -> CacheReading<Value>
+    {
+        var shared: CacheEntry<Value>?
+        do {
+            let (entry, source) =
+                if let store, mayUseStore {
+                    try await fetchShared(key, from: store, freshness: freshness, for: fetch, seen: &shared)
+                } else {
+                    (try await loadEntry(key, for: fetch), .origin)
+                }
+            keep(entry, for: key)
+            return entry.reading(from: source, isStale: source == .store && time.now() >= entry.freshUntil)
+        } catch {
+            try Task.checkCancellation()
+            let (old, now) = (shared ?? held(key), time.now())
+            guard let old, old.value != nil, !old.fetch.isVoid.load(ordering: .acquiring),
+                now < freshUntil(old) + max(.zero, settings.staleIfError)
+            else { throw error }
+            old.originFailed(quietUntil: now + refreshPause)
+            if shared != nil { keep(old, for: key) }
+            return old.reading(from: shared == nil ? .process : .store, isStale: now >= freshUntil(old))
+        }
+    }
+
+    private func keep(_ entry: CacheEntry<Value>, for key: ExactKey) {
+        guard local.maxWeight > 0, !entry.fetch.isVoid.load(ordering: .acquiring) else { return }
+        let ttl = entry.freshUntil + (entry.value == nil ? .zero : settings.staleFor) - time.now()
+        guard ttl > .zero else { return local.remove(key) }
+        local.set(entry, for: key, weight: entry.value.map(origin.weight) ?? 1, ttl: ttl)
+    }
+
+    private func takeOff(_ key: ExactKey) throws -> (CacheFetch, mayUseStore: Bool) {
+        let fetch = CacheFetch(began: time.now())
+        return try state.withLock { state in
+            guard state.counts.flights < settings.maxFlights else {
+                state.counts.refusedLoads += 1
+                throw CacheError(
+                    .overloaded, "'\(name)' is fetching \(settings.maxFlights) keys already", retry: .after(.seconds(1))
+                )
+            }
+            state.counts.flights += 1
+            state.fetches[key, default: []].append(fetch)
+            return (fetch, !state.pending.contains(key))
+        }
+    }
+
+    private func land(_ key: ExactKey, _ fetch: CacheFetch) {
+        // From here on `invalidateAll` does not know of it, so nobody may join it.
+        if !fetch.isVoid.load(ordering: .acquiring) { flights.forget(key) }
+        state.withLock { state in
+            state.counts.flights -= 1
+            state.fetches[key]?.removeAll { $0 === fetch }
+            if state.fetches[key]?.isEmpty == true { state.fetches[key] = nil }
+        }
+    }
+}

@@ -1,0 +1,97 @@
+import ApusChannels
+import ApusPrimitives
+import ApusResilience
+import Synchronization
+
+extension Cache {
+    /// How many keys go to the store in one call.
+    private static var batch: Int { 256 }
+
+    /// Drops the key from every tier and instance. Call it after each change of the origin, a creation too.
+    ///
+    /// Reads of this instance that begin afterwards get no value that was loaded before, whether it throws or not.
+    ///
+    /// - Throws: `CacheError` if the store has not confirmed it; `run()` then repeats it until the store does.
+    ///   `CancellationError`.
+    public func invalidate(_ key: String) async throws {
+        try await invalidate([key])
+    }
+
+    /// As `invalidate(_:)`, for many.
+    public func invalidate(_ keys: [String]) async throws {
+        let keys = keys.filter { $0.utf8.count <= settings.maxKeyBytes }
+        let number = begin(invalidating: keys)
+        for start in stride(from: 0, to: keys.count, by: Self.batch) {
+            try await send(Array(keys[start...].prefix(Self.batch)), number: number)
+        }
+    }
+
+    /// As `invalidate(_:)`, for all. Redis searches all its keys for it.
+    public func invalidateAll() async throws {
+        try await send(nil, number: begin(invalidating: nil))
+    }
+
+    /// Sends what the store has not confirmed.
+    func sendPending() async throws {
+        while let (keys, number) = state.withLock({ $0.pending.next(limit: Self.batch) }) {
+            try await send(keys, number: number)
+        }
+    }
+
+    func hear(_ change: CacheChange) {
+        switch change {
+        case .began:
+            watchingSince.store(time.now().nanoseconds, ordering: .releasing)
+            state.withLock { $0.filter.discard() }
+        case .lost:
+            watchingSince.store(.max, ordering: .releasing)
+            state.withLock { state in
+                state.filter.discard()
+                state.pending.storeWentAway(at: time.now())
+            }
+        case .key(let key): drop([key])
+        case .all: drop(nil)
+        }
+    }
+
+    private func begin(invalidating keys: [String]?) -> Int {
+        let number = store == nil ? 0 : state.withLock { $0.pending.add(keys) }
+        drop(keys)
+        return number
+    }
+
+    private func send(_ keys: [String]?, number: Int) async throws {
+        guard let store else { return }
+        do {
+            if keys == nil {
+                // It may take longer than the guard allows.
+                try await store.invalidate(nil, in: name)
+            } else {
+                try await guardian.call { try await store.invalidate(keys, in: name) }
+            }
+        } catch {
+            state.withLock { $0.pending.failed(number) }
+            if !Task.isCancelled { count(\.storeFailures) }
+            throw error
+        }
+        state.withLock { $0.pending.confirm(keys, upTo: number, at: time.now()) }
+    }
+
+    /// From the process alone.
+    private func drop(_ keys: [String]?) {
+        let affected = state.withLock { state in
+            let affected = keys?.map(ExactKey.init) ?? Array(state.fetches.keys)
+            for key in affected {
+                for fetch in state.fetches[key] ?? [] { fetch.isVoid.store(true, ordering: .releasing) }
+                state.filter.insert(key.text)
+            }
+            if keys == nil { state.filter.discard() }
+            return affected
+        }
+        for key in affected {
+            flights.forget(key)
+            local.remove(key)
+        }
+        if keys == nil { local.removeAll() }
+    }
+}

@@ -1,0 +1,179 @@
+import ApusChannels
+import ApusPrimitives
+public import ApusResilience
+public import Logging
+public import ServiceLifecycle
+import Synchronization
+
+/// Values from a slow origin, kept in the process and, with a store, in a tier that all instances share.
+///
+/// ```swift
+/// let products = Cache("products", store: redis) { id in try await database.product(id) }   // run it as a Service
+/// let product = try await products.value(for: "tea")
+/// try await database.rename("tea", to: "Green tea")
+/// try await products.invalidate("tea")
+/// ```
+///
+/// A key is loaded once however many read it, in the process and across instances. Reads work without `run()`, but then
+/// nothing is refreshed in the background, and the invalidations of others are not heard.
+public final class Cache<Value: Codable & Sendable>: Service, Sendable {
+    struct State {
+        var fetches: [ExactKey: [CacheFetch]] = [:]
+        var pending: PendingInvalidations
+        var filter = KeyFilter()
+        var rate: RateLimiter?
+        var random = SeededRandom(seed: .random(in: 0 ... .max))
+        var counts = CacheStatistics()
+        /// Those that wait for their turn, or run.
+        var refreshes = 0
+    }
+
+    /// A reader's proof that the caches are behind the origin.
+    private struct Demand: Hashable {
+        let key: ExactKey
+        let version: Int64
+    }
+
+    /// How many refreshes may wait for their turn.
+    static var maxQueuedRefreshes: Int { 1_024 }
+
+    public let name: String
+    public let settings: CacheSettings
+    let origin: CacheOrigin<Value>
+    let store: (any CacheStore)?
+    let time: TimeSource
+    let logger: Logger
+    let local: LocalCache<ExactKey, AnyCacheEntry>
+    let state: Locked<State>
+    let guardian: StoreGuard
+    let bulkhead: Bulkhead
+    let flights = SingleFlight<ExactKey, (reading: CacheReading<Value>, began: MonotonicTime)>()
+    let refreshes = Channel<ExactKey>(capacity: maxQueuedRefreshes)
+    let isRunning = Atomic(false)
+    /// Nanoseconds: of what was fetched since then, no invalidation was missed.
+    let watchingSince: Atomic<Int64>
+    let refreshWindow: Duration
+    private let repairs = SingleFlight<Demand, CacheReading<Value>>()
+
+    /// - Parameters:
+    ///   - name: all caches with this name on the store share their entries, and must agree on `Value`.
+    ///   - store: the shared tier; nil for none.
+    public init(
+        _ name: String, store: (any CacheStore)? = nil, settings: CacheSettings = CacheSettings(),
+        origin: CacheOrigin<Value>, time: TimeSource = .continuous, logger: Logger = Logger(label: "apus.cache")
+    ) {
+        var logger = logger
+        logger[metadataKey: "cache"] = "\(name)"
+        (self.name, self.store, self.settings, self.origin) = (name, store, settings, origin)
+        (self.time, self.logger, refreshWindow) = (time, logger, settings.refreshWindow)
+        local = LocalCache(maxWeight: settings.maxWeight, time: time)
+        guardian = StoreGuard(timeout: settings.storeTimeout, time: time, logger: logger)
+        bulkhead = Bulkhead("loads of \(name)", configuration: settings.concurrentLoads, time: time)
+        watchingSince = Atomic(store == nil ? .min : .max)
+        state = Locked(
+            State(
+                pending: PendingInvalidations(maxCount: settings.maxPendingInvalidations),
+                rate: settings.loadRate.map { RateLimiter("loads of \(name)", configuration: $0) }))
+    }
+
+    /// - Parameter load: reads the origin; nil if it has no such key.
+    public convenience init(
+        _ name: String, store: (any CacheStore)? = nil, settings: CacheSettings = CacheSettings(),
+        time: TimeSource = .continuous, logger: Logger = Logger(label: "apus.cache"),
+        load: @escaping @Sendable (_ key: String) async throws -> Value?
+    ) {
+        self.init(name, store: store, settings: settings, origin: CacheOrigin(load), time: time, logger: logger)
+    }
+
+    /// The value of `read(_:notOlderThan:)`.
+    public func value(for key: String) async throws -> Value? {
+        guard key.utf8.count <= settings.maxKeyBytes else { return try await readOrigin(key).value }
+        if let reading = cached(ExactKey(key)) { return reading.value }
+        return try await fetch(ExactKey(key)).value
+    }
+
+    /// Answers from the first tier that has a fresh value.
+    ///
+    /// - Parameter version: the least that the reader accepts, from a versioned origin. An older value is invalidated.
+    /// - Throws: what the origin throws, `ResilienceError` after `loadTimeout`, `CacheError` `.overloaded` or `.tooOld`,
+    ///   `CancellationError`. Never an error of the store.
+    public func read(_ key: String, notOlderThan version: Int64? = nil) async throws -> CacheReading<Value> {
+        guard key.utf8.count <= settings.maxKeyBytes else { return try check(await readOrigin(key), key, version) }
+        let key = ExactKey(key)
+        let reading = if let cached = cached(key) { cached } else { try await fetch(key) }
+        guard let version, reading.version ?? .min < version else { return reading }
+        let repaired = try await repairs.run(Demand(key: key, version: version)) {
+            // The origin first, so that a version that does not exist costs no entry.
+            let current = try await Deadline.$current.withValue(nil) { try await self.readOrigin(key.text) }
+            if current.version ?? .min > reading.version ?? .min { try? await self.invalidate(key.text) }
+            return current
+        }
+        return try check(repaired, key.text, version)
+    }
+
+    /// The hot keys in the process, hottest first. Takes time in proportion to its entries.
+    public var hotKeys: [HotKey] {
+        let now = time.now()
+        return local.contents.compactMap { key, entry in
+            guard now < entry.freshUntil, let warmUp = entry.warmUp else { return nil }
+            return HotKey(key: key.text, readsPerSecond: Double(max(settings.hotReads, 1)) / max(warmUp.seconds, 1e-6))
+        }.sorted { ($1.readsPerSecond, $0.key) < ($0.readsPerSecond, $1.key) }
+    }
+
+    public var statistics: CacheStatistics {
+        var counts = state.withLock { state in
+            var counts = state.counts
+            (counts.pendingInvalidations, counts.isFiltering) = (state.pending.count, state.filter.isComplete)
+            counts.flights += state.refreshes
+            return counts
+        }
+        let held = local.statistics
+        (counts.reads, counts.count) = (held.hits + held.misses, held.count)
+        counts.isWatching = store != nil && watchingSince.load(ordering: .relaxed) != .max
+        return counts
+    }
+
+    /// What can be answered without waiting.
+    private func cached(_ key: ExactKey) -> CacheReading<Value>? {
+        let now = time.now()
+        guard let found = local.value(for: key, at: now), !found.fetch.isVoid.load(ordering: .acquiring) else {
+            return origin.allKeys == nil ? nil : filtered(key)
+        }
+        let entry = unsafeDowncast(found, to: CacheEntry<Value>.self)
+        let (isHot, freshUntil) = (entry.isHot(after: settings.hotReads, at: now), freshUntil(entry))
+        if now < freshUntil {
+            if isHot, now + refreshWindow >= entry.freshUntil, entry.value != nil { refresh(key, entry, at: now) }
+            return entry.reading(from: .process)
+        }
+        guard entry.value != nil else { return nil }
+        let patience = entry.originIsDown ? settings.staleFor : settings.staleWhileRevalidate
+        guard now < freshUntil + patience, isRunning.load(ordering: .relaxed) else { return nil }
+        refresh(key, entry, at: now)
+        count(\.staleReads)
+        return entry.reading(from: .process, isStale: true)
+    }
+
+    /// Earlier than its own time if an invalidation of it may have been missed.
+    func freshUntil(_ entry: AnyCacheEntry) -> MonotonicTime {
+        let isWatched = entry.fetch.began.nanoseconds >= watchingSince.load(ordering: .acquiring)
+        return isWatched ? entry.freshUntil : min(entry.freshUntil, entry.fetch.began + settings.ttlWithoutStore)
+    }
+
+    private func filtered(_ key: ExactKey) -> CacheReading<Value>? {
+        guard state.withLock({ $0.filter.excludes(key.text) }) else { return nil }
+        count(\.filteredReads)
+        return CacheReading(value: nil, version: nil, source: .filter, isStale: false)
+    }
+
+    private func check(_ reading: CacheReading<Value>, _ key: String, _ version: Int64?) throws -> CacheReading<Value> {
+        guard let version, reading.version ?? .min < version else { return reading }
+        let found = reading.version.map { "version \($0)" } ?? "no version"
+        throw CacheError(
+            .tooOld, "the origin of '\(name)' has \(found) of '\(key.prefix(100))', not \(version) or later",
+            retry: reading.version == nil ? .never : .after(.milliseconds(100)))
+    }
+
+    func count(_ counter: WritableKeyPath<CacheStatistics, Int>) {
+        state.withLock { $0.counts[keyPath: counter] += 1 }
+    }
+}

@@ -1,0 +1,71 @@
+import ApusPrimitives
+import Synchronization
+
+/// One fetch of a key. An invalidation that overtakes it voids it, and what it has found.
+final class CacheFetch: Sendable {
+    let began: MonotonicTime
+    let isVoid = Atomic(false)
+
+    init(began: MonotonicTime) { self.began = began }
+}
+
+/// A value in the process, whatever its type: so the table that holds it is compiled for this one class.
+// Safe: it and its only subclass have constants and atomics alone.
+class AnyCacheEntry: @unchecked Sendable {
+    let version: Int64?
+    let freshUntil: MonotonicTime
+    let fetch: CacheFetch
+    /// Stops at the count that makes it hot, so that cores do not contend for it.
+    private let reads = Atomic(0)
+    private let hotSince = Atomic(Int64.max)
+    private let quietUntil = Atomic(Int64.min)
+    private let hasFailed = Atomic(false)
+
+    fileprivate init(version: Int64?, freshUntil: MonotonicTime, fetch: CacheFetch) {
+        (self.version, self.freshUntil, self.fetch) = (version, freshUntil, fetch)
+    }
+
+    /// Counts a read.
+    func isHot(after count: Int, at now: MonotonicTime) -> Bool {
+        guard hotSince.load(ordering: .relaxed) == .max else { return true }
+        guard reads.add(1, ordering: .relaxed).newValue >= count else { return false }
+        hotSince.store(now.nanoseconds, ordering: .relaxed)
+        return true
+    }
+
+    /// How long it took to become hot; nil if it has not.
+    var warmUp: Duration? {
+        let moment = hotSince.load(ordering: .relaxed)
+        return moment == .max ? nil : MonotonicTime(nanoseconds: moment) - fetch.began
+    }
+
+    /// True for one caller in each `pause`.
+    func takeTurnToRefresh(at now: MonotonicTime, pause: Duration) -> Bool {
+        let until = quietUntil.load(ordering: .relaxed)
+        return now.nanoseconds >= until
+            && quietUntil.compareExchange(expected: until, desired: (now + pause).nanoseconds, ordering: .relaxed)
+                .exchanged
+    }
+
+    /// Whether the last attempt to replace it has failed.
+    var originIsDown: Bool { hasFailed.load(ordering: .relaxed) }
+
+    func originFailed(quietUntil moment: MonotonicTime) {
+        quietUntil.store(moment.nanoseconds, ordering: .relaxed)
+        hasFailed.store(true, ordering: .relaxed)
+    }
+}
+
+// Safe: as its superclass.
+final class CacheEntry<Value: Sendable>: AnyCacheEntry, @unchecked Sendable {
+    let value: Value?
+
+    init(_ value: Value?, version: Int64?, freshUntil: MonotonicTime, fetch: CacheFetch) {
+        self.value = value
+        super.init(version: version, freshUntil: freshUntil, fetch: fetch)
+    }
+
+    func reading(from source: CacheReading<Value>.Source, isStale: Bool = false) -> CacheReading<Value> {
+        CacheReading(value: value, version: version, source: source, isStale: isStale)
+    }
+}

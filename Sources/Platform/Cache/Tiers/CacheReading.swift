@@ -1,0 +1,53 @@
+/// What a `Cache` answered, and on what grounds.
+public struct CacheReading<Value: Sendable>: Sendable {
+    public enum Source: Hashable, Sendable {
+        case process
+        /// The shared tier.
+        case store
+        case origin
+        /// The Bloom filter of the origin's keys.
+        case filter
+    }
+
+    /// Nil if the origin has no such key.
+    public let value: Value?
+    /// Nil unless the origin is versioned.
+    public let version: Int64?
+    public let source: Source
+    /// It has expired, and is served by `staleWhileRevalidate` or `staleIfError`.
+    public let isStale: Bool
+}
+
+/// A key that is read often.
+public struct HotKey: Hashable, Sendable {
+    public let key: String
+    /// Over the first `CacheSettings.hotReads` reads of its current value.
+    public let readsPerSecond: Double
+}
+
+/// Counts since a `Cache` was made, and what it is doing now.
+public struct CacheStatistics: Hashable, Sendable {
+    public internal(set) var reads = 0
+    /// Fetches that the shared tier answered.
+    public internal(set) var storeHits = 0
+    /// Calls of the origin, with those that failed.
+    public internal(set) var loads = 0
+    public internal(set) var failedLoads = 0
+    /// Loads that the budget did not allow.
+    public internal(set) var refusedLoads = 0
+    public internal(set) var staleReads = 0
+    /// Reads that the Bloom filter answered.
+    public internal(set) var filteredReads = 0
+    /// Calls that the store did not answer, or refused.
+    public internal(set) var storeFailures = 0
+    /// Entries in the process.
+    public internal(set) var count = 0
+    /// Fetches under way, with refreshes that wait for their turn.
+    public internal(set) var flights = 0
+    /// Invalidations that the store has not confirmed yet.
+    public internal(set) var pendingInvalidations = 0
+    /// Whether the invalidations of other instances are heard.
+    public internal(set) var isWatching = false
+    /// Whether the Bloom filter is in use.
+    public internal(set) var isFiltering = false
+}

@@ -1,0 +1,62 @@
+import ApusPrimitives
+import DequeModule
+
+/// The invalidations that the store has not confirmed. Until it has, its entries for them must not be read.
+struct PendingInvalidations: Sendable {
+    /// How long a confirmation is doubted if the store then goes away: it may have come from a primary that was replaced.
+    static let doubt = Duration.seconds(15)
+
+    private let maxCount: Int
+    /// With the number of their latest invalidation: the confirmation of an earlier one does not cover it.
+    private var keys: [ExactKey: Int] = [:]
+    private var all: Int?
+    private var latest = 0
+    /// Those up to this number are to be sent again; later ones are still on their first way.
+    private var due = 0
+    /// Nil for all keys.
+    private var confirmed: Deque<(key: String?, at: MonotonicTime)> = []
+
+    init(maxCount: Int) { self.maxCount = maxCount }
+
+    var count: Int { keys.count + (all == nil ? 0 : 1) }
+
+    func contains(_ key: ExactKey) -> Bool { all != nil || keys[key] != nil }
+
+    /// - Parameter added: nil for all.
+    /// - Returns: the number with which to confirm it.
+    mutating func add(_ added: [String]?) -> Int {
+        latest += 1
+        for key in added ?? [] { keys[ExactKey(key)] = latest }
+        if keys.count > maxCount { due = latest }
+        if added == nil || keys.count > maxCount { (all, keys) = (latest, [:]) }
+        return latest
+    }
+
+    mutating func failed(_ number: Int) { due = max(due, number) }
+
+    mutating func confirm(_ sent: [String]?, upTo number: Int, at now: MonotonicTime) {
+        confirmed += sent?.map { ($0, now) } ?? [(nil, now)]
+        while let oldest = confirmed.first, confirmed.count > maxCount / 2 || oldest.at + Self.doubt < now {
+            confirmed.removeFirst()
+        }
+        guard let sent else {
+            if all ?? .max <= number { all = nil }
+            keys = keys.filter { $0.value > number }
+            return
+        }
+        for key in sent.map(ExactKey.init) where keys[key] ?? .max <= number { keys[key] = nil }
+    }
+
+    /// Makes the latest confirmed ones pending again.
+    mutating func storeWentAway(at now: MonotonicTime) {
+        let doubted = exchange(&confirmed, with: []).filter { now <= $0.at + Self.doubt }.map(\.key)
+        if !doubted.isEmpty { failed(add(doubted.contains(nil) ? nil : doubted.compactMap { $0 })) }
+    }
+
+    /// What to send again: up to `limit` keys, or nil for all; and the number with which to confirm them.
+    func next(limit: Int) -> (keys: [String]?, number: Int)? {
+        if let all, all <= due { return (nil, due) }
+        let next = Array(keys.lazy.filter { $0.value <= due }.prefix(limit).map(\.key.text))
+        return next.isEmpty ? nil : (next, due)
+    }
+}

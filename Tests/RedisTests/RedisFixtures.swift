@@ -1,0 +1,66 @@
+import ApusPrimitives
+import ApusRedis
+import Logging
+import TestSupport
+import Testing
+
+let quiet = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+
+/// A deployment and a protocol.
+struct Wire: Sendable, CustomStringConvertible {
+    static let all = RedisDeployment.Kind.allCases.flatMap { [Wire(kind: $0, version: 2), Wire(kind: $0, version: 3)] }
+
+    let kind: RedisDeployment.Kind
+    let version: Int
+
+    var description: String { "\(kind), RESP\(version)" }
+
+    /// Gives `body` a client, and a prefix for its keys.
+    func run(_ body: (RedisClient, String) async throws -> Void) async throws {
+        let redis = try client("\(try await RedisDeployment.shared(kind).url)?protocol=\(version)")
+        defer { redis.close() }
+        try await body(redis, "\(UInt32.random(in: 0 ... .max)):")
+    }
+}
+
+/// Patient, for a machine that is busy.
+func client(_ url: String, _ change: (inout RedisSettings) -> Void = { _ in }) throws -> RedisClient {
+    var settings = RedisSettings()
+    settings.timeout = .seconds(30)
+    change(&settings)
+    return try RedisClient(url: url, settings: settings, logger: quiet)
+}
+
+@discardableResult
+func expectError(
+    _ code: String, sourceLocation: SourceLocation = #_sourceLocation, _ body: () async throws -> Any
+) async -> RedisError? {
+    let error = await #expect(throws: RedisError.self, sourceLocation: sourceLocation) { try await body() }
+    #expect(error?.code.rawValue == code, "\(String(describing: error))", sourceLocation: sourceLocation)
+    return error
+}
+
+/// Collects what a subscriber or tracker hears, while it exists.
+final class Ear: Sendable {
+    private let heard: Locked<[RedisEvent]>
+    private let task: Task<Void, any Error>
+
+    private init(heard: Locked<[RedisEvent]>, task: Task<Void, any Error>) { (self.heard, self.task) = (heard, task) }
+
+    static func listening(_ listen: @escaping @Sendable (@Sendable (RedisEvent) -> Void) async throws -> Void)
+        async throws -> Ear
+    {
+        let heard = Locked<[RedisEvent]>([])
+        let ear = Ear(heard: heard, task: Task { try await listen { event in heard.withLock { $0.append(event) } } })
+        try await ear.wait(for: .listening)
+        return ear
+    }
+
+    deinit { task.cancel() }
+
+    var events: [RedisEvent] { heard.withLock { $0 } }
+
+    func wait(for event: RedisEvent, times: Int = 1) async throws {
+        try await eventually { events.count { $0 == event } >= times }
+    }
+}
