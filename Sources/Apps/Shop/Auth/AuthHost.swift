@@ -10,7 +10,7 @@ enum AuthHost {
         let config = platform.config()
         let client = platform.client
         let service = AuthService(
-            database: platform.data.database, revocations: platform.store,
+            database: platform.data.database, revocations: platform.store, cache: platform.caches.revokedSessions,
             tunables: Tunables(config), clock: platform.clock
         ) { request in
             try await client.call(UserRPC.verify, request, of: .user)
@@ -19,7 +19,9 @@ enum AuthHost {
         try await service.store.forgetPublications(now: platform.clock.milliseconds)
         let verifier = TokenVerifier(
             keys: PublishedKeys { try await service.signingKeys.published() },
-            revocations: Revocations(store: platform.store, logger: platform.logger), clock: platform.clock,
+            revocations: Revocations(
+                store: platform.store, cache: platform.caches.revokedSessions, logger: platform.logger),
+            clock: platform.clock,
             publicURL: platform.publicURL)
         let routes = AuthRoutes(service: service, verifier: verifier)
         let oauth = OAuthRoutes(service: service, page: try LoginPage(), publicURL: platform.publicURL)

@@ -1,3 +1,4 @@
+import ApusCache
 import ApusCoordination
 import ApusPrimitives
 import ApusRPC
@@ -19,20 +20,24 @@ struct AuthService: Sendable {
     private let tunables: Tunables
     private let time: TimeSource
     private let revocationStore: any CoordinationStore
+    private let cache: Cache<Bool>?
     private let verifyPassword: @Sendable (UserAPI.VerifyRequest) async throws -> String
     private let throttle = Locked(LoginThrottle())
 
     /// - Parameters:
     ///   - revocations: where ended sessions are made known.
+    ///   - cache: of `revocations`, through which the services read them.
     ///   - verifyPassword: asks the user service; answers the user, or throws its `Problem`.
     init(
-        database: any SQLDatabase, revocations: any CoordinationStore, tunables: Tunables = .defaults,
+        database: any SQLDatabase, revocations: any CoordinationStore, cache: Cache<Bool>? = nil,
+        tunables: Tunables = .defaults,
         clock: WallClock = .system, time: TimeSource = .continuous,
         verifyPassword: @escaping @Sendable (UserAPI.VerifyRequest) async throws -> String
     ) {
         store = AuthStore(database: database)
         signingKeys = SigningKeys(store: store, clock: clock) { tunables[AuthTunable.keyRotationSeconds] }
         revocationStore = revocations
+        self.cache = cache
         self.tunables = tunables
         self.clock = clock
         self.time = time
@@ -142,6 +147,8 @@ struct AuthService: Sendable {
         // A little longer than the tokens live, for clocks that are apart.
         let seconds = (session.accessExpiresAt - clock.milliseconds) / 1000 + 60
         if seconds > 0 { try await Revocations.publish(sessionID: session.id, seconds: seconds, to: revocationStore) }
+        // If this fails, the services learn of it by their watch.
+        try? await cache?.invalidate(session.id)
         try await store.markPublished(session.id)
     }
 

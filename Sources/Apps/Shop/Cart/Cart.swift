@@ -1,5 +1,5 @@
 /// What somebody means to buy: products and quantities; names and prices are the inventory's.
-struct Cart: Hashable, Sendable {
+struct Cart: Codable, Hashable, Sendable {
     struct Line: Codable, Hashable, Sendable {
         let productID: String
         let quantity: Int64

@@ -1,3 +1,4 @@
+import ApusCache
 import ApusRPC
 import ApusResilience
 import ApusSQL
@@ -11,6 +12,8 @@ struct CartService: Sendable {
     let clock: WallClock
     /// For the calls to the inventory whose result is only displayed.
     let display: ResiliencePolicy
+    /// Of the carts that are displayed.
+    let cache: Cache<Cart>?
     private let known = KnownProducts()
     private let lookUp: @Sendable ([String]) async throws -> [Product]
 
@@ -18,9 +21,11 @@ struct CartService: Sendable {
     init(
         database: any SQLDatabase, clock: WallClock = .system,
         display: ResiliencePolicy = ResiliencePolicy(ShopPolicies.cartPrices, ShopPolicies.display),
+        caches: ShopCaches = ShopCaches(),
         lookUp: @escaping @Sendable ([String]) async throws -> [Product]
     ) {
         store = CartStore(database: database)
+        cache = caches.carts(in: store)
         self.clock = clock
         self.display = display
         self.lookUp = lookUp
@@ -30,7 +35,8 @@ struct CartService: Sendable {
     ///
     /// - Throws: `Problem`: the inventory's, when it is unavailable and a product in the cart is not known here.
     func cart(of userID: String) async throws -> CartAPI.CartResponse {
-        try await shown(try await store.cart(of: userID))
+        if let cart = try await cache?.shown(userID) { return try await shown(cart) }
+        return try await shown(try await store.cart(of: userID))
     }
 
     /// The cart for an order: at the current prices, or an error.
@@ -51,7 +57,7 @@ struct CartService: Sendable {
         guard found.value.products.contains(where: { $0.id == productID }) else {
             throw Self.unknownProduct(productID)
         }
-        switch try await store.add(request.quantity, of: productID, to: userID) {
+        switch try await changing(userID, { try await store.add(request.quantity, of: productID, to: userID) }) {
         case .changed(let cart) where cart.lines.count == 1: return try shown(cart, by: found)
         case .changed(let cart): return try await shown(cart)
         case .tooMany(let quantity):
@@ -68,7 +74,9 @@ struct CartService: Sendable {
 
     /// - Throws: `Problem` 404 when the cart has no such line.
     func remove(_ productID: String, from userID: String) async throws {
-        guard let id = Identifiers.productID(productID), try await store.remove(id, from: userID) else {
+        guard let id = Identifiers.productID(productID),
+            try await changing(userID, { try await store.remove(id, from: userID) })
+        else {
             throw Problem.notFound("This product is not in the cart.")
         }
     }
@@ -80,8 +88,10 @@ struct CartService: Sendable {
         errors.check(Identifiers.isRecordID(request.orderID), "order_id", "must be an identifier")
         errors.check(request.version >= 0, "version", "must not be negative")
         try errors.throwIfAny()
-        let outcome = try await store.checkout(
-            orderID: request.orderID, userID: userID, version: request.version, now: clock.milliseconds)
+        let outcome = try await changing(userID) {
+            try await store.checkout(
+                orderID: request.orderID, userID: userID, version: request.version, now: clock.milliseconds)
+        }
         switch outcome {
         case .taken(let lines): return CartAPI.CheckoutResponse(orderID: request.orderID, lines: lines)
         case .changed(let version):
@@ -103,11 +113,22 @@ struct CartService: Sendable {
         guard Identifiers.isRecordID(request.orderID) else {
             throw FieldErrors.fail("order_id", "must be an identifier")
         }
-        let outcome = try await store.restore(orderID: request.orderID, userID: userID, now: clock.milliseconds)
+        let outcome = try await changing(userID) {
+            try await store.restore(orderID: request.orderID, userID: userID, now: clock.milliseconds)
+        }
         switch outcome {
         case .done(let cart): return CartAPI.RestoreResponse(orderID: request.orderID, version: cart.version)
         case .foreign: throw Self.foreignOrder
         }
+    }
+
+    /// Invalidates the cached cart after `change`, which may have happened although it throws.
+    private func changing<Outcome>(_ userID: String, _ change: () async throws -> Outcome) async throws -> Outcome {
+        let outcome: Result<Outcome, any Error>
+        do { outcome = .success(try await change()) } catch { outcome = .failure(error) }
+        // The cache repeats what Redis does not confirm.
+        try? await cache?.invalidate(userID)
+        return try outcome.get()
     }
 
     private func products(_ ids: [String]) async throws -> [Product] {

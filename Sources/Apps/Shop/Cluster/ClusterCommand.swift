@@ -68,6 +68,9 @@ struct ClusterCommand: AsyncParsableCommand {
     @OptionGroup(title: "RabbitMQ")
     var events: BrokerOptions
 
+    @OptionGroup(title: "Caches")
+    var caches: CacheOptions
+
     @OptionGroup(title: "Control plane")
     var controlPlane: ControlPlaneOptions
 
@@ -90,7 +93,7 @@ struct ClusterCommand: AsyncParsableCommand {
         try ClusterSettings(
             flags: .init(
                 host: host, port: port, publicURL: publicURL, data: data, logLevel: logLevel, corsOrigins: corsOrigins,
-                controlPlane: controlPlane.given, database: database.given, broker: events.broker),
+                controlPlane: controlPlane.given, database: database.given, broker: events.broker, cache: caches.cache),
             apus: apus, environment: ProcessInfo.processInfo.environment)
     }
 }

@@ -55,6 +55,7 @@ struct ShopCluster: Sendable, Equatable {
         inherited["SHOP_PUBLIC_URL"] =
             settings.publicURL ?? gatewayPorts.first.map { OpeningMessage.url(host: settings.host, port: $0) }
         inherited["SHOP_BROKER"] = settings.broker
+        inherited["SHOP_CACHE"] = settings.cache
         inherited["SHOP_FAULTS"] = settings.allowsFaults ? "1" : "0"
         let shared = ["run", "--data", data, "--log-level", settings.logLevel.rawValue]
         func member(_ part: ShopPart, _ number: Int, _ more: [String] = [], url: String? = nil) -> ClusterMember {

@@ -1,3 +1,4 @@
+import ApusCache
 import ApusCoordination
 import ApusKV
 import ApusPrimitives
@@ -8,8 +9,9 @@ import ServiceLifecycle
 /// Sessions that have ended before their access tokens expire.
 ///
 /// Each is a key in the coordination store, with a lease for the tokens' remaining lifetime. Every token check reads that
-/// key, so a logout applies to every service as soon as it is answered. While the store is unavailable, the set last seen
-/// through the watch decides: tokens live for minutes, which bounds how long a missed logout matters.
+/// key, or a shared cache of it, so a logout applies to every service as soon as it is answered. While the store is
+/// unavailable, the set last seen through the watch decides: tokens live for minutes, which bounds how long a missed logout
+/// matters.
 final class Revocations: Service, Sendable {
     /// Sessions kept in memory for when the store is unavailable; with more, every token is rejected during that time.
     static let maxRemembered = 200_000
@@ -29,22 +31,25 @@ final class Revocations: Service, Sendable {
 
     private let state = Locked(State())
     private let store: any CoordinationStore
+    private let cache: Cache<Bool>?
     private let time: TimeSource
     private let logger: Logger
 
-    init(store: any CoordinationStore, time: TimeSource = .continuous, logger: Logger) {
+    init(store: any CoordinationStore, cache: Cache<Bool>? = nil, time: TimeSource = .continuous, logger: Logger) {
         self.store = store
+        self.cache = cache
         self.time = time
         self.logger = logger
     }
 
     /// - Throws: `Unavailable`, `CancellationError`.
     func contains(sessionID: String) async throws -> Bool {
-        let key = Self.key(sessionID)
-        let store = self.store
+        // The watch covers for a cache that has missed an invalidation.
+        if cache != nil, remembers(sessionID) { return true }
         do {
             return try await Deadline(after: Self.readTimeout, from: time.now()).run(on: time) {
-                try await store.get(key) != nil
+                if let cache { return try await cache.value(for: sessionID) == true }
+                return try await Self.isPublished(sessionID, in: store)
             }
         } catch {
             try Task.checkCancellation()
@@ -65,6 +70,10 @@ final class Revocations: Service, Sendable {
     static func publish(sessionID: String, seconds: Int64, to store: any CoordinationStore) async throws {
         let lease = try await store.grantLease(ttlSeconds: max(1, seconds))
         try await store.put(key(sessionID), Bytes("revoked"), lease: lease.id)
+    }
+
+    static func isPublished(_ sessionID: String, in store: any CoordinationStore) async throws -> Bool {
+        try await store.get(key(sessionID)) != nil
     }
 
     static func key(_ sessionID: String) -> Bytes {

@@ -8,7 +8,9 @@ extension TokenVerifier {
         let client = platform.client
         return TokenVerifier(
             keys: PublishedKeys { try await client.signingKeys() },
-            revocations: Revocations(store: platform.store, logger: platform.logger), clock: platform.clock,
+            revocations: Revocations(
+                store: platform.store, cache: platform.caches.revokedSessions, logger: platform.logger),
+            clock: platform.clock,
             publicURL: platform.publicURL)
     }
 }

@@ -1,3 +1,4 @@
+import ApusCache
 import ApusHosting
 import ApusResilience
 import ServiceLifecycle
@@ -9,9 +10,11 @@ enum InventoryHost {
         let service = InventoryService(
             database: platform.data.database, tunables: Tunables(config),
             clock: platform.clock)
-        let services: [any Service] = [config] + service.upkeep(time: .continuous, logger: platform.logger)
+        let catalogue = ShownCatalogue(of: service, caches: platform.caches)
+        var services: [any Service] = [config] + service.upkeep(time: .continuous, logger: platform.logger)
+        if let cache = catalogue.cache { services.append(cache) }
         return platform.host(services: services, rpc: InventoryRPC.serving(service)) {
-            InventoryRoutes(service: service).add(to: $0)
+            InventoryRoutes(service: service, catalogue: catalogue).add(to: $0)
         }
     }
 }

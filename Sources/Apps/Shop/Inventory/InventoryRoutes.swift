@@ -5,13 +5,14 @@ import Hummingbird
 /// The inventory over HTTP.
 struct InventoryRoutes: Sendable {
     let service: InventoryService
+    let catalogue: ShownCatalogue
 
     func add(to router: Router<ServiceContext>) {
         router.get("/products") { _, _ in
-            try Response.json(InventoryAPI.ProductList(products: try await service.products()))
+            try Response.json(InventoryAPI.ProductList(products: try await catalogue.products()))
         }
         router.get("/products/:id") { _, context in
-            try Response.json(try await service.product(try context.identifier("id")))
+            try Response.json(try await catalogue.product(try context.identifier("id")))
         }
         addInternal(to: router)
     }

@@ -13,6 +13,7 @@ struct InventoryService: Sendable {
     static let maxStock: Int64 = 1_000_000_000
     /// Reservations that one sweep ends in one transaction.
     static let sweepBatch = 100
+    static let noSuchProduct = Problem.notFound("There is no product with this identifier.")
 
     let store: InventoryStore
     let clock: WallClock
@@ -41,9 +42,7 @@ struct InventoryService: Sendable {
 
     /// - Throws: `Problem` 404.
     func product(_ id: String) async throws -> Product {
-        guard let product = try await products(ids: [id]).first else {
-            throw Problem.notFound("There is no product with this identifier.")
-        }
+        guard let product = try await products(ids: [id]).first else { throw Self.noSuchProduct }
         return product
     }
 

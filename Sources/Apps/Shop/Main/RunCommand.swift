@@ -120,6 +120,9 @@ struct RunCommand: AsyncParsableCommand {
     @OptionGroup(title: "RabbitMQ")
     var events: BrokerOptions
 
+    @OptionGroup(title: "Caches")
+    var caches: CacheOptions
+
     @OptionGroup(title: "Control plane")
     var controlPlane: ControlPlaneOptions
 
@@ -153,7 +156,8 @@ struct RunCommand: AsyncParsableCommand {
                 host: host, port: port, publicURL: publicURL, data: data, only: only, instances: instances,
                 number: number,
                 logLevel: logLevel, corsOrigins: corsOrigins, controlPlane: controlPlane.given,
-                database: database.given, broker: events.broker, internalHost: internalHost, internalPort: internalPort,
+                database: database.given, broker: events.broker, cache: caches.cache, internalHost: internalHost,
+                internalPort: internalPort,
                 name: name),
             environment: ProcessInfo.processInfo.environment)
     }

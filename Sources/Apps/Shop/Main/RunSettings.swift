@@ -21,6 +21,8 @@ struct RunSettings: Sendable, Equatable {
     var keys: URL?
     /// The URL of RabbitMQ, with its password; nil gives each mail instance a log in the data folder.
     var broker: String?
+    /// The URL of Redis, with its password, or `cacheInMemory`; nil caches nothing.
+    var cache: String?
     /// Where the services listen, and what they register.
     var internalHost = "127.0.0.1"
     /// The first of `internalPorts`; 0 takes any free ones.
@@ -53,6 +55,7 @@ struct RunSettings: Sendable, Equatable {
         var controlPlane = ControlPlaneAccess.Given()
         var database = DatabaseOptions.Given()
         var broker: String?
+        var cache: String?
         var internalHost: String?
         var internalPort: String?
         var name: String?
@@ -82,6 +85,7 @@ struct RunSettings: Sendable, Equatable {
         }
         try read(flags.database, environment)
         try readBroker(flags.broker, environment)
+        try readCache(flags.cache, environment)
         if let (text, name) = Self.pick(flags.only, "--only", environment, "SHOP_ONLY") {
             parts = try Self.parts(text, from: name)
         }

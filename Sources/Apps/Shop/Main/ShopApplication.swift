@@ -17,6 +17,7 @@ struct ShopApplication: Sendable {
     let members: [ShopMember]
     let eventLogs: [EventLog]
     let gateway: Gateway?
+    private let caches: ShopCaches
     private let tenancy: FolderTenancy?
     private let data: [ShopPart: ServiceData]
 
@@ -38,6 +39,7 @@ struct ShopApplication: Sendable {
         let preservation = settings.parts == [.gateway] ? SelfPreservation() : nil
         directory = ServiceDirectory(store: store, selfPreservation: preservation, logger: logger)
         controls = ShopControls(store: store, allowsFaults: settings.allowsFaults, logger: logger)
+        caches = try ShopCaches(settings, coordination: store, logger: logger)
         let client = PeerClient(ServiceClient(directory: directory), controls: controls)
         var gatewaySettings = GatewaySettings(host: settings.host, port: settings.port)
         gatewaySettings.maxConnections = WaitingRoom.maxRequests
@@ -56,6 +58,7 @@ struct ShopApplication: Sendable {
                 var platform = ShopPlatform(
                     instance: instance, store: store, directory: directory, client: client, stored: data[part],
                     clock: clock, logger: logger, controls: controls, settings: settings, publicURL: publicURL)
+                platform.caches = caches
                 if part == .mail, settings.hasEventLog {
                     let log = try await EventLog(of: instance, in: settings.data, store: store, logger: logger)
                     platform.eventLog = log
@@ -70,7 +73,7 @@ struct ShopApplication: Sendable {
     /// What runs, in the order of the start; it stops in the opposite order.
     var services: [any Service] {
         var services: [any Service] = [store, directory]
-        services += controls.services
+        services += controls.services + caches.services
         services += members as [any Service]
         if let gateway { services.append(GatewayAfter(members: members, directory: directory, gateway: gateway)) }
         return services

@@ -25,6 +25,7 @@ struct ShopPlatform: Sendable {
     let publicURL: PublicURL
     /// Of a mail instance, unless the shop uses RabbitMQ.
     var eventLog: EventLog?
+    var caches = ShopCaches()
 
     var data: ServiceData {
         guard let stored else { preconditionFailure("\(instance.service) has no database") }
