@@ -1,12 +1,11 @@
 import ApusPrimitives
-import ApusResilience
 import DequeModule
 import NIOCore
 
 /// The calls of one connection: what is to be written, and who waits for the replies, which come in order.
 struct CallQueue: Sendable {
     struct Call: Sendable {
-        let waiter: Waiter<[RedisValue]>
+        let waiter: ReplyWaiter
         let count: Int
         let bytes: Int
         let deadline: MonotonicTime
@@ -31,7 +30,7 @@ struct CallQueue: Sendable {
     var deadline: MonotonicTime? { calls.first?.deadline }
 
     /// - Returns: whether the caller must see to a write; otherwise one is coming, which takes these commands along.
-    mutating func append(_ commands: [RedisCommand], for waiter: Waiter<[RedisValue]>, deadline: MonotonicTime)
+    mutating func append(_ commands: [RedisCommand], for waiter: ReplyWaiter, deadline: MonotonicTime)
         throws(RedisError) -> Bool
     {
         if let failure { throw failure }

@@ -28,7 +28,7 @@ final class RedisConnection: Sendable {
     ///
     /// - Throws: `RedisError`, `CancellationError`.
     func send(_ commands: [RedisCommand], until deadline: MonotonicTime) async throws -> [RedisValue] {
-        try await Waiter.wait { enqueue(commands, for: $0, until: deadline) }
+        try await ReplyWaiter.wait { enqueue(commands, for: $0, until: deadline) }
     }
 
     /// The reply to one command; throws the server's error.
@@ -48,7 +48,7 @@ final class RedisConnection: Sendable {
 
     func close() { fail(.unavailable("the connection to \(endpoint) was given up")) }
 
-    private func enqueue(_ commands: [RedisCommand], for waiter: Waiter<[RedisValue]>, until deadline: MonotonicTime) {
+    private func enqueue(_ commands: [RedisCommand], for waiter: ReplyWaiter, until deadline: MonotonicTime) {
         do {
             let isFirst = try queue.withLock { queue throws(RedisError) in
                 try queue.append(commands, for: waiter, deadline: deadline)

@@ -40,6 +40,7 @@ extension Cache {
         }
     }
 
+    @inline(never)
     func refresh(_ key: ExactKey, _ entry: AnyCacheEntry, at now: MonotonicTime) {
         guard isRunning.load(ordering: .relaxed), entry.takeTurnToRefresh(at: now, pause: refreshPause) else { return }
         state.withLock { $0.refreshes += 1 }

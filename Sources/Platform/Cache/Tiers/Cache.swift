@@ -86,10 +86,10 @@ public final class Cache<Value: Codable & Sendable>: Service, Sendable {
     }
 
     /// The value of `read(_:notOlderThan:)`.
+    @inlinable
     public func value(for key: String) async throws -> Value? {
-        guard key.utf8.count <= settings.maxKeyBytes else { return try await readOrigin(key).value }
-        if let reading = cached(ExactKey(key)) { return reading.value }
-        return try await fetch(ExactKey(key)).value
+        if let hit = hit(key) { return unsafeDowncast(hit.entry, to: CacheEntry<Value>.self).value }
+        return try await miss(key).value
     }
 
     /// Answers from the first tier that has a fresh value.
@@ -98,17 +98,18 @@ public final class Cache<Value: Codable & Sendable>: Service, Sendable {
     /// - Throws: what the origin throws, `ResilienceError` after `loadTimeout`, `CacheError` `.overloaded` or `.tooOld`,
     ///   `CancellationError`. Never an error of the store.
     public func read(_ key: String, notOlderThan version: Int64? = nil) async throws -> CacheReading<Value> {
-        guard key.utf8.count <= settings.maxKeyBytes else { return try check(await readOrigin(key), key, version) }
-        let key = ExactKey(key)
-        let reading = if let cached = cached(key) { cached } else { try await fetch(key) }
+        let cached = hit(key).map {
+            unsafeDowncast($0.entry, to: CacheEntry<Value>.self).reading(from: .process, isStale: $0.isStale)
+        }
+        let reading = if let cached { cached } else { try await miss(key) }
         guard let version, reading.version ?? .min < version else { return reading }
-        let repaired = try await repairs.run(Demand(key: key, version: version)) {
+        let repaired = try await repairs.run(Demand(key: ExactKey(key), version: version)) {
             // The origin first, so that a version that does not exist costs no entry.
-            let current = try await Deadline.$current.withValue(nil) { try await self.readOrigin(key.text) }
-            if current.version ?? .min > reading.version ?? .min { try? await self.invalidate(key.text) }
+            let current = try await Deadline.$current.withValue(nil) { try await self.readOrigin(key) }
+            if current.version ?? .min > reading.version ?? .min { try? await self.invalidate(key) }
             return current
         }
-        return try check(repaired, key.text, version)
+        return try check(repaired, key, version)
     }
 
     /// The hot keys in the process, hottest first. Takes time in proportion to its entries.
@@ -133,24 +134,38 @@ public final class Cache<Value: Codable & Sendable>: Service, Sendable {
         return counts
     }
 
-    /// What can be answered without waiting.
-    private func cached(_ key: ExactKey) -> CacheReading<Value>? {
-        let now = time.now()
-        guard let found = local.value(for: key, at: now), !found.fetch.isVoid.load(ordering: .acquiring) else {
-            return origin.allKeys == nil ? nil : filtered(key)
+    /// What the process can answer. It does not touch the type of the value, which would cost a look-up of its metadata.
+    @usableFromInline
+    func hit(_ text: String) -> (entry: AnyCacheEntry, isStale: Bool)? {
+        let (key, now) = (ExactKey(text), time.now())
+        guard let entry = local.value(for: key, at: now), !entry.fetch.isVoid.load(ordering: .acquiring) else {
+            return nil
         }
-        let entry = unsafeDowncast(found, to: CacheEntry<Value>.self)
         let (isHot, freshUntil) = (entry.isHot(after: settings.hotReads, at: now), freshUntil(entry))
-        if now < freshUntil {
-            if isHot, now + refreshWindow >= entry.freshUntil, entry.value != nil { refresh(key, entry, at: now) }
-            return entry.reading(from: .process)
+        guard now < freshUntil else { return isServed(stale: entry, for: key, at: now) ? (entry, true) : nil }
+        if isHot, now + refreshWindow >= entry.freshUntil, !entry.isAbsent { refresh(key, entry, at: now) }
+        return (entry, false)
+    }
+
+    @usableFromInline
+    func miss(_ key: String) async throws -> CacheReading<Value> {
+        guard key.utf8.count <= settings.maxKeyBytes else { return try await readOrigin(key) }
+        guard origin.allKeys != nil, state.withLock({ $0.filter.excludes(key) }) else {
+            return try await fetch(ExactKey(key))
         }
-        guard entry.value != nil else { return nil }
+        count(\.filteredReads)
+        return CacheReading(value: nil, version: nil, source: .filter, isStale: false)
+    }
+
+    @inline(never)
+    private func isServed(stale entry: AnyCacheEntry, for key: ExactKey, at now: MonotonicTime) -> Bool {
         let patience = entry.originIsDown ? settings.staleFor : settings.staleWhileRevalidate
-        guard now < freshUntil + patience, isRunning.load(ordering: .relaxed) else { return nil }
+        guard !entry.isAbsent, now < freshUntil(entry) + patience, isRunning.load(ordering: .relaxed) else {
+            return false
+        }
         refresh(key, entry, at: now)
         count(\.staleReads)
-        return entry.reading(from: .process, isStale: true)
+        return true
     }
 
     /// Earlier than its own time if an invalidation of it may have been missed.
@@ -159,14 +174,8 @@ public final class Cache<Value: Codable & Sendable>: Service, Sendable {
         return isWatched ? entry.freshUntil : min(entry.freshUntil, entry.fetch.began + settings.ttlWithoutStore)
     }
 
-    private func filtered(_ key: ExactKey) -> CacheReading<Value>? {
-        guard state.withLock({ $0.filter.excludes(key.text) }) else { return nil }
-        count(\.filteredReads)
-        return CacheReading(value: nil, version: nil, source: .filter, isStale: false)
-    }
-
-    private func check(_ reading: CacheReading<Value>, _ key: String, _ version: Int64?) throws -> CacheReading<Value> {
-        guard let version, reading.version ?? .min < version else { return reading }
+    private func check(_ reading: CacheReading<Value>, _ key: String, _ version: Int64) throws -> CacheReading<Value> {
+        guard reading.version ?? .min < version else { return reading }
         let found = reading.version.map { "version \($0)" } ?? "no version"
         throw CacheError(
             .tooOld, "the origin of '\(name)' has \(found) of '\(key.prefix(100))', not \(version) or later",

@@ -11,7 +11,9 @@ final class CacheFetch: Sendable {
 
 /// A value in the process, whatever its type: so the table that holds it is compiled for this one class.
 // Safe: it and its only subclass have constants and atomics alone.
+@usableFromInline
 class AnyCacheEntry: @unchecked Sendable {
+    let isAbsent: Bool
     let version: Int64?
     let freshUntil: MonotonicTime
     let fetch: CacheFetch
@@ -21,8 +23,8 @@ class AnyCacheEntry: @unchecked Sendable {
     private let quietUntil = Atomic(Int64.min)
     private let hasFailed = Atomic(false)
 
-    fileprivate init(version: Int64?, freshUntil: MonotonicTime, fetch: CacheFetch) {
-        (self.version, self.freshUntil, self.fetch) = (version, freshUntil, fetch)
+    fileprivate init(isAbsent: Bool, version: Int64?, freshUntil: MonotonicTime, fetch: CacheFetch) {
+        (self.isAbsent, self.version, self.freshUntil, self.fetch) = (isAbsent, version, freshUntil, fetch)
     }
 
     /// Counts a read.
@@ -57,12 +59,13 @@ class AnyCacheEntry: @unchecked Sendable {
 }
 
 // Safe: as its superclass.
+@usableFromInline
 final class CacheEntry<Value: Sendable>: AnyCacheEntry, @unchecked Sendable {
-    let value: Value?
+    @usableFromInline let value: Value?
 
     init(_ value: Value?, version: Int64?, freshUntil: MonotonicTime, fetch: CacheFetch) {
         self.value = value
-        super.init(version: version, freshUntil: freshUntil, fetch: fetch)
+        super.init(isAbsent: value == nil, version: version, freshUntil: freshUntil, fetch: fetch)
     }
 
     func reading(from source: CacheReading<Value>.Source, isStale: Bool = false) -> CacheReading<Value> {
