@@ -21,7 +21,7 @@ SOAK_SECONDS ?= 240
 # How long the thread sanitizer watches.
 TSAN_SECONDS ?= 20
 
-.PHONY: help run run-cluster flash-sale profile-orders package test prove prove-package attack simulate resilience-figures tsan bench bench-channels bench-gateway bench-grpc bench-kv bench-log bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql smoke soak format lint tidy clean
+.PHONY: help run run-cluster flash-sale profile-orders package test prove prove-package attack simulate resilience-figures tsan bench bench-cache bench-channels bench-gateway bench-grpc bench-kv bench-log bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql smoke soak format lint tidy clean
 
 help:
 	@echo 'make run      build and start the order platform;  PORT=8080 DATA=shop-data CONFIGURATION=debug'
@@ -36,7 +36,7 @@ help:
 	@echo 'make attack   attack three members of the control plane, as root;  ATTACK_SECONDS=300 SEED=1'
 	@echo 'make resilience-figures  simulate overload and faults with the policies and without'
 	@echo 'make tsan     run channels and their like under the thread sanitizer;  TSAN_SECONDS=20'
-	@echo 'make bench    compare with the peers (Go, go-resiliency, grpc-go, hashicorp/raft, the disk), side by side on this machine; make bench-channels, bench-gateway, bench-grpc, bench-kv, bench-log, bench-messages, bench-orders, bench-raft, bench-resilience, bench-rpc, bench-sql  only one table'
+	@echo 'make bench    compare with the peers (Go, go-resiliency, grpc-go, hashicorp/raft, the disk), side by side on this machine; make bench-cache, bench-channels, bench-gateway, bench-grpc, bench-kv, bench-log, bench-messages, bench-orders, bench-raft, bench-resilience, bench-rpc, bench-sql  only one table'
 	@echo 'make soak     a long, steady load on the control plane and on etcd, one after the other;  SOAK_SECONDS=240'
 	@echo 'make smoke    place orders with curl, as docs/shop.md does'
 	@echo 'make format   format the sources;  make lint  only check them;  make tidy  check the rules of the house'
@@ -113,7 +113,13 @@ tsan:
 	fi; \
 	timeout 300 "$$stress" $(TSAN_SECONDS)
 
-bench: bench-channels bench-gateway bench-grpc bench-kv bench-log bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql
+bench: bench-cache bench-channels bench-gateway bench-grpc bench-kv bench-log bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql
+
+# TRACES names a clone of Caffeine, whose simulator has public traces. The last table is a simulated day with each defence.
+bench-cache:
+	@scripts/prepare bench
+	Benchmarks/cache.py $(if $(TRACES),--traces "$(TRACES)")
+	@APUS_PROVE=1 swift test --filter 'CacheTests\.SimulatedDayTests' --no-parallel 2>&1 | grep -aE '^\||✘|error:'; test $${PIPESTATUS[0]} -eq 0
 
 bench-channels:
 	@scripts/prepare bench
@@ -178,10 +184,10 @@ smoke:
 	scripts/smoke "$$(swift build --show-bin-path)/shop"
 
 format:
-	swift format format --in-place --parallel --recursive Package.swift Sources Tests Examples Benchmarks/Package.swift Benchmarks/Channels Benchmarks/Gateway Benchmarks/GRPC Benchmarks/Log Benchmarks/Messages Benchmarks/Raft Benchmarks/Resilience Benchmarks/RPC Benchmarks/SQL
+	swift format format --in-place --parallel --recursive Package.swift Sources Tests Examples Benchmarks/Package.swift Benchmarks/Cache Benchmarks/Channels Benchmarks/Gateway Benchmarks/GRPC Benchmarks/Log Benchmarks/Messages Benchmarks/Raft Benchmarks/Resilience Benchmarks/RPC Benchmarks/SQL
 
 lint:
-	swift format lint --strict --parallel --recursive Package.swift Sources Tests Examples Benchmarks/Package.swift Benchmarks/Channels Benchmarks/Gateway Benchmarks/GRPC Benchmarks/Log Benchmarks/Messages Benchmarks/Raft Benchmarks/Resilience Benchmarks/RPC Benchmarks/SQL
+	swift format lint --strict --parallel --recursive Package.swift Sources Tests Examples Benchmarks/Package.swift Benchmarks/Cache Benchmarks/Channels Benchmarks/Gateway Benchmarks/GRPC Benchmarks/Log Benchmarks/Messages Benchmarks/Raft Benchmarks/Resilience Benchmarks/RPC Benchmarks/SQL
 
 tidy:
 	scripts/tidy

@@ -34,6 +34,16 @@ let package = Package(
             ],
             path: "Channels", swiftSettings: settings),
         .executableTarget(
+            name: "cache-benchmark",
+            dependencies: [
+                .product(name: "ApusCache", package: "apus"),
+                .product(name: "ApusPrimitives", package: "apus"),
+                .product(name: "ApusRedis", package: "apus"),
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOPosix", package: "swift-nio"),
+            ],
+            path: "Cache", swiftSettings: settings),
+        .executableTarget(
             name: "grpc-benchmark",
             dependencies: [
                 .product(name: "ApusGRPC", package: "apus"),

@@ -2,33 +2,13 @@
 """The embedded log beside JetStream, Redis, RabbitMQ and the disk: 256 bytes, synced before each ack, alternating."""
 
 import argparse
-import contextlib
 import os
 import pathlib
-import signal
-import socket
 import subprocess
-import sys
 import tempfile
 import time
 
-from programs import build_go, build_swift, free_port, median, medians, run
-
-
-@contextlib.contextmanager
-def serving(command, port, **environment):
-    with subprocess.Popen([str(word) for word in command], env=dict(os.environ, **environment), start_new_session=True,
-                          stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as server:
-        try:
-            for _ in range(1200):
-                with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port)):
-                    break
-                time.sleep(0.05)
-            else:
-                sys.exit(f"{command[0]} does not listen on {port}")
-            yield
-        finally:
-            os.killpg(server.pid, signal.SIGKILL)
+from programs import build_go, build_swift, free_port, median, medians, run, serving
 
 
 class Sides:

@@ -1,7 +1,9 @@
 """Builds, starts and measures the programs of a benchmark."""
 
+import contextlib
 import os
 import re
+import signal
 import socket
 import statistics
 import subprocess
@@ -60,6 +62,22 @@ class Server:
     def stop(self):
         self.process.terminate()
         self.process.wait()
+
+
+@contextlib.contextmanager
+def serving(command, port, **environment):
+    with subprocess.Popen([str(word) for word in command], env=dict(os.environ, **environment), start_new_session=True,
+                          stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as server:
+        try:
+            for _ in range(1200):
+                with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port)):
+                    break
+                time.sleep(0.05)
+            else:
+                sys.exit(f"{command[0]} does not listen on {port}")
+            yield
+        finally:
+            os.killpg(server.pid, signal.SIGKILL)
 
 
 def run(command):
