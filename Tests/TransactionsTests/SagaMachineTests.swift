@@ -77,7 +77,8 @@ import Testing
                 return (
                     "s\(index)",
                     SagaMachine.Plan(
-                        hasCompensation: step.hasCompensation, retry: retry, compensationRetry: .untilCompensated)
+                        hasCompensation: step.hasCompensation, retry: retry, compensationRetry: .untilCompensated,
+                        overdueAfter: .seconds(1_000_000))
                 )
             })
         let new = SagaRecord(
@@ -95,11 +96,11 @@ import Testing
         while !disk.phase.isFinal {
             var machine = SagaMachine(record: disk, plans: plans)
             // An attempt that is put off is none.
-            let isPostponed = machine.waiting != nil && Int.random(in: 0..<4, using: &random) == 0
-            let beginning: SagaMachine.Event = isPostponed ? .postponed(.seconds(1)) : .claimed
+            let isPostponed = !machine.dueSteps(at: now).isEmpty && Int.random(in: 0..<4, using: &random) == 0
+            let beginning: SagaMachine.Event = .claimed(postponed: isPostponed ? [disk.openSteps[0]: .seconds(1)] : [:])
             var pending = machine.step(beginning, at: now, using: &random).first
             var unsaved: Fact?
-            var old: [SagaMachine.Event] = [.claimed]
+            var old: [SagaMachine.Event] = [.claimed()]
             claim: while let action = pending {
                 now += Int64.random(in: 0...10, using: &random)
                 events += 1
@@ -135,6 +136,9 @@ import Testing
                     let outcome = Self.outcome(using: &random)
                     unsaved = .outcome(outcome)
                     event = .finished(ticket: work.ticket, outcome)
+                case .wake, .alert:
+                    Issue.record("seed \(seed): \(action)")
+                    break claim
                 case .leave:
                     break claim
                 }
@@ -156,7 +160,7 @@ import Testing
     ) -> [SagaMachine.Event] {
         guard Bool.random(using: &random) else { return [] }
         let made: [SagaMachine.Event] = [
-            .claimed, .postponed(.seconds(1)), .saved(revision: 1_000),
+            .claimed(), .claimed(postponed: [0: .seconds(1)]), .saved(revision: 1_000),
             .finished(ticket: 1_000, .succeeded(state: [1])),
             .finished(ticket: -1, .aborted(reason: "late")), .saved(revision: 0),
         ]
@@ -182,7 +186,7 @@ import Testing
             "a": SagaMachine.Plan(hasCompensation: false, retry: .classic, compensationRetry: .untilCompensated)
         ]
         var machine = SagaMachine(record: record, plans: plans)
-        #expect(machine.step(.claimed, at: 0, using: &random) == [.save(revision: 2, .kept)])
+        #expect(machine.step(.claimed(), at: 0, using: &random) == [.save(revision: 2, .kept)])
         #expect(machine.step(.claimLost, at: 0, using: &random) == [.leave(.claimLost)])
         #expect(machine.step(.saved(revision: 2), at: 0, using: &random).isEmpty)
         #expect(machine.step(.claimLost, at: 0, using: &random).isEmpty)
@@ -197,7 +201,7 @@ import Testing
             let retry = RetryPolicy(baseDelay: .seconds(1), maxDelay: .seconds(4))
             let plan = SagaMachine.Plan(hasCompensation: true, retry: retry, compensationRetry: .untilCompensated)
             var machine = SagaMachine(record: record, plans: ["a": plan])
-            let actions = machine.step(.postponed(.seconds(1)), at: 9_000, using: &random)
+            let actions = machine.step(.claimed(postponed: [0: .seconds(1)]), at: 9_000, using: &random)
             guard case .save(let revision, .released(let due)) = actions.first else {
                 Issue.record("seed \(seed): \(actions)")
                 return
@@ -219,13 +223,13 @@ import Testing
             hasCompensation: true, retry: RetryPolicy(maxAttempts: .max, baseDelay: .seconds(1), jitter: .none),
             compensationRetry: .untilCompensated, deadline: .seconds(60))
         var late = SagaMachine(record: record, plans: ["a": plan])
-        _ = late.step(.postponed(.seconds(1)), at: 61_000, using: &random)
+        _ = late.step(.claimed(postponed: [0: .seconds(1)]), at: 61_000, using: &random)
         #expect(late.record.phase == .compensating && late.record.error == "a: no answer")
         #expect(late.record.steps[0].phase == .compensating && late.record.steps[0].retryAt == nil)
 
         // One that is due before it is made, however late; its failure is the last.
         var due = SagaMachine(record: record, plans: ["a": plan])
-        #expect(due.step(.claimed, at: 100_000, using: &random) == [.save(revision: 2, .kept)])
+        #expect(due.step(.claimed(), at: 100_000, using: &random) == [.save(revision: 2, .kept)])
         #expect(due.step(.saved(revision: 2), at: 100_000, using: &random).count == 1)
         _ = due.step(.finished(ticket: 1, .failed(message: "again", decision: .retry)), at: 100_000, using: &random)
         #expect(due.record.phase == .compensating && due.record.error == "a: again")
@@ -237,7 +241,7 @@ import Testing
             id: "id", name: "saga", steps: [SagaStepRecord(name: "gone", hasCompensation: false)], state: [],
             createdAt: 0)
         var machine = SagaMachine(record: record, plans: [:])
-        #expect(machine.step(.claimed, at: 0, using: &random) == [.save(revision: 1, .released(due: .max))])
+        #expect(machine.step(.claimed(), at: 0, using: &random) == [.save(revision: 1, .released(due: .max))])
         #expect(machine.record.phase == .stuck && machine.record.stuckPhase == .running)
         #expect(machine.record.error == "the saga saga no longer has the step gone")
     }

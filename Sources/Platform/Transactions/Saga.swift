@@ -8,16 +8,43 @@ public struct Saga<State: Codable & Sendable>: Sendable {
     /// Stored with each saga: do not change it while there are stored ones.
     public let name: String
     public let steps: [SagaStep<State>]
+    /// The steps of a stage run at the same time. The last stage is that of the confirms, if there are any.
+    let stages: [[SagaStep<State>]]
     /// For steps that only read the state: it is not coded between them, and their changes to it are dropped.
     public var hasFixedState = false
 
     /// - Parameter steps: at least one, with distinct names. A stored saga keeps the list of steps with which it
     ///   started.
     public init(_ name: String, steps: [SagaStep<State>]) {
-        precondition(!steps.isEmpty, "the saga \(name) has no steps")
-        precondition(Set(steps.map(\.name)).count == steps.count, "the saga \(name) has two steps of the same name")
+        self.init(name, stages: steps.map { [$0] })
+    }
+
+    /// A saga with parallel branches: the stages run in order, the steps of each stage at the same time.
+    ///
+    /// Each branch works on a copy of the state, and the properties that it changed are merged when it returns. If another
+    /// branch has changed one of them meanwhile, it runs again, on the merged state.
+    ///
+    /// - Parameter stages: with at least one step; all names are distinct.
+    public init(_ name: String, stages: [[SagaStep<State>]]) {
         self.name = name
-        self.steps = steps
+        steps = stages.flatMap(\.self)
+        self.stages = stages + [steps.compactMap(\.confirmation)]
+        let names = self.stages.joined().map(\.name)
+        precondition(!names.isEmpty, "the saga \(name) has no steps")
+        precondition(Set(names).count == names.count, "the saga \(name) has two steps of the same name")
+    }
+
+    /// The steps of a saga that begins.
+    var records: [SagaStepRecord] {
+        var records: [SagaStepRecord] = []
+        for stage in stages {
+            for (index, step) in stage.enumerated() {
+                var record = SagaStepRecord(name: step.name, hasCompensation: step.compensation != nil)
+                (record.role, record.isParallel) = (step.role, index > 0 ? true : nil)
+                records.append(record)
+            }
+        }
+        return records
     }
 }
 
@@ -39,6 +66,11 @@ public struct SagaStep<State: Codable & Sendable>: Sendable {
     public let classify: @Sendable (any Error) -> RetryDecision
     let action: Body
     let compensation: Body?
+    var role: SagaStepRole?
+    /// Of a try.
+    var confirm: (name: String, body: Body)?
+    /// Of a confirm: the name of its try.
+    var branch: String?
 
     /// - Parameters:
     ///   - retry: the number of attempts of the action, and the delays.
@@ -73,37 +105,20 @@ extension RetryPolicy {
         maxAttempts: .max, baseDelay: .seconds(1), multiplier: 2, maxDelay: .seconds(60), jitter: .full)
 }
 
-/// Passed to each action and compensation.
-public struct SagaContext: Sendable, Hashable {
-    /// The header in which a step can pass `fencingToken` on to a service that checks it.
-    public static let fencingTokenHeader = "apus-fencing-token"
-
-    public let sagaID: String
-    public let step: String
-    /// `<sagaID>/<step>`, and `<sagaID>/<step>/compensate` for the compensation; the same for each attempt.
-    public let idempotencyKey: String
-    /// From 1.
-    public let attempt: Int
-    /// Increases each time another coordinator takes the saga over: a service can reject a lower one than it has seen.
-    public let fencingToken: Int64
-
-    public init(sagaID: String, step: String, idempotencyKey: String, attempt: Int = 1, fencingToken: Int64 = 1) {
-        self.sagaID = sagaID
-        self.step = step
-        self.idempotencyKey = idempotencyKey
-        self.attempt = attempt
-        self.fencingToken = fencingToken
-    }
-}
-
 /// A business failure, thrown by the action of a step: nothing was done. There is no retry; the completed steps are
 /// compensated.
 public struct SagaAbort: Error, Hashable, Sendable, CustomStringConvertible {
     /// Human-readable; stored in the saga's status.
     public let reason: String
+    /// The service would also refuse a late duplicate of the call, so a try needs no cancel.
+    public let isFinal: Bool
 
     public init(_ reason: String) {
-        self.reason = reason
+        self.init(reason, isFinal: false)
+    }
+
+    public init(_ reason: String, isFinal: Bool) {
+        (self.reason, self.isFinal) = (reason, isFinal)
     }
 
     public var description: String { reason }

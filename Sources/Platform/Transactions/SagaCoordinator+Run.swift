@@ -157,12 +157,13 @@ extension SagaCoordinator {
         }
     }
 
-    /// Purges what ended long ago, and counts what is stuck.
+    /// Purges what ended long ago, and counts what is stuck or overdue.
     private func keepHouse() async {
         while !Task.isCancelled {
             do {
                 metrics.counted(stuck: try await store.countStuck(known: names, at: wallClock()))
-                let limit = wallClock() - settings.retention.nanoseconds / 1_000_000
+                metrics.counted(overdue: try await store.countOverdue())
+                let limit = wallClock() - settings.retention.wholeMilliseconds
                 let batch = max(settings.purgeBatch, 1)
                 while try await store.purge(endedBefore: limit, limit: batch) == batch {}
             } catch {
@@ -180,5 +181,5 @@ extension SagaCoordinator {
         }
     }
 
-    var claimMilliseconds: Int64 { settings.claimTTL.nanoseconds / 1_000_000 }
+    var claimMilliseconds: Int64 { settings.claimTTL.wholeMilliseconds }
 }

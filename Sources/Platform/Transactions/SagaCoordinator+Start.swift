@@ -68,7 +68,7 @@ extension SagaCoordinator {
     private func record<State>(of saga: Saga<State>, id: String, state: State) throws -> SagaRecord {
         SagaRecord(
             id: id, name: saga.name,
-            steps: saga.steps.map { SagaStepRecord(name: $0.name, hasCompensation: $0.compensation != nil) },
+            steps: saga.records,
             state: try SagaState.encode(state), createdAt: wallClock())
     }
 
@@ -76,7 +76,7 @@ extension SagaCoordinator {
     private func begin(_ record: SagaRecord, fixedState: (any Sendable)?) -> ClaimedSaga? {
         var machine = SagaMachine(record: record, plans: definitions.withLock { $0[record.name]?.plans } ?? [:])
         var random = SystemRandomNumberGenerator()
-        guard case .save(let revision, .kept) = machine.step(.claimed, at: wallClock(), using: &random).first else {
+        guard case .save(let revision, .kept) = machine.step(.claimed(), at: wallClock(), using: &random).first else {
             return nil
         }
         return ClaimedSaga(

@@ -33,6 +33,9 @@ public final class SagaCoordinator: Service {
         /// calls: while a service is down, its steps are tried at the rate of the floor, however many sagas wait, and
         /// the rate doubles with each success once it is up. nil: unlimited.
         public var retryBudget: RetryBudget.Configuration? = RetryBudget.Configuration(share: 2, floorPerSecond: 10)
+        /// A compensation, cancel or confirm that is still being retried this long after its first attempt is overdue: it is
+        /// reported, and listed for an operator. The retries go on.
+        public var overdueAfter: Duration = .seconds(60)
 
         public init() {}
     }
@@ -55,7 +58,8 @@ public final class SagaCoordinator: Service {
     let budgets: SagaBudgets
 
     struct Observer {
-        let ended: @Sendable (SagaStatus) -> Void
+        var ended: (@Sendable (SagaStatus) -> Void)?
+        var overdue: (@Sendable (SagaStatus, SagaStepStatus) -> Void)?
     }
 
     /// - Parameters:
@@ -90,7 +94,7 @@ public final class SagaCoordinator: Service {
     /// Registers `saga`. Call it before `run`, on every coordinator of the database: a stored saga that is not
     /// registered is shown as `stuck`, and waits for a coordinator that has it.
     public func register<State>(_ saga: Saga<State>) {
-        let definition = SagaDefinition(saga)
+        let definition = SagaDefinition(saga, overdueAfter: settings.overdueAfter)
         definitions.withLock { definitions in
             precondition(definitions[saga.name] == nil, "the saga \(saga.name) is already registered")
             definitions[saga.name] = definition

@@ -1,6 +1,5 @@
 import ApusPrimitives
 import ApusResilience
-import Foundation
 
 /// A saga without the type of its state: the state is JSON between steps, as it is on disk.
 struct SagaDefinition: Sendable {
@@ -13,24 +12,26 @@ struct SagaDefinition: Sendable {
 
     let name: String
     let plans: [String: SagaMachine.Plan]
+    /// The name of the try, by that of its confirm.
+    let branches: [String: String]
     /// Runs one attempt. Throws `CancellationError` only when the task was cancelled.
     let attempt:
-        @Sendable (_ isCompensation: Bool, inout Held, SagaContext, TimeSource) async throws(CancellationError) ->
+        @Sendable (_ step: String, inout Held, SagaContext, TimeSource) async throws(CancellationError) ->
             SagaMachine.Outcome
 
-    init<State>(_ saga: Saga<State>) {
+    init<State>(_ saga: Saga<State>, overdueAfter: Duration) {
         name = saga.name
-        plans = Dictionary(
-            uniqueKeysWithValues: saga.steps.map { step in
-                let plan = SagaMachine.Plan(
-                    hasCompensation: step.compensation != nil, retry: step.retry,
-                    compensationRetry: step.compensationRetry, deadline: step.deadline)
-                return (step.name, plan)
-            })
-        let byName = Dictionary(uniqueKeysWithValues: saga.steps.map { ($0.name, $0) })
-        attempt = { isCompensation, held, context, time throws(CancellationError) in
-            guard let step = byName[context.step], let body = isCompensation ? step.compensation : step.action else {
-                return .unreadable(message: "the saga \(saga.name) has no step \(context.step)")
+        let byName = Dictionary(uniqueKeysWithValues: saga.stages.joined().map { ($0.name, $0) })
+        plans = byName.mapValues { step in
+            SagaMachine.Plan(
+                hasCompensation: step.compensation != nil, retry: step.retry,
+                compensationRetry: step.compensationRetry, deadline: step.deadline, overdueAfter: overdueAfter)
+        }
+        branches = byName.compactMapValues(\.branch)
+        attempt = { name, held, context, time throws(CancellationError) in
+            let isCompensation = context.operation == .compensation || context.operation == .cancel
+            guard let step = byName[name], let body = isCompensation ? step.compensation : step.action else {
+                return .unreadable(message: "the saga \(saga.name) has no step \(name)")
             }
             let decoded: State
             do {
@@ -48,10 +49,11 @@ struct SagaDefinition: Sendable {
                     try await body(&state, context)
                     return saga.hasFixedState ? nil : try SagaState.encode(state)
                 }
-                held.json = changed ?? held.json
-                return .succeeded(state: held.json)
+                return .succeeded(state: changed ?? held.json)
+            } catch let unreadable as SagaState.Unreadable {
+                return .unreadable(message: SagaState.message(unreadable.message))
             } catch let abort as SagaAbort {
-                return .aborted(reason: SagaState.message(abort.reason))
+                return .aborted(reason: SagaState.message(abort.reason), isFinal: abort.isFinal)
             } catch let wait as SagaWait {
                 return .waits(reason: SagaState.message(wait.reason), pause: wait.pause)
             } catch is CancellationError {
@@ -63,29 +65,5 @@ struct SagaDefinition: Sendable {
                 return .failed(message: SagaState.message(of: error), decision: step.classify(error))
             }
         }
-    }
-}
-
-enum SagaState {
-    /// An error's text in a saga's row is cut here, in characters.
-    static let maxMessageLength = 500
-
-    static func encode(_ state: some Encodable) throws -> [UInt8] {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = .sortedKeys
-        return [UInt8](try encoder.encode(state))
-    }
-
-    static func decode<State: Decodable>(_ state: [UInt8]) throws -> State {
-        try JSONDecoder().decode(State.self, from: Data(state))
-    }
-
-    static func message(of error: any Error) -> String {
-        message(String(describing: error))
-    }
-
-    /// `text` without what the database cannot hold: a record that cannot be saved would never get on.
-    static func message(_ text: String) -> String {
-        String(String.UnicodeScalarView(text.prefix(maxMessageLength).unicodeScalars.filter { $0 != "\0" }))
     }
 }

@@ -3,64 +3,109 @@ import ApusResilience
 import Logging
 
 /// One claimed saga on its way: does what its machine says, and tells it what came of it.
-struct SagaExecution {
+struct SagaExecution: Sendable {
     private let saga: ClaimedSaga
     private let definition: SagaDefinition
     private let coordinator: SagaCoordinator
-    private let logger: Logger
 
     init(_ saga: ClaimedSaga, definition: SagaDefinition, coordinator: SagaCoordinator) {
         self.saga = saga
         self.definition = definition
         self.coordinator = coordinator
+    }
+
+    private var logger: Logger {
         var logger = coordinator.logger
         logger[metadataKey: "saga"] = "\(saga.record.name)"
         logger[metadataKey: "saga_id"] = "\(saga.record.id)"
-        self.logger = logger
+        return logger
+    }
+
+    /// What a child task of a saga with parallel steps comes back with.
+    private enum Report: Sendable {
+        case finished(ticket: Int, SagaMachine.Outcome)
+        case woke(for: Int64)
     }
 
     /// Returns when the saga ended, waits, is lost, or the task is cancelled, which counts as a crash.
     ///
     /// - Returns: whether the saga ended.
     func run() async -> Bool {
-        var machine = saga.begun?.machine ?? SagaMachine(record: saga.record, plans: definition.plans)
-        var state = SagaDefinition.Held(json: saga.record.state, value: saga.begun?.fixedState)
-        var random = SystemRandomNumberGenerator()
-        let first = saga.begun.map { .saved(revision: $0.revision) } ?? beginning(machine)
-        var actions = machine.step(first, at: coordinator.wallClock(), using: &random)
-        do {
-            while let action = actions.first {
-                var event: SagaMachine.Event
-                switch action {
-                case .save(let revision, let claim):
-                    event = try await save(machine.record, claim) ? .saved(revision: revision) : .claimLost
-                case .run(let work):
-                    event = .finished(ticket: work.ticket, try await attempt(work, of: machine.record, &state))
-                case .leave(let departure):
-                    left(departure, machine.record)
-                    return machine.record.phase.isFinal
-                }
-                let now = coordinator.wallClock()
-                if coordinator.isStopping { _ = machine.step(.stopRequested, at: now, using: &random) }
-                actions = machine.step(event, at: now, using: &random)
+        await withThrowingTaskGroup(of: Report.self) { group in
+            defer { group.cancelAll() }
+            do {
+                return try await drive(&group)
+            } catch {
+                logger.debug("stopped in the middle of the saga", metadata: ["reason": "\(error)"])
+                return false
             }
-        } catch {
-            logger.debug("stopped in the middle of the saga", metadata: ["reason": "\(error)"])
         }
-        return false
     }
 
-    /// Whether the attempt that the saga waits for may be made now.
-    private func beginning(_ machine: SagaMachine) -> SagaMachine.Event {
-        guard let step = machine.waiting else { return .claimed }
-        let isCompensation = step.phase == .compensating
-        // A step that has only waited is not being retried.
-        guard (isCompensation ? step.compensationAttempts : step.attempts) > 0 else { return .claimed }
-        let wait = coordinator.budgets.withdraw(
-            saga.record.name, step.name, isCompensation: isCompensation, at: coordinator.time.now())
-        guard let wait else { return .claimed }
-        coordinator.metrics.postponed(saga.record.name, step: step.name, isCompensation: isCompensation)
-        return .postponed(wait)
+    private func drive(_ group: inout ThrowingTaskGroup<Report, any Error>) async throws -> Bool {
+        var machine = saga.begun?.machine ?? SagaMachine(record: saga.record, plans: definition.plans)
+        var (fixedState, wakes, random) = (saga.begun?.fixedState, Set<Int64>(), SystemRandomNumberGenerator())
+        var now = coordinator.wallClock()
+        var event: SagaMachine.Event =
+            saga.begun.map { .saved(revision: $0.revision) } ?? .claimed(postponed: postponed(in: machine, at: now))
+        while true {
+            let actions = machine.step(event, at: now, using: &random)
+            var next: SagaMachine.Event?
+            for action in actions {
+                switch action {
+                case .save(let revision, let claim):
+                    next = try await save(machine.record, claim) ? .saved(revision: revision) : .claimLost
+                case .run(let work) where actions.count == 1 && group.isEmpty:
+                    // Alone, it needs no task of its own.
+                    let outcome = try await attempt(work, at: machine.record.steps[work.index], &fixedState)
+                    next = .finished(ticket: work.ticket, outcome)
+                case .run(let work):
+                    group.addTask { [step = machine.record.steps[work.index], known = fixedState] in
+                        var fixedState = known
+                        return .finished(ticket: work.ticket, try await attempt(work, at: step, &fixedState))
+                    }
+                case .wake(let due):
+                    guard wakes.insert(due).inserted else { continue }
+                    group.addTask {
+                        try await coordinator.time.sleep(for: .milliseconds(max(0, due - coordinator.wallClock())))
+                        return .woke(for: due)
+                    }
+                case .alert(let index):
+                    alert(index, of: machine.record)
+                case .leave(let departure):
+                    left(departure, machine.record)
+                    return departure == .ended
+                }
+            }
+            let report = next == nil ? try await group.next() : nil
+            now = coordinator.wallClock()
+            if coordinator.isStopping { _ = machine.step(.stopRequested, at: now, using: &random) }
+            switch report {
+            case .finished(let ticket, let outcome):
+                event = .finished(ticket: ticket, outcome)
+            case .woke(let due):
+                wakes.remove(due)
+                event = .woke(postponed: postponed(in: machine, at: now))
+            case nil:
+                guard let next else { return false }
+                event = next
+            }
+        }
+    }
+
+    /// Asks the retry budget for each attempt that is due.
+    private func postponed(in machine: SagaMachine, at now: Int64) -> [Int: Duration] {
+        var waits: [Int: Duration] = [:]
+        for index in machine.dueSteps(at: now) where machine.record.steps[index].needsBudget {
+            let step = machine.record.steps[index]
+            let isCompensation = step.phase == .compensating
+            waits[index] = coordinator.budgets.withdraw(
+                saga.record.name, step.name, isCompensation: isCompensation, at: coordinator.time.now())
+            guard waits[index] != nil else { continue }
+            coordinator.metrics.postponed(
+                saga.record.name, step: step.name, operation: step.operation(isCompensation: isCompensation))
+        }
+        return waits
     }
 
     /// Tries until the database answers: nothing may be done before.
@@ -79,31 +124,57 @@ struct SagaExecution {
     }
 
     private func attempt(
-        _ work: SagaMachine.Work, of record: SagaRecord, _ state: inout SagaDefinition.Held
+        _ work: SagaMachine.Work, at step: SagaStepRecord, _ fixedState: inout (any Sendable)?
     ) async throws(CancellationError) -> SagaMachine.Outcome {
-        let step = record.steps[work.index].name
-        let key = "\(record.id)/\(step)"
-        let context = SagaContext(
-            sagaID: record.id, step: step, idempotencyKey: work.isCompensation ? "\(key)/compensate" : key,
-            attempt: work.attempt, fencingToken: saga.fencingToken)
+        let (id, name, operation) = (
+            saga.record.id, saga.record.name, step.operation(isCompensation: work.isCompensation)
+        )
+        var context = SagaContext(
+            sagaID: id, step: step.role == .confirm ? definition.branches[step.name] ?? step.name : step.name,
+            operation: operation, attempt: work.attempt, fencingToken: saga.fencingToken)
+        if step.role == .timer || step.role == .signal {
+            // The time first: a timeout then means that there was no signal at a later moment.
+            context.waiting = .init(since: step.startedAt ?? 0, now: coordinator.wallClock())
+            do {
+                if step.role == .signal {
+                    context.waiting.signal = try await coordinator.store.signal(step.name, for: id)
+                }
+            } catch {
+                if Task.isCancelled { throw CancellationError() }
+                return .failed(message: SagaState.message(of: error), decision: .retry)
+            }
+        }
         let start = coordinator.time.now()
-        let outcome = try await definition.attempt(work.isCompensation, &state, context, coordinator.time)
-        coordinator.metrics.attempted(
-            record.name, step: step, isCompensation: work.isCompensation, outcome: outcome,
-            took: coordinator.time.now() - start)
+        var held = SagaDefinition.Held(json: work.state, value: fixedState)
+        let outcome = try await definition.attempt(step.name, &held, context, coordinator.time)
+        fixedState = held.value
+        let end = coordinator.time.now()
+        coordinator.metrics.attempted(name, step: step.name, operation: operation, outcome: outcome, took: end - start)
         if case .succeeded = outcome {
-            coordinator.budgets.succeeded(
-                record.name, step, isCompensation: work.isCompensation, at: coordinator.time.now())
+            coordinator.budgets.succeeded(name, step.name, isCompensation: work.isCompensation, at: end)
         }
         if case .failed(let message, _) = outcome {
             logger.notice(
                 "a saga step failed",
                 metadata: [
-                    "step": "\(step)", "attempt": "\(work.attempt)", "compensation": "\(work.isCompensation)",
+                    "step": "\(step.name)", "attempt": "\(work.attempt)", "compensation": "\(work.isCompensation)",
                     "error": "\(message)",
                 ])
         }
         return outcome
+    }
+
+    private func alert(_ index: Int, of record: SagaRecord) {
+        let step = record.steps[index]
+        let operation = step.operation(isCompensation: record.phase == .compensating)
+        coordinator.metrics.becameOverdue(record.name, step: step.name, operation: operation)
+        logger.error(
+            "a saga step is overdue: it is retried until it succeeds or is resolved by hand",
+            metadata: [
+                "step": "\(step.name)", "operation": "\(operation.rawValue)", "error": "\(step.error ?? "none")",
+            ])
+        let status = SagaStatus(record, fencingToken: saga.fencingToken)
+        for observer in coordinator.observers.withLock({ $0 }) { observer.overdue?(status, status.steps[index]) }
     }
 
     private func left(_ departure: SagaMachine.Departure, _ record: SagaRecord) {
@@ -111,8 +182,9 @@ struct SagaExecution {
         case .ended:
             coordinator.metrics.ended(record)
             for observer in coordinator.observers.withLock({ $0 }) {
-                observer.ended(SagaStatus(ended: record, fencingToken: saga.fencingToken))
+                observer.ended?(SagaStatus(record, fencingToken: saga.fencingToken))
             }
+            guard coordinator.logger.logLevel <= .info else { return }
             logger.info("the saga ended", metadata: ["phase": "\(record.phase)", "error": "\(record.error ?? "none")"])
         case .stuck:
             logger.error("the saga is stuck", metadata: ["error": "\(record.error ?? "unknown")"])

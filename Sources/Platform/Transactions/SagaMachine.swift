@@ -3,8 +3,8 @@ import ApusResilience
 
 /// The state machine of a saga: a value that turns events into actions.
 ///
-/// It guarantees, for events in any order: an action is saved before it is done; at most one runs at a time; and a
-/// late, duplicate or outdated event changes nothing.
+/// It guarantees, for events in any order: an attempt is saved before it is made; only the steps of one stage run at a
+/// time, and no compensation while an action does; and a late, duplicate or outdated event changes nothing.
 struct SagaMachine: Sendable {
     /// The definition of a step.
     struct Plan: Sendable {
@@ -13,6 +13,7 @@ struct SagaMachine: Sendable {
         let compensationRetry: RetryPolicy
         /// Counted from the first attempt of the action; no attempt is scheduled later.
         var deadline: Duration?
+        var overdueAfter = Duration.seconds(60)
     }
 
     /// One attempt at a step or at its compensation.
@@ -22,11 +23,13 @@ struct SagaMachine: Sendable {
         let attempt: Int
         /// Unique within this machine.
         let ticket: Int
+        /// The state that it starts from.
+        let state: [UInt8]
     }
 
     enum Outcome: Hashable, Sendable {
         case succeeded(state: [UInt8])
-        case aborted(reason: String)
+        case aborted(reason: String, isFinal: Bool = false)
         /// It may have taken effect.
         case failed(message: String, decision: RetryDecision)
         /// The step asks to be run again after `pause`.
@@ -36,10 +39,11 @@ struct SagaMachine: Sendable {
     }
 
     enum Event: Hashable, Sendable {
-        /// The record was read and claimed.
-        case claimed
-        /// The record was read and claimed, but the retry budget allows no attempt for at least this long.
-        case postponed(Duration)
+        /// The record was read and claimed. `postponed` has those of `dueSteps` for which the retry budget allows no attempt,
+        /// and for at least how long.
+        case claimed(postponed: [Int: Duration] = [:])
+        /// The time of a `wake` has come.
+        case woke(postponed: [Int: Duration] = [:])
         /// The record of the `save` with this revision is on disk.
         case saved(revision: Int)
         case finished(ticket: Int, Outcome)
@@ -53,6 +57,10 @@ struct SagaMachine: Sendable {
         /// Write `SagaMachine.record`, and keep or release the claim.
         case save(revision: Int, Claim)
         case run(Work)
+        /// A step is due at this time, while others run.
+        case wake(at: Int64)
+        /// This step has become overdue.
+        case alert(index: Int)
         /// The last action.
         case leave(Departure)
     }
@@ -74,15 +82,18 @@ struct SagaMachine: Sendable {
         /// To `saving`, by `claimed`.
         case idle
         /// To `working` or `left`, by `saved`.
-        case saving(revision: Int, next: Action)
-        /// To `saving`, by `finished`.
-        case working(Work)
+        case saving(revision: Int, next: [Action])
+        /// To `saving`, by `finished` or `woke`.
+        case working
         case left
     }
 
     private(set) var record: SagaRecord
     private let plans: [String: Plan]
     private var stage = Stage.idle
+    private var running: [Work] = []
+    /// What finished during a save, which must write the record as it was.
+    private var unheard: [(work: Work, outcome: Outcome)] = []
     private var isStopping = false
     private var counter = 0
 
@@ -100,21 +111,34 @@ struct SagaMachine: Sendable {
         case (.stopRequested, _):
             isStopping = true
             return []
-        case (.claimed, .idle):
-            return resume(at: now)
-        case (.postponed(let wait), .idle):
-            return postpone(wait, at: now, using: &random)
+        case (.claimed(let postponed), .idle):
+            return resume() ?? retry(unless: postponed, at: now, using: &random)
+        case (.woke(let postponed), .working):
+            return retry(unless: postponed, at: now, using: &random)
         case (.saved(let revision), .saving(let saving, let next)) where revision == saving:
-            if case .run(let work) = next { stage = .working(work) } else { stage = .left }
-            return [next]
-        case (.finished(let ticket, let outcome), .working(let work)) where work.ticket == ticket:
-            return finish(work, outcome, at: now, using: &random)
+            if case .leave = next.last {
+                stage = .left
+                return next
+            }
+            stage = .working
+            for case .run(let work) in next { running.append(work) }
+            return next + hear(at: now, using: &random)
+        case (.finished(let ticket, let outcome), .working), (.finished(let ticket, let outcome), .saving):
+            guard let position = running.firstIndex(where: { $0.ticket == ticket }) else { return [] }
+            unheard.append((running.remove(at: position), outcome))
+            return stage == .working ? hear(at: now, using: &random) : []
         default:
             return []
         }
     }
 
-    private mutating func resume(at now: Int64) -> [Action] {
+    /// The steps that wait for an attempt whose time has come. A signal may have come at any time.
+    func dueSteps(at now: Int64) -> [Int] {
+        record.openSteps.filter { record.steps[$0].retryAt ?? .max <= now || record.steps[$0].awaitsSignal }
+    }
+
+    /// - Returns: nil if the saga can go on.
+    private mutating func resume() -> [Action]? {
         if record.phase.isFinal || record.phase == .stuck {
             stage = .left
             return [.leave(record.phase == .stuck ? .stuck : .ended)]
@@ -131,159 +155,184 @@ struct SagaMachine: Sendable {
             // Begun and not ended, nor waiting: whoever began it is gone, and its effect may be there.
             if record.steps[index].retryAt == nil { record.steps[index].isUncertain = true }
         }
-        return advance(at: now)
+        return nil
     }
 
-    /// The step that waits for its next attempt: the only one that can be postponed.
-    var waiting: SagaStepRecord? {
-        record.phase == .running || record.phase == .compensating ? record.steps.first { $0.retryAt != nil } : nil
-    }
-
-    /// Postpones the attempt without counting it, by a random time of up to the longest delay more than necessary, so
-    /// that sagas postponed together do not return together.
-    private mutating func postpone(
-        _ wait: Duration, at now: Int64, using random: inout some RandomNumberGenerator
+    /// Begins the attempts that are due. One that is postponed does not count, and waits for a random time of up to the longest
+    /// delay more than necessary, so that sagas postponed together do not return together.
+    private mutating func retry(
+        unless postponed: [Int: Duration], at now: Int64, using random: inout some RandomNumberGenerator
     ) -> [Action] {
-        guard let index = record.steps.firstIndex(where: { $0.retryAt != nil }), waiting != nil,
-            let plan = plans[record.steps[index].name]
-        else { return resume(at: now) }
-        let isCompensation = record.steps[index].phase == .compensating
-        let policy = isCompensation ? plan.compensationRetry : plan.retry
-        let due =
-            now + Self.milliseconds(wait) + Int64.random(in: 0...Self.milliseconds(policy.maxDelay), using: &random)
-        if !isCompensation, isTooLate(due, for: index, plan) {
-            return compensate(
-                from: index, because: record.steps[index].error ?? "the retry budget allowed no further attempt",
-                at: now)
+        let due = dueSteps(at: now)
+        for index in due {
+            guard let wait = postponed[index], let policy = policy(of: index) else { continue }
+            let spread = Int64.random(in: 0...policy.maxDelay.wholeMilliseconds, using: &random)
+            let reason = record.steps[index].error ?? "the retry budget allowed no further attempt"
+            schedule(index, for: now + wait.wholeMilliseconds + spread, because: reason, at: now)
         }
-        record.steps[index].retryAt = due
-        return save(.released(due: due), then: .leave(.waiting(until: due)))
+        for index in record.openSteps where record.steps[index].role == .try && !isRunning(index) {
+            if isTooLate(now, for: index) { fail(index, because: "the try did not succeed in time", at: now) }
+        }
+        return advance(retrying: due.filter { postponed[$0] == nil }, at: now)
     }
 
-    private func isTooLate(_ due: Int64, for index: Int, _ plan: Plan) -> Bool {
-        guard let deadline = plan.deadline, let start = record.steps[index].startedAt else { return false }
-        return due - start > Self.milliseconds(deadline)
+    private mutating func hear(at now: Int64, using random: inout some RandomNumberGenerator) -> [Action] {
+        guard !unheard.isEmpty else { return [] }
+        var damage: String?
+        for (work, outcome) in exchange(&unheard, with: []) {
+            if case .unreadable(let message) = outcome { damage = message }
+            finish(work, outcome, at: now, using: &random)
+        }
+        return damage.map { stick($0) } ?? advance(at: now)
     }
 
-    private static func milliseconds(_ duration: Duration) -> Int64 { duration.nanoseconds / 1_000_000 }
-
-    /// Saves the next step, then does it.
-    private mutating func advance(at now: Int64) -> [Action] {
-        if record.phase == .running {
-            if let index = record.steps.firstIndex(where: { $0.phase != .succeeded }) {
-                return begin(index, isCompensation: false, at: now)
-            }
-            return end(.succeeded, at: now)
-        }
-        // Compensations run in reverse order: a later step may depend on an earlier one.
-        if let index = record.steps.lastIndex(where: \.needsCompensation) {
-            return begin(index, isCompensation: true, at: now)
-        }
-        for index in record.steps.indices where record.steps[index].phase == .pending {
-            record.steps[index].phase = .skipped
-        }
-        return end(.compensated, at: now)
-    }
-
-    private mutating func begin(_ index: Int, isCompensation: Bool, at now: Int64) -> [Action] {
-        if isStopping { return save(.released(due: now), then: .leave(.stopped)) }
-        record.steps[index].retryAt = nil
-        record.steps[index].startedAt = record.steps[index].startedAt ?? now
-        let attempt: Int
+    /// Saves what comes next, then does it.
+    private mutating func advance(retrying: [Int] = [], at now: Int64) -> [Action] {
+        let isCompensation = record.phase == .compensating
         if isCompensation {
-            record.steps[index].phase = .compensating
-            record.steps[index].compensationAttempts += 1
-            attempt = record.steps[index].compensationAttempts
-        } else {
-            record.steps[index].phase = .running
-            record.steps[index].attempts += 1
-            attempt = record.steps[index].attempts
+            for index in record.steps.indices where record.steps[index].phase == .running && !isRunning(index) {
+                record.steps[index].end(.failed, at: now)
+            }
+            // What there is to undo is known only when every action has returned.
+            if running.contains(where: { !$0.isCompensation }) { return save(.kept, then: []) }
         }
+        let open = record.openSteps
+        if open.isEmpty { return end(isCompensation ? .compensated : .succeeded, at: now) }
+        var (next, due, isBusy) = ([Action](), Int64?.none, !running.isEmpty)
+        for index in open where !isRunning(index) {
+            if becomesOverdue(index, at: now) { next.append(.alert(index: index)) }
+            let retryAt = retrying.contains(index) ? nil : record.steps[index].retryAt
+            if retryAt == nil, !isStopping {
+                next.append(.run(begin(index, isCompensation: isCompensation, at: now)))
+                isBusy = true
+            } else {
+                due = min(due ?? .max, retryAt ?? now)
+            }
+        }
+        guard let due else { return save(.kept, then: next) }
+        if isBusy { return save(.kept, then: isStopping ? next : next + [.wake(at: due)]) }
+        return save(.released(due: due), then: next + [.leave(isStopping ? .stopped : .waiting(until: due))])
+    }
+
+    private mutating func begin(_ index: Int, isCompensation: Bool, at now: Int64) -> Work {
+        var step = record.steps[index]
+        step.retryAt = nil
+        step.startedAt = step.startedAt ?? now
+        step.phase = isCompensation ? .compensating : .running
+        if isCompensation { step.compensationAttempts += 1 } else { step.attempts += 1 }
+        if step.mustEnd { step.mustEndSince = step.mustEndSince ?? now }
+        record.steps[index] = step
         counter += 1
-        let work = Work(index: index, isCompensation: isCompensation, attempt: attempt, ticket: counter)
-        return save(.kept, then: .run(work))
+        return Work(
+            index: index, isCompensation: isCompensation,
+            attempt: isCompensation ? step.compensationAttempts : step.attempts, ticket: counter, state: record.state)
+    }
+
+    private mutating func becomesOverdue(_ index: Int, at now: Int64) -> Bool {
+        guard record.steps[index].overdueAt == nil, let since = record.steps[index].mustEndSince,
+            let plan = plans[record.steps[index].name], now - since >= plan.overdueAfter.wholeMilliseconds
+        else { return false }
+        record.steps[index].overdueAt = now
+        return true
     }
 
     private mutating func finish(
         _ work: Work, _ outcome: Outcome, at now: Int64, using random: inout some RandomNumberGenerator
-    ) -> [Action] {
+    ) {
+        let index = work.index
         switch outcome {
-        case .unreadable(let message):
-            return stick(message)
-        case .succeeded(let state):
-            record.state = state
-            record.steps[work.index].phase = work.isCompensation ? .compensated : .succeeded
-            record.steps[work.index].endedAt = now
-            record.steps[work.index].error = work.isCompensation ? record.steps[work.index].error : nil
-            return advance(at: now)
-        case .aborted(let reason) where !work.isCompensation:
-            return compensate(from: work.index, because: reason, at: now)
-        case .aborted(let reason):
-            return wait(work, because: reason, decision: .retry, at: now, using: &random)
-        case .failed(let message, let decision):
-            record.steps[work.index].isUncertain = true
-            return wait(work, because: message, decision: decision, at: now, using: &random)
-        case .waits(let reason, let pause):
-            record.steps[work.index].isUncertain = true
-            if work.isCompensation {
-                record.steps[work.index].compensationAttempts = 0
-            } else {
-                record.steps[work.index].attempts = 0
+        case .unreadable:
+            break
+        case .succeeded(let changed):
+            guard let merged = SagaState.merge(changed, from: work.state, into: record.state) else {
+                // It stays as if it had been interrupted, and so runs again.
+                record.steps[index].isUncertain = true
+                return
             }
-            return release(work, until: now + Self.milliseconds(max(pause, .zero)), because: reason, at: now)
+            record.state = merged
+            record.steps[index].end(work.isCompensation ? .compensated : .succeeded, at: now)
+            if !work.isCompensation { record.steps[index].error = nil }
+        case .aborted(let reason, _) where record.steps[index].mustEnd:
+            backOff(work, because: reason, decision: .retry, at: now, using: &random)
+        case .aborted(let reason, let isFinal):
+            // A duplicate of the refused try may still arrive, and only a cancel keeps it out.
+            if record.steps[index].role == .try, !isFinal { record.steps[index].isUncertain = true }
+            fail(index, because: reason, at: now)
+        case .failed(let message, let decision):
+            record.steps[index].isUncertain = true
+            backOff(work, because: message, decision: decision, at: now, using: &random)
+        case .waits(let reason, let pause):
+            record.steps[index].isUncertain = true
+            if work.isCompensation {
+                record.steps[index].compensationAttempts = 0
+            } else {
+                record.steps[index].attempts = 0
+            }
+            schedule(index, for: now + max(pause, .zero).wholeMilliseconds, because: reason, at: now)
         }
     }
 
-    /// Releases the saga until its next attempt is due.
-    private mutating func wait(
+    private mutating func backOff(
         _ work: Work, because message: String, decision: RetryDecision, at now: Int64,
         using random: inout some RandomNumberGenerator
-    ) -> [Action] {
-        guard let plan = plans[record.steps[work.index].name] else { return [] }
-        let policy = work.isCompensation ? plan.compensationRetry : plan.retry
+    ) {
+        guard let policy = policy(of: work.index) else { return }
+        if !record.steps[work.index].mustEnd, decision == .stop || work.attempt >= policy.maxAttempts {
+            return fail(work.index, because: message, at: now)
+        }
         var asked = Duration.zero
         if case .retryAfter(let duration) = decision { asked = min(duration, policy.maxDelay) }
-        if !work.isCompensation, decision == .stop || work.attempt >= policy.maxAttempts {
-            return compensate(from: work.index, because: message, at: now)
-        }
         let delay = max(policy.delay(afterAttempt: work.attempt, using: &random), asked)
-        return release(work, until: now + Self.milliseconds(delay), because: message, at: now)
+        schedule(work.index, for: now + delay.wholeMilliseconds, because: message, at: now)
     }
 
-    private mutating func release(_ work: Work, until due: Int64, because message: String, at now: Int64) -> [Action] {
-        if !work.isCompensation, let plan = plans[record.steps[work.index].name], isTooLate(due, for: work.index, plan)
-        {
-            return compensate(from: work.index, because: message, at: now)
-        }
-        record.steps[work.index].error = message
-        record.steps[work.index].retryAt = due
-        return save(.released(due: due), then: .leave(.waiting(until: due)))
+    private mutating func schedule(_ index: Int, for due: Int64, because message: String, at now: Int64) {
+        if isTooLate(due, for: index) { return fail(index, because: message, at: now) }
+        record.steps[index].error = message
+        record.steps[index].retryAt = due
     }
 
-    private mutating func compensate(from index: Int, because reason: String, at now: Int64) -> [Action] {
-        record.steps[index].phase = .failed
-        record.steps[index].retryAt = nil
+    private mutating func fail(_ index: Int, because reason: String, at now: Int64) {
+        record.steps[index].end(.failed, at: now)
         record.steps[index].error = reason
-        record.steps[index].endedAt = now
+        guard record.phase == .running else { return }
         record.error = "\(record.steps[index].name): \(reason)"
         record.phase = .compensating
-        return advance(at: now)
+    }
+
+    private func isRunning(_ index: Int) -> Bool { running.contains { $0.index == index } }
+
+    private func policy(of index: Int) -> RetryPolicy? {
+        plans[record.steps[index].name].map {
+            record.steps[index].phase == .compensating ? $0.compensationRetry : $0.retry
+        }
+    }
+
+    private func isTooLate(_ due: Int64, for index: Int) -> Bool {
+        let step = record.steps[index]
+        guard step.phase == .running, !step.mustEnd, let start = step.startedAt,
+            let deadline = plans[step.name]?.deadline
+        else { return false }
+        return due - start > deadline.wholeMilliseconds
     }
 
     private mutating func end(_ phase: SagaPhase, at now: Int64) -> [Action] {
+        for index in record.steps.indices where record.steps[index].phase == .pending {
+            record.steps[index].phase = .skipped
+        }
         record.phase = phase
         record.endedAt = now
-        return save(.released(due: .max), then: .leave(.ended))
+        return save(.released(due: .max), then: [.leave(.ended)])
     }
 
     private mutating func stick(_ message: String) -> [Action] {
         record.stuckPhase = record.phase
         record.phase = .stuck
         record.error = message
-        return save(.released(due: .max), then: .leave(.stuck))
+        return save(.released(due: .max), then: [.leave(.stuck)])
     }
 
-    private mutating func save(_ claim: Claim, then next: Action) -> [Action] {
+    private mutating func save(_ claim: Claim, then next: [Action]) -> [Action] {
         counter += 1
         stage = .saving(revision: counter, next: next)
         return [.save(revision: counter, claim)]

@@ -10,7 +10,8 @@ struct SagaMetrics: Sendable {
         ).increment()
     }
 
-    func attempted(_ saga: String, step: String, isCompensation: Bool, outcome: SagaMachine.Outcome, took: Duration) {
+    func attempted(_ saga: String, step: String, operation: SagaOperation, outcome: SagaMachine.Outcome, took: Duration)
+    {
         let result =
             switch outcome {
             case .succeeded: "succeeded"
@@ -18,23 +19,39 @@ struct SagaMetrics: Sendable {
             case .waits: "waits"
             case .failed, .unreadable: "failed"
             }
-        let kind = isCompensation ? "compensation" : "action"
         Timer(
             label: "apus_saga_step_duration_seconds",
-            dimensions: [("saga", saga), ("step", step), ("kind", kind), ("outcome", result)]
+            dimensions: [("saga", saga), ("step", step), ("kind", operation.rawValue), ("outcome", result)]
         ).recordNanoseconds(took.nanoseconds)
-        guard isCompensation else { return }
+        guard operation == .compensation || operation == .cancel else { return }
         Counter(
             label: "apus_saga_compensations_total", dimensions: [("saga", saga), ("step", step), ("outcome", result)]
         ).increment()
     }
 
     /// The retry budget allowed no further attempt yet.
-    func postponed(_ saga: String, step: String, isCompensation: Bool) {
+    func postponed(_ saga: String, step: String, operation: SagaOperation) {
         Counter(
             label: "apus_saga_postponed_total",
-            dimensions: [("saga", saga), ("step", step), ("kind", isCompensation ? "compensation" : "action")]
+            dimensions: [("saga", saga), ("step", step), ("kind", operation.rawValue)]
         ).increment()
+    }
+
+    func becameOverdue(_ saga: String, step: String, operation: SagaOperation) {
+        Counter(
+            label: "apus_saga_alerts_total", dimensions: [("saga", saga), ("step", step), ("kind", operation.rawValue)]
+        ).increment()
+    }
+
+    func intervened(_ saga: String, step: String, kind: SagaIntervention.Kind) {
+        Counter(
+            label: "apus_saga_interventions_total",
+            dimensions: [("saga", saga), ("step", step), ("kind", kind.rawValue)]
+        ).increment()
+    }
+
+    func counted(overdue: Int) {
+        Meter(label: "apus_saga_overdue").set(Double(overdue))
     }
 
     func counted(stuck: Int) {

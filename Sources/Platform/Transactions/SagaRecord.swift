@@ -13,7 +13,15 @@ struct SagaRecord: Hashable, Sendable {
     var endedAt: Int64?
 }
 
+/// Members that the first release did not store are optional.
 struct SagaStepRecord: Hashable, Sendable, Codable {
+    struct Intervention: Hashable, Sendable, Codable {
+        let kind: SagaIntervention.Kind
+        let by: String
+        let reason: String
+        let at: Int64
+    }
+
     let name: String
     let hasCompensation: Bool
     var phase: SagaStepPhase = .pending
@@ -26,6 +34,15 @@ struct SagaStepRecord: Hashable, Sendable, Codable {
     var endedAt: Int64?
     /// Set while it waits for its next attempt, and only then.
     var retryAt: Int64?
+    var role: SagaStepRole?
+    /// True if it runs at the same time as the step before it.
+    var isParallel: Bool?
+    /// When its compensation, cancel or confirm first began.
+    var mustEndSince: Int64?
+    /// When that was found overdue.
+    var overdueAt: Int64?
+    /// The last one.
+    var intervention: Intervention?
 
     init(name: String, hasCompensation: Bool) {
         self.name = name
@@ -68,6 +85,11 @@ extension [SagaStepRecord] {
             add(#","startedAt":"#, step.startedAt?.description)
             add(#","endedAt":"#, step.endedAt?.description)
             add(#","retryAt":"#, step.retryAt?.description)
+            add(#","role":"#, try step.role.map { try quoted($0.rawValue) })
+            add(#","isParallel":"#, step.isParallel?.description)
+            add(#","mustEndSince":"#, step.mustEndSince?.description)
+            add(#","overdueAt":"#, step.overdueAt?.description)
+            add(#","intervention":"#, try step.intervention.map { SagaStore.text(try SagaState.encode($0)) })
             json += "}"
         }
         return json + "]"

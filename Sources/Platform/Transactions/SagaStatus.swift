@@ -34,6 +34,29 @@ public enum SagaStepPhase: String, Hashable, Sendable, Codable {
     case skipped
 }
 
+/// What a step is, if not an ordinary action.
+public enum SagaStepRole: String, Hashable, Sendable, Codable {
+    /// A branch of a TCC; its compensation is the cancel.
+    case `try`
+    /// The confirm of a branch.
+    case confirm
+    case signal
+    case timer
+}
+
+/// What an operator did about a compensation, cancel or confirm.
+public struct SagaIntervention: Hashable, Sendable, Codable {
+    public enum Kind: String, Hashable, Sendable, Codable {
+        case retried
+        case resolved
+    }
+
+    public let kind: Kind
+    public let by: String
+    public let reason: String
+    public let at: Date
+}
+
 /// A saga as its database shows it.
 public struct SagaStatus: Hashable, Sendable, Codable, Identifiable {
     public let id: String
@@ -47,6 +70,9 @@ public struct SagaStatus: Hashable, Sendable, Codable, Identifiable {
     public let fencingToken: Int64
     public let startedAt: Date
     public let endedAt: Date?
+
+    /// It has been decided to confirm, and the confirms have not all ended.
+    public var isConfirming: Bool { phase == .running && steps.first { $0.phase != .succeeded }?.role == .confirm }
 }
 
 public struct SagaStepStatus: Hashable, Sendable, Codable {
@@ -62,4 +88,9 @@ public struct SagaStepStatus: Hashable, Sendable, Codable {
     public let endedAt: Date?
     /// When the next attempt is due, while it waits for it.
     public let retryAt: Date?
+    public let role: SagaStepRole?
+    /// Set while its compensation, cancel or confirm is overdue (`SagaCoordinator.Settings.overdueAfter`).
+    public let overdueSince: Date?
+    /// The last one.
+    public let intervention: SagaIntervention?
 }

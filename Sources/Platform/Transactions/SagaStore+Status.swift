@@ -16,6 +16,16 @@ extension SagaStore {
         }
     }
 
+    func overdue(limit: Int, known: Set<String>, at now: Int64) async throws -> [SagaStatus] {
+        try await database.query(
+            "SELECT * FROM apus_sagas WHERE overdue_at_ms IS NOT NULL ORDER BY overdue_at_ms LIMIT \(limit)"
+        ).map { try SagaStatus($0, known: known, at: now) }
+    }
+
+    func countOverdue() async throws -> Int {
+        try await database.query("SELECT COUNT(*) FROM apus_sagas WHERE overdue_at_ms IS NOT NULL")[0].decode(at: 0)
+    }
+
     /// Sagas that nobody will go on with: stuck, or due and of a name that this coordinator does not know.
     func countStuck(known: [String], at now: Int64) async throws -> Int {
         try await database.read { connection in
@@ -47,7 +57,7 @@ extension SagaStatus {
         endedAt = try row.decode("ended_at_ms", as: Int64?.self).map { Date(milliseconds: $0) }
     }
 
-    init(ended record: SagaRecord, fencingToken: Int64) {
+    init(_ record: SagaRecord, fencingToken: Int64) {
         self.init(
             id: record.id, name: record.name, phase: record.phase, steps: record.steps.map { SagaStepStatus($0) },
             error: record.error, owner: nil, fencingToken: fencingToken,
@@ -66,6 +76,11 @@ extension SagaStepStatus {
         startedAt = step.startedAt.map { Date(milliseconds: $0) }
         endedAt = step.endedAt.map { Date(milliseconds: $0) }
         retryAt = step.retryAt.map { Date(milliseconds: $0) }
+        role = step.role
+        overdueSince = step.mustEnd ? step.overdueAt.map { Date(milliseconds: $0) } : nil
+        intervention = step.intervention.map {
+            SagaIntervention(kind: $0.kind, by: $0.by, reason: $0.reason, at: Date(milliseconds: $0.at))
+        }
     }
 }
 

@@ -43,7 +43,18 @@ struct SagaStore: Sendable {
                 "CREATE INDEX apus_sagas_created ON apus_sagas (created_at_ms)",
                 "CREATE INDEX apus_sagas_ended ON apus_sagas (ended_at_ms) WHERE ended_at_ms IS NOT NULL",
                 "CREATE INDEX apus_sagas_stuck ON apus_sagas (name) WHERE phase = 'stuck'",
-            ])
+            ]),
+        SQLMigration(
+            "2 signals and overdue steps", group: "apus.transactions",
+            statements: [
+                "ALTER TABLE apus_sagas ADD COLUMN overdue_at_ms BIGINT",
+                "CREATE INDEX apus_sagas_overdue ON apus_sagas (overdue_at_ms) WHERE overdue_at_ms IS NOT NULL",
+                """
+                CREATE TABLE apus_saga_signals (
+                    saga_id TEXT NOT NULL REFERENCES apus_sagas (id) ON DELETE CASCADE, name TEXT NOT NULL,
+                    payload TEXT NOT NULL, PRIMARY KEY (saga_id, name))
+                """,
+            ]),
     ]
 
     static func insert(_ record: SagaRecord, in connection: any SQLConnection) throws {
@@ -134,24 +145,31 @@ struct SagaStore: Sendable {
     /// - Returns: false when another run has claimed the saga since.
     func save(_ record: SagaRecord, token: Int64, claim: SagaMachine.Claim) async throws -> Bool {
         let (state, steps) = (Self.text(record.state), try record.steps.json())
-        let query: SQLQuery
-        switch claim {
-        case .kept:
-            // It sets no more than changes on the way, since each column costs its index: `renew` keeps the claim.
-            query = """
-                UPDATE apus_sagas SET phase = \(record.phase.rawValue), state = \(state), steps = \(steps),
-                    error = \(record.error)
-                WHERE id = \(record.id) AND token = \(token) AND run = \(run)
-                """
-        case .released(let due):
-            query = """
-                UPDATE apus_sagas SET phase = \(record.phase.rawValue), stuck_phase = \(record.stuckPhase?.rawValue),
-                    state = \(state), steps = \(steps), error = \(record.error), ended_at_ms = \(record.endedAt),
-                    owner = NULL, run = NULL, due_at_ms = \(due)
-                WHERE id = \(record.id) AND token = \(token) AND run = \(run)
+        // It sets no more than can have changed, since each column costs its index: `renew` keeps the claim.
+        var columns: SQLQuery = """
+            phase = \(record.phase.rawValue), state = \(state), steps = \(steps), error = \(record.error)
+            """
+        if record.steps.contains(where: { $0.overdueAt != nil }) {
+            columns = "\(columns), overdue_at_ms = \(record.overdueAt)"
+        }
+        if case .released(let due) = claim {
+            columns = """
+                \(columns), stuck_phase = \(record.stuckPhase?.rawValue), ended_at_ms = \(record.endedAt), owner = NULL,
+                    run = NULL, due_at_ms = \(Self.due(due, of: record))
                 """
         }
-        return try await database.execute(query) == 1
+        return try await database.execute(
+            "UPDATE apus_sagas SET \(columns) WHERE id = \(record.id) AND token = \(token) AND run = \(run)") == 1
+    }
+
+    /// At once if a signal has come since its step looked: its sender saw a claimed saga, and left it alone.
+    private static func due(_ due: Int64, of record: SagaRecord) -> SQLQuery {
+        let awaited = record.steps.filter(\.awaitsSignal).map(\.name)
+        guard record.phase == .running, !awaited.isEmpty else { return "\(due)" }
+        return """
+            CASE WHEN EXISTS (SELECT 1 FROM apus_saga_signals WHERE saga_id = \(record.id) AND name IN (\(list: awaited)))
+                THEN created_at_ms ELSE \(due) END
+            """
     }
 
     /// Puts off the expiry of these claims. Others of this run were committed without an answer, and are left to expire.

@@ -1,0 +1,54 @@
+public import ApusResilience
+
+extension Saga {
+    /// A try-confirm-cancel transaction: all branches are tried at the same time; then either all are confirmed, or all are
+    /// cancelled. It is registered, started and shown like any saga.
+    ///
+    /// The decision to confirm is on disk before the first confirm, and no cancel follows it.
+    ///
+    /// - Parameter branches: at least one, made by `SagaStep.tcc`, with distinct names.
+    public static func tcc(_ name: String, branches: [SagaStep<State>]) -> Saga {
+        for branch in branches {
+            precondition(branch.role == .try, "the step \(branch.name) of the TCC \(name) has no confirm")
+        }
+        return Saga(name, stages: [branches])
+    }
+}
+
+extension SagaStep {
+    /// A branch of a TCC. In a saga with other steps, it is tried in its place, and confirmed once all steps have succeeded.
+    ///
+    /// - Parameters:
+    ///   - retry: the number of attempts of the try, and the delays.
+    ///   - timeout: for each attempt of the try, the confirm or the cancel.
+    ///   - deadline: no attempt of the try begins later than this after the first; the transaction is cancelled instead.
+    ///   - endRetry: the delays of the confirm and the cancel, which are retried forever; `maxAttempts` is ignored.
+    ///   - classify: whether an error of the try is worth another attempt.
+    ///   - confirmStep: the name of the confirm in the status; by default `<name>/confirm`. It is stored with each saga.
+    ///   - reserve: sets aside all that the confirm will need, or throws `SagaAbort`.
+    ///   - confirm: cannot refuse: whatever it throws, it is retried.
+    ///   - cancel: runs for each branch whose try has begun, even if that was refused or never arrived. It does not wait for
+    ///     the compensations of other steps.
+    public static func tcc(
+        _ name: String, retry: RetryPolicy = .classic, timeout: Duration = .seconds(10),
+        deadline: Duration = .seconds(30), endRetry: RetryPolicy = .untilCompensated,
+        classify: @escaping @Sendable (any Error) -> RetryDecision = RetryDecision.standard,
+        confirmStep: String? = nil, try reserve: @escaping Body, confirm: @escaping Body, cancel: @escaping Body
+    ) -> SagaStep {
+        var step = SagaStep(
+            name, retry: retry, timeout: timeout, deadline: deadline, compensationRetry: endRetry, classify: classify,
+            action: reserve, compensation: cancel)
+        step.role = .try
+        step.confirm = (confirmStep ?? "\(name)/confirm", confirm)
+        return step
+    }
+
+    /// The confirm of a TCC branch as a step of its own.
+    var confirmation: SagaStep? {
+        guard let confirm else { return nil }
+        var step = SagaStep(
+            confirm.name, retry: compensationRetry, timeout: timeout, classify: classify, action: confirm.body)
+        (step.role, step.branch) = (.confirm, name)
+        return step
+    }
+}

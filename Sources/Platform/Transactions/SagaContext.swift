@@ -1,0 +1,61 @@
+/// What a call of a step is for. With the saga's id and the step's name it identifies the call.
+public enum SagaOperation: String, Hashable, Sendable, Codable, CaseIterable {
+    case action
+    case compensation
+    case `try`
+    case confirm
+    case cancel
+}
+
+/// Passed to each action, compensation, try, confirm and cancel.
+public struct SagaContext: Sendable, Hashable {
+    /// What a timer, or a step that waits for a signal, goes by. Times are in milliseconds since 1970.
+    struct Waiting: Sendable, Hashable {
+        var since: Int64 = 0
+        var now: Int64 = 0
+        /// As JSON, if it was sent.
+        var signal: [UInt8]?
+    }
+
+    /// The header in which a step can pass `fencingToken` on to a service that checks it.
+    public static let fencingTokenHeader = "apus-fencing-token"
+
+    public let sagaID: String
+    /// The same for all operations of a step or a TCC branch.
+    public let step: String
+    public let operation: SagaOperation
+    /// `<sagaID>/<step>` for an action or a try, else followed by `/compensate`, `/confirm` or `/cancel`; the same for each
+    /// attempt.
+    public let idempotencyKey: String
+    /// From 1.
+    public let attempt: Int
+    /// Increases each time another coordinator takes the saga over: a service can reject a lower one than it has seen.
+    public let fencingToken: Int64
+    var waiting = Waiting()
+
+    public init(sagaID: String, step: String, operation: SagaOperation, attempt: Int = 1, fencingToken: Int64 = 1) {
+        self.sagaID = sagaID
+        self.step = step
+        self.operation = operation
+        self.attempt = attempt
+        self.fencingToken = fencingToken
+        let key = sagaID + "/" + step
+        idempotencyKey =
+            switch operation {
+            case .action, .try: key
+            case .compensation: key + "/compensate"
+            case .confirm: key + "/confirm"
+            case .cancel: key + "/cancel"
+            }
+    }
+
+    /// The context of an action, or of a compensation if the key is that of one.
+    public init(sagaID: String, step: String, idempotencyKey: String, attempt: Int = 1, fencingToken: Int64 = 1) {
+        self.sagaID = sagaID
+        self.step = step
+        operation = idempotencyKey == "\(sagaID)/\(step)/compensate" ? .compensation : .action
+        self.idempotencyKey = idempotencyKey
+        self.attempt = attempt
+        self.fencingToken = fencingToken
+    }
+}

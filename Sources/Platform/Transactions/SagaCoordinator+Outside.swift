@@ -1,0 +1,90 @@
+import ApusPrimitives
+public import ApusSQL
+import Foundation
+import Logging
+
+/// What reaches a saga from outside: signals and operators. Any coordinator of the database will do, running or not.
+extension SagaCoordinator {
+    /// The largest payload of a signal, in bytes of JSON.
+    public static let maxSignalBytes = 64 * 1024
+
+    /// Sends a signal to a saga. It is on disk when this returns, and is kept until the saga gets to its step.
+    ///
+    /// - Returns: false if the saga has had this signal already; the first payload counts.
+    /// - Throws: `SagaError`: `notFound`; `wrongPhase` if the saga no longer waits for it; `invalidArgument` for a payload
+    ///   above `maxSignalBytes`. Or `SQLError`.
+    @discardableResult
+    public func send<Payload>(_ signal: SagaSignal<Payload>, _ payload: Payload, to id: String) async throws -> Bool {
+        let json = try SagaState.encode(payload)
+        guard json.count <= Self.maxSignalBytes else {
+            throw SagaError(
+                .invalidArgument, "the signal \(signal.name) has \(json.count) bytes, at most \(Self.maxSignalBytes)")
+        }
+        let isNew = try await store.insert(signal: signal.name, json, for: id, at: wallClock())
+        wake()
+        return isNew
+    }
+
+    /// Calls `observer` when this coordinator finds a compensation, cancel or confirm overdue (`Settings.overdueAfter`): at
+    /// most once for each, after that is on disk. It must not block.
+    public func onOverdue(_ observer: @escaping @Sendable (SagaStatus, SagaStepStatus) -> Void) {
+        observers.withLock { $0.append(Observer(overdue: observer)) }
+    }
+
+    /// The sagas with an overdue step, oldest first.
+    ///
+    /// - Parameter limit: 1 to 1,000; other values are clamped.
+    public func overdue(limit: Int) async throws -> [SagaStatus] {
+        try await store.overdue(limit: min(max(limit, 1), 1_000), known: Set(names), at: wallClock())
+    }
+
+    /// Makes the next attempt of a compensation, cancel or confirm now, whatever its delay and the retry budget.
+    ///
+    /// - Parameters:
+    ///   - step: its name in the status.
+    ///   - person: who decided it. Like `reason`, it has 1 to 500 characters, and is stored and logged.
+    /// - Throws: `SagaError`: `notFound`; `wrongPhase` unless the step is being compensated, cancelled or confirmed;
+    ///   `invalidArgument`. Or `SQLError`.
+    public func retry(step: String, of id: String, by person: String, reason: String) async throws {
+        try await intervene(.retried, step: step, of: id, by: person, reason: reason) { _ in }
+    }
+
+    /// Records that somebody has done by hand what a compensation, cancel or confirm could not do. It is not attempted
+    /// again, and the saga goes on. An attempt that is under way may still take effect.
+    ///
+    /// - Parameters:
+    ///   - step: as for `retry`, and so are `person` and `reason`.
+    ///   - body: the caller's own writes, in the same transaction.
+    /// - Throws: as `retry`, or what `body` throws.
+    public func resolve(
+        step: String, of id: String, by person: String, reason: String,
+        with body: @escaping @Sendable (any SQLConnection) throws -> Void = { _ in }
+    ) async throws {
+        try await intervene(.resolved, step: step, of: id, by: person, reason: reason, body)
+    }
+
+    private func intervene(
+        _ kind: SagaIntervention.Kind, step: String, of id: String, by person: String, reason: String,
+        _ body: @escaping @Sendable (any SQLConnection) throws -> Void
+    ) async throws {
+        for (name, text) in [("who intervenes", person), ("the reason", reason)]
+        where text.allSatisfy(\.isWhitespace) || SagaState.message(text) != text {
+            throw SagaError(.invalidArgument, "\(name) must be a text of 1 to \(SagaState.maxMessageLength) characters")
+        }
+        let intervention = SagaStepRecord.Intervention(kind: kind, by: person, reason: reason, at: wallClock())
+        let name = try await store.database.transaction { connection in
+            var record = try SagaStore.record(id, in: connection)
+            try record.apply(intervention, to: step)
+            try SagaStore.overrule(record, at: intervention.at, in: connection)
+            try body(connection)
+            return record.name
+        }
+        metrics.intervened(name, step: step, kind: kind)
+        logger.warning(
+            "a saga step was \(kind.rawValue) by hand",
+            metadata: [
+                "saga": "\(name)", "saga_id": "\(id)", "step": "\(step)", "by": "\(person)", "reason": "\(reason)",
+            ])
+        wake()
+    }
+}

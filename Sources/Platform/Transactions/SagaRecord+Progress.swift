@@ -1,0 +1,68 @@
+extension SagaRecord {
+    /// The steps whose turn it is: to be done while the saga runs, to be undone while it is compensated.
+    var openSteps: [Int] {
+        if phase == .running {
+            guard let first = steps.firstIndex(where: { $0.phase != .succeeded }) else { return [] }
+            return stage(of: first).filter { steps[$0].phase != .succeeded }
+        }
+        guard phase == .compensating, let last = steps.lastIndex(where: \.needsCompensation) else { return [] }
+        // In reverse order, since a later step may depend on an earlier one; but nothing can depend on a mere reservation.
+        let stage = stage(of: last)
+        return steps.indices.filter { steps[$0].needsCompensation && (stage.contains($0) || steps[$0].role == .try) }
+    }
+
+    /// The steps that run at the same time as this one, and itself.
+    private func stage(of index: Int) -> Range<Int> {
+        let start = steps[...index].lastIndex { $0.isParallel != true } ?? 0
+        return start..<(steps[(index + 1)...].firstIndex { $0.isParallel != true } ?? steps.count)
+    }
+
+    /// Since when a step that has not ended is overdue.
+    var overdueAt: Int64? { steps.lazy.filter(\.mustEnd).compactMap(\.overdueAt).min() }
+
+    /// - Throws: `notFound` or `wrongPhase`.
+    mutating func apply(_ intervention: SagaStepRecord.Intervention, to name: String) throws(SagaError) {
+        guard let index = steps.firstIndex(where: { $0.name == name }) else {
+            let names = steps.map(\.name).joined(separator: ", ")
+            throw SagaError(.notFound, "the saga \(id) has no step \(name), only \(names)")
+        }
+        guard phase != .stuck else { throw SagaError(.wrongPhase, "the saga \(id) is stuck: \(error ?? "unknown")") }
+        guard steps[index].mustEnd else {
+            throw SagaError(
+                .wrongPhase,
+                "the step \(name) of the saga \(id) is not being compensated, cancelled or confirmed: "
+                    + "its phase is \(steps[index].phase.rawValue)")
+        }
+        steps[index].intervention = intervention
+        switch intervention.kind {
+        case .retried: steps[index].retryAt = intervention.at
+        case .resolved:
+            steps[index].end(steps[index].phase == .running ? .succeeded : .compensated, at: intervention.at)
+        }
+    }
+}
+
+extension SagaStepRecord {
+    /// A compensation, cancel or confirm that has begun: there is no giving up on it.
+    var mustEnd: Bool { phase == .compensating || phase == .running && role == .confirm }
+
+    /// It has looked for its signal, and found none.
+    var awaitsSignal: Bool { role == .signal && phase == .running && retryAt != nil && attempts == 0 }
+
+    /// Whether its next attempt needs the retry budget: not after mere waiting, nor when an operator asked for it.
+    var needsBudget: Bool {
+        (phase == .compensating ? compensationAttempts : attempts) > 0 && intervention?.at != retryAt
+    }
+
+    func operation(isCompensation: Bool) -> SagaOperation {
+        switch role {
+        case .try: isCompensation ? .cancel : .try
+        case .confirm: .confirm
+        case nil, .signal, .timer: isCompensation ? .compensation : .action
+        }
+    }
+
+    mutating func end(_ phase: SagaStepPhase, at now: Int64) {
+        (self.phase, retryAt, endedAt) = (phase, nil, now)
+    }
+}

@@ -1,0 +1,73 @@
+import Foundation
+
+/// The state of a saga, and the texts in its row, as they are stored.
+enum SagaState {
+    /// Something stored does not decode: the saga is stuck.
+    struct Unreadable: Error {
+        let message: String
+    }
+
+    /// An error's text in a saga's row is cut here, in characters.
+    static let maxMessageLength = 500
+
+    static func encode(_ state: some Encodable) throws -> [UInt8] {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = .sortedKeys
+        return [UInt8](try encoder.encode(state))
+    }
+
+    static func decode<State: Decodable>(_ state: [UInt8]) throws -> State {
+        try JSONDecoder().decode(State.self, from: Data(state))
+    }
+
+    static func message(of error: any Error) -> String {
+        message(String(describing: error))
+    }
+
+    /// `text` without what the database cannot hold: a record that cannot be saved would never get on.
+    static func message(_ text: String) -> String {
+        String(String.UnicodeScalarView(text.prefix(maxMessageLength).unicodeScalars.filter { $0 != "\0" }))
+    }
+
+    /// Applies to `current` what a step changed in `base`, member by member. All three are as `encode` writes them.
+    ///
+    /// - Returns: nil if both changed the same member, even to the same value: each may have added one to it.
+    static func merge(_ changed: [UInt8], from base: [UInt8], into current: [UInt8]) -> [UInt8]? {
+        if current == base { return changed }
+        if changed == base { return current }
+        guard let base = members(of: base), let changed = members(of: changed), var merged = members(of: current)
+        else { return nil }
+        for key in Set(base.keys).union(changed.keys) where changed[key] != base[key] {
+            guard merged[key] == base[key] else { return nil }
+            merged[key] = changed[key]
+        }
+        let sorted = merged.sorted { $0.key.lexicographicallyPrecedes($1.key) }.map { $0.key + $0.value }
+        return [UInt8(ascii: "{")] + Array(sorted.joined(separator: [UInt8(ascii: ",")])) + [UInt8(ascii: "}")]
+    }
+
+    /// Each `"name"` of an object with its `:value`, as bytes, so that no number loses a digit; nil for other values.
+    private static func members(of json: [UInt8]) -> [ArraySlice<UInt8>: ArraySlice<UInt8>]? {
+        guard json.first == UInt8(ascii: "{") else { return nil }
+        var members: [ArraySlice<UInt8>: ArraySlice<UInt8>] = [:]
+        var (depth, start, colon, isInString, isEscaped) = (0, 1, 0, false, false)
+        for (index, byte) in json.enumerated() {
+            let character = Unicode.Scalar(byte)
+            if isInString {
+                (isInString, isEscaped) = (isEscaped || character != "\"", !isEscaped && character == "\\")
+                continue
+            }
+            if depth == 1, character == "," || character == "}", colon > start {
+                members[json[start..<colon]] = json[colon..<index]
+                start = index + 1
+            }
+            switch character {
+            case "\"": isInString = true
+            case "{", "[": depth += 1
+            case "}", "]": depth -= 1
+            case ":" where depth == 1: colon = index
+            default: break
+            }
+        }
+        return members
+    }
+}

@@ -1,0 +1,87 @@
+import ApusPrimitives
+import ApusResilience
+public import Foundation
+
+/// A message from outside to one saga, such as an approval: `SagaStep.wait` takes it, `SagaCoordinator.send` sends it.
+public struct SagaSignal<Payload: Codable & Sendable>: Sendable {
+    /// Also the name of the step that waits for it.
+    public let name: String
+
+    public init(_ name: String) {
+        self.name = name
+    }
+}
+
+extension SagaStep {
+    /// A durable timer: the step ends `duration` after it began, by the wall clock. Meanwhile the saga is only a row.
+    public static func sleep(_ name: String, for duration: Duration) -> SagaStep {
+        timer(name) { _, since in since + duration.wholeMilliseconds }
+    }
+
+    /// A durable timer that ends at a time which the state gives.
+    public static func sleep(_ name: String, until date: @escaping @Sendable (State) -> Date) -> SagaStep {
+        timer(name) { state, _ in
+            let milliseconds = (date(state).timeIntervalSince1970 * 1000).rounded(.up)
+            return milliseconds > 0 ? Int64(min(milliseconds, 1e15)) : 0
+        }
+    }
+
+    /// Waits for a signal, which may also be sent before the saga gets here. Meanwhile the saga is only a row.
+    ///
+    /// - Parameters:
+    ///   - timeout: counted from the start of this step; nil waits forever. A signal that is there when a coordinator looks
+    ///     counts, however late it came.
+    ///   - receive: puts the payload into the state. If it throws, the saga is compensated.
+    ///   - onTimeout: runs instead when no signal came; nil compensates the saga.
+    public static func wait<Payload>(
+        for signal: SagaSignal<Payload>, timeout: Duration?,
+        receive: @escaping @Sendable (inout State, Payload) throws -> Void,
+        onTimeout: (@Sendable (inout State) throws -> Void)? = nil
+    ) -> SagaStep {
+        waiting(signal.name, as: .signal) { state, waiting in
+            if let json = waiting.signal {
+                let payload: Payload
+                do {
+                    payload = try SagaState.decode(json)
+                } catch {
+                    throw SagaState.Unreadable(message: "cannot decode the signal \(signal.name): \(error)")
+                }
+                return try receive(&state, payload)
+            }
+            let end = timeout.map { waiting.since + $0.wholeMilliseconds } ?? .max
+            guard waiting.now >= end else { throw pause("waiting for the signal", until: end, waiting) }
+            guard let onTimeout else { throw SagaAbort("the signal did not come in time") }
+            try onTimeout(&state)
+        }
+    }
+
+    private static func timer(_ name: String, end: @escaping @Sendable (State, _ since: Int64) -> Int64) -> SagaStep {
+        waiting(name, as: .timer) { state, waiting in
+            let end = end(state, waiting.since)
+            if waiting.now < end { throw pause("waiting for the timer", until: end, waiting) }
+        }
+    }
+
+    /// A year: a longer wait is taken in several.
+    private static var longestPauseMilliseconds: Int64 { 365 * 86_400_000 }
+
+    private static func pause(_ reason: String, until end: Int64, _ waiting: SagaContext.Waiting) -> SagaWait {
+        SagaWait(reason, pause: .milliseconds(min(end - max(waiting.now, 0), longestPauseMilliseconds)))
+    }
+
+    /// Only a failure to read the database is retried.
+    private static func waiting(
+        _ name: String, as role: SagaStepRole,
+        _ body: @escaping @Sendable (inout State, SagaContext.Waiting) throws -> Void
+    ) -> SagaStep {
+        var step = SagaStep(
+            name, retry: .untilCompensated, classify: { $0 is ResilienceError ? .retry : .stop },
+            action: { try body(&$0, $1.waiting) })
+        step.role = role
+        return step
+    }
+}
+
+extension Duration {
+    var wholeMilliseconds: Int64 { nanoseconds / 1_000_000 }
+}
