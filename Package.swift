@@ -368,6 +368,7 @@ house.tests(
 house.tests(
     "Transactions", on: ["Primitives", "Resilience", "SQL", "Transactions"], support: ["TestSupport"],
     using: [.lifecycle, .logging])
+house.tests("Barrier", on: ["Primitives", "SQL", "Transactions", "Postgres"], support: ["TestSupport"])
 house.tests(
     "Shop",
     on: [

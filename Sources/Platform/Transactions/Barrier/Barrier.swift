@@ -1,0 +1,91 @@
+import ApusPrimitives
+public import ApusSQL
+
+/// The table behind `SQLConnection.barrier(_:)`: one row for each branch, with the first and the last operation that it took.
+///
+/// The idea is DTM's sub-transaction barrier.
+public enum Barrier {
+    /// Rows that `forget` deletes in one transaction.
+    static let forgetBatch = 1_000
+
+    /// The table `apus_barrier`, for the database of a participant; they have their own group.
+    public static let migrations = [
+        SQLMigration(
+            "1 barrier", group: "apus.barrier",
+            statements: [
+                """
+                CREATE TABLE apus_barrier (
+                    gid TEXT NOT NULL, branch_id TEXT NOT NULL, first_op TEXT NOT NULL, last_op TEXT NOT NULL,
+                    at_ms BIGINT NOT NULL, PRIMARY KEY (gid, branch_id))
+                """,
+                "CREATE INDEX apus_barrier_at ON apus_barrier (at_ms)",
+            ])
+    ]
+
+    /// Deletes the rows of branches that took their last operation at least `age` ago, apart from tries that still wait for
+    /// their confirm or cancel.
+    ///
+    /// - Parameter age: more than the longest life of a saga, stuck ones included: without its row, an action can run again,
+    ///   and its compensation counts as empty.
+    /// - Returns: how many.
+    /// - Throws: `SQLError`; `misuse` for a negative age.
+    @discardableResult
+    public static func forget(olderThan age: Duration, in database: any SQLDatabase) async throws -> Int {
+        guard age >= .zero else { throw SQLError(.misuse, "the age of barrier rows to forget is negative: \(age)") }
+        let newest = SagaCoordinator.systemMilliseconds() - age.nanoseconds / 1_000_000
+        var total = 0
+        while true {
+            let count = try await database.transaction { connection in
+                try connection.execute(
+                    """
+                    DELETE FROM apus_barrier WHERE (gid, branch_id) IN (
+                        SELECT gid, branch_id FROM apus_barrier WHERE at_ms <= \(newest) AND last_op <> 'try'
+                        LIMIT \(forgetBatch))
+                    """)
+            }
+            total += count
+            if count < forgetBatch { return total }
+        }
+    }
+}
+
+extension SQLConnection {
+    /// Whether this transaction is to do the work of `call`. The answer is recorded with its commit.
+    ///
+    /// ```swift
+    /// guard try connection.barrier(call) else { return }
+    /// ```
+    ///
+    /// Concurrent calls for one branch take turns. To refuse an action or a try, throw: a transaction that commits counts as
+    /// having done the work. The database needs `Barrier.migrations`.
+    ///
+    /// - Returns: false for a call that was carried out before, and for a compensation or cancel with nothing to undo; both
+    ///   are to be answered as a success.
+    /// - Throws: `BarrierError`, `SQLError`.
+    public func barrier(_ call: BranchCall) throws -> Bool {
+        try call.validate()
+        let operation = call.operation
+        // One statement that writes: a read first would make unrelated branches conflict on PostgreSQL's index pages.
+        let first: String? = try queryValue(
+            """
+            INSERT INTO apus_barrier (gid, branch_id, first_op, last_op, at_ms)
+            VALUES (\(call.transactionID), \(call.branch), \(operation.rawValue), \(operation.rawValue),
+                \(SagaCoordinator.systemMilliseconds()))
+            ON CONFLICT (gid, branch_id) DO UPDATE SET last_op = excluded.last_op, at_ms = excluded.at_ms
+            WHERE apus_barrier.last_op = \(operation.origin?.rawValue ?? "") RETURNING first_op
+            """)
+        if let first {
+            if first == (operation.origin ?? operation).rawValue { return true }
+            guard operation != .confirm else { throw BarrierError(.contradiction, "the \(call) follows no try") }
+            return false
+        }
+        let last: String? = try queryValue(
+            "SELECT last_op FROM apus_barrier WHERE gid = \(call.transactionID) AND branch_id = \(call.branch)")
+        switch (operation, last.flatMap(BranchCall.Operation.init(rawValue:))) {
+        case (_, operation), (.try, .confirm): return false
+        case (.action, .compensate), (.try, .cancel):
+            throw BarrierError(.late, "the \(call) comes after its \(last ?? "")")
+        default: throw BarrierError(.contradiction, "the \(call) comes after its \(last ?? "removal")")
+        }
+    }
+}

@@ -1,0 +1,29 @@
+/// Why the barrier refused a call. Let it out of the transaction; repeating the call cannot help.
+public struct BarrierError: Error, Hashable, Sendable, CustomStringConvertible {
+    /// The set may grow.
+    public struct Code: RawRepresentable, Hashable, Sendable {
+        public let rawValue: String
+
+        public init(rawValue: String) {
+            self.rawValue = rawValue
+        }
+
+        /// An action that comes after its compensation, or a try after its cancel. Its coordinator no longer waits for it.
+        public static let late = Code(rawValue: "late")
+        /// No coordinator sends this: a confirm without a try, both a confirm and a cancel, or a saga's operation for a
+        /// branch of a TCC. Two transactions share an ID, or the barrier's row was lost.
+        public static let contradiction = Code(rawValue: "contradiction")
+        /// An ID or the operation is missing or malformed.
+        public static let invalidCall = Code(rawValue: "invalidCall")
+    }
+
+    public let code: Code
+    /// For a person.
+    public let message: String
+
+    public init(_ code: Code, _ message: String) {
+        (self.code, self.message) = (code, message)
+    }
+
+    public var description: String { "\(code.rawValue): \(message)" }
+}

@@ -1,0 +1,151 @@
+import ApusPostgres
+import ApusPrimitives
+import ApusSQL
+import TestSupport
+import Testing
+
+@testable import ApusTransactions
+
+@Suite struct BarrierTests {
+    enum Engine: CaseIterable {
+        case sqlite, postgres
+    }
+
+    private struct Refusal: Error {}
+
+    private func with(_ engine: Engine, _ body: (any SQLDatabase) async throws -> Void) async throws {
+        var settings = PostgresDatabase.Settings()
+        settings.schema = "s\(UInt64.random(in: 0 ... .max))"
+        let database: any SQLDatabase =
+            engine == .sqlite
+            ? try SQLiteDatabase.inMemory()
+            : try await PostgresDatabase(PostgresAddress(PostgresServer.shared.url()), settings: settings)
+        defer { (database as? PostgresDatabase)?.close() }
+        let effects = SQLMigration("effects", statements: ["CREATE TABLE effects (id TEXT, operation TEXT)"])
+        try await database.migrate(Barrier.migrations + [effects])
+        try await body(database)
+    }
+
+    /// - Returns: "runs", "skips" or the code of the error.
+    private static func send(
+        _ operation: BranchCall.Operation, _ id: String, branch: String = "b", to database: any SQLDatabase
+    ) async throws -> String {
+        do {
+            return try await database.transaction { connection in
+                guard try connection.barrier(BranchCall(operation, transactionID: id, branch: branch)) else {
+                    return "skips"
+                }
+                try connection.execute("INSERT INTO effects VALUES (\(id), \(operation.rawValue))")
+                return "runs"
+            }
+        } catch let error as BarrierError {
+            return error.code.rawValue
+        }
+    }
+
+    @Test(arguments: Engine.allCases)
+    func `doubled and empty calls are skipped, late and impossible ones refused`(engine: Engine) async throws {
+        let stories: [KeyValuePairs<BranchCall.Operation, String>] = [
+            [.action: "runs", .action: "skips", .compensate: "runs", .compensate: "skips", .action: "late"],
+            [.compensate: "skips", .action: "late", .compensate: "skips", .action: "late"],
+            [
+                .try: "runs", .try: "skips", .confirm: "runs", .confirm: "skips", .try: "skips",
+                .cancel: "contradiction",
+            ],
+            [.try: "runs", .cancel: "runs", .cancel: "skips", .try: "late", .confirm: "contradiction"],
+            [.cancel: "skips", .try: "late", .cancel: "skips", .confirm: "contradiction"],
+            [.confirm: "contradiction", .try: "runs", .compensate: "contradiction", .confirm: "runs"],
+            [.action: "runs", .try: "contradiction", .cancel: "contradiction", .compensate: "runs"],
+        ]
+        try await with(engine) { database in
+            for (number, story) in stories.enumerated() {
+                var answers: [String] = []
+                for (operation, _) in story {
+                    answers.append(try await Self.send(operation, "\(number)", to: database))
+                }
+                #expect(answers == story.map(\.value), "story \(number)")
+            }
+            let other = try await Self.send(.action, "0", branch: "another", to: database)
+            #expect(other == "runs")
+        }
+    }
+
+    @Test(arguments: Engine.allCases)
+    func `an action that throws leaves nothing to compensate`(engine: Engine) async throws {
+        try await with(engine) { database in
+            await #expect(throws: Refusal.self) {
+                try await database.transaction { connection in
+                    if try connection.barrier(BranchCall(.action, transactionID: "1", branch: "b")) { throw Refusal() }
+                }
+            }
+            let answer = try await Self.send(.compensate, "1", to: database)
+            #expect(answer == "skips")
+        }
+    }
+
+    @Test(arguments: Engine.allCases)
+    func `of concurrent calls both the work and its undoing take effect once, or neither`(engine: Engine) async throws {
+        try await with(engine) { database in
+            for seed in Search.seeds(40, of: 1...1_000) {
+                var random = SeededRandom(seed: seed)
+                let pairs: [[BranchCall.Operation]] = [[.action, .compensate], [.try, .cancel], [.try, .confirm]]
+                let (pair, id) = (pairs[Int(seed % 3)], "\(seed)")
+                if pair[1] == .confirm { _ = try await Self.send(.try, id, to: database) }
+                try await withThrowingDiscardingTaskGroup { group in
+                    for operation in (pair + pair + pair).shuffled(using: &random) {
+                        group.addTask {
+                            let answer = try await Self.send(operation, id, to: database)
+                            #expect(answer != "contradiction")
+                        }
+                    }
+                }
+                let effects = try await database.query("SELECT operation FROM effects WHERE id = \(id)")
+                    .map { try $0.decode(at: 0, as: String.self) }
+                #expect(effects.isEmpty || effects.sorted() == pair.map(\.rawValue).sorted(), "seed \(seed)")
+            }
+        }
+    }
+
+    @Test(arguments: Engine.allCases)
+    func `an ID has 1 to 1,000 bytes`(engine: Engine) async throws {
+        try await with(engine) { database in
+            // Random, because PostgreSQL compresses index entries.
+            let longest = String(
+                (0..<BranchCall.maxIDBytes).map { _ in Character(Unicode.Scalar(.random(in: 33...126))) })
+            let answer = try await Self.send(.try, longest, branch: String(longest.reversed()), to: database)
+            #expect(answer == "runs")
+            for bad in ["", longest + "x", "a\0"] {
+                let answers = [
+                    try await Self.send(.try, bad, to: database),
+                    try await Self.send(.try, "1", branch: bad, to: database),
+                ]
+                #expect(answers == ["invalidCall", "invalidCall"])
+            }
+        }
+    }
+
+    @Test(arguments: Engine.allCases)
+    func `old rows are forgotten, but not a try that is still open`(engine: Engine) async throws {
+        try await with(engine) { database in
+            try await database.transaction { connection in
+                let rows: [[SQLValue]] = (0...Barrier.forgetBatch).map {
+                    [
+                        .text("old \($0)"), .text("b"), .text("try"), .text($0 % 2 == 0 ? "confirm" : "cancel"),
+                        .integer(0),
+                    ]
+                }
+                try connection.insert(
+                    rows, into: "apus_barrier", columns: ["gid", "branch_id", "first_op", "last_op", "at_ms"])
+                try connection.execute("INSERT INTO apus_barrier VALUES ('open', 'b', 'try', 'try', 0)")
+            }
+            _ = try await Self.send(.action, "new", to: database)
+            let count = try await Barrier.forget(olderThan: .seconds(3_600), in: database)
+            #expect(count == Barrier.forgetBatch + 1)
+            let answers = [
+                try await Self.send(.confirm, "open", to: database), try await Self.send(.action, "new", to: database),
+            ]
+            #expect(answers == ["runs", "skips"])
+            await #expect(throws: SQLError.self) { try await Barrier.forget(olderThan: .seconds(-1), in: database) }
+        }
+    }
+}
