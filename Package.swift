@@ -370,6 +370,10 @@ house.tests(
     using: [.lifecycle, .logging])
 house.tests("Barrier", on: ["Primitives", "SQL", "Transactions", "Postgres"], support: ["TestSupport"])
 house.tests(
+    "TwoPhase", on: ["Primitives", "Channels", "Resilience", "SQL", "Transactions", "Postgres"],
+    support: ["TestSupport"],
+    using: [.logging])
+house.tests(
     "Shop",
     on: [
         "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",

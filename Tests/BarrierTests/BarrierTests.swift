@@ -28,7 +28,7 @@ import Testing
 
     /// - Returns: "runs", "skips" or the code of the error.
     private static func send(
-        _ operation: BranchCall.Operation, _ id: String, branch: String = "b", to database: any SQLDatabase
+        _ operation: SagaOperation, _ id: String, branch: String = "b", to database: any SQLDatabase
     ) async throws -> String {
         do {
             return try await database.transaction { connection in
@@ -45,17 +45,17 @@ import Testing
 
     @Test(arguments: Engine.allCases)
     func `doubled and empty calls are skipped, late and impossible ones refused`(engine: Engine) async throws {
-        let stories: [KeyValuePairs<BranchCall.Operation, String>] = [
-            [.action: "runs", .action: "skips", .compensate: "runs", .compensate: "skips", .action: "late"],
-            [.compensate: "skips", .action: "late", .compensate: "skips", .action: "late"],
+        let stories: [KeyValuePairs<SagaOperation, String>] = [
+            [.action: "runs", .action: "skips", .compensation: "runs", .compensation: "skips", .action: "late"],
+            [.compensation: "skips", .action: "late", .compensation: "skips", .action: "late"],
             [
                 .try: "runs", .try: "skips", .confirm: "runs", .confirm: "skips", .try: "skips",
                 .cancel: "contradiction",
             ],
             [.try: "runs", .cancel: "runs", .cancel: "skips", .try: "late", .confirm: "contradiction"],
             [.cancel: "skips", .try: "late", .cancel: "skips", .confirm: "contradiction"],
-            [.confirm: "contradiction", .try: "runs", .compensate: "contradiction", .confirm: "runs"],
-            [.action: "runs", .try: "contradiction", .cancel: "contradiction", .compensate: "runs"],
+            [.confirm: "contradiction", .try: "runs", .compensation: "contradiction", .confirm: "runs"],
+            [.action: "runs", .try: "contradiction", .cancel: "contradiction", .compensation: "runs"],
         ]
         try await with(engine) { database in
             for (number, story) in stories.enumerated() {
@@ -78,7 +78,7 @@ import Testing
                     if try connection.barrier(BranchCall(.action, transactionID: "1", branch: "b")) { throw Refusal() }
                 }
             }
-            let answer = try await Self.send(.compensate, "1", to: database)
+            let answer = try await Self.send(.compensation, "1", to: database)
             #expect(answer == "skips")
         }
     }
@@ -88,7 +88,7 @@ import Testing
         try await with(engine) { database in
             for seed in Search.seeds(40, of: 1...1_000) {
                 var random = SeededRandom(seed: seed)
-                let pairs: [[BranchCall.Operation]] = [[.action, .compensate], [.try, .cancel], [.try, .confirm]]
+                let pairs: [[SagaOperation]] = [[.action, .compensation], [.try, .cancel], [.try, .confirm]]
                 let (pair, id) = (pairs[Int(seed % 3)], "\(seed)")
                 if pair[1] == .confirm { _ = try await Self.send(.try, id, to: database) }
                 try await withThrowingDiscardingTaskGroup { group in

@@ -8,7 +8,7 @@ public final class PostgresDatabase: SQLDatabase {
     public struct Settings: Sendable {
         /// Where the tables are: up to 63 lowercase letters, digits and `_`. `migrate` creates it. Nil: the server's `search_path`.
         public var schema: String?
-        /// To each server, at least 1. Each `listen` has one more.
+        /// To each server, at least 1. Each `listen` has one more, and two-phase commit up to as many again.
         public var maxConnections = 10
         /// Calls that may wait; more are `overloaded`.
         public var maxWaiting = 10_000
@@ -37,6 +37,8 @@ public final class PostgresDatabase: SQLDatabase {
     public let address: PostgresAddress
 
     let pool: PostgresPool
+    /// Ends prepared transactions: all connections of `pool` may be waiting for their locks.
+    let endings: PostgresPool
     private let replicas: PostgresReplicas
 
     /// Connects, so that a mistake shows now. A replica may be down.
@@ -49,6 +51,7 @@ public final class PostgresDatabase: SQLDatabase {
         guard settings.maxConnections >= 1 else { throw SQLError(.misuse, "maxConnections: must be at least 1") }
         let pool = PostgresPool(PostgresTarget(address: address, settings: settings))
         self.pool = pool
+        endings = PostgresPool(pool.target)
         do {
             var options = try await pool.run { $0.pq.takeOptions($0.pq.conninfo($0.handle)) }
             options["service"] = nil
@@ -99,6 +102,7 @@ public final class PostgresDatabase: SQLDatabase {
     /// Refuses what waits and what comes later (`closed`). What runs is completed; then its connection is closed.
     public func close() {
         pool.close()
+        endings.close()
         replicas.close()
     }
 }

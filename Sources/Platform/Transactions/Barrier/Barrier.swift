@@ -69,21 +69,21 @@ extension SQLConnection {
         let first: String? = try queryValue(
             """
             INSERT INTO apus_barrier (gid, branch_id, first_op, last_op, at_ms)
-            VALUES (\(call.transactionID), \(call.branch), \(operation.rawValue), \(operation.rawValue),
+            VALUES (\(call.transactionID), \(call.branch), \(operation.wireName), \(operation.wireName),
                 \(SagaCoordinator.systemMilliseconds()))
             ON CONFLICT (gid, branch_id) DO UPDATE SET last_op = excluded.last_op, at_ms = excluded.at_ms
-            WHERE apus_barrier.last_op = \(operation.origin?.rawValue ?? "") RETURNING first_op
+            WHERE apus_barrier.last_op = \(operation.origin?.wireName ?? "") RETURNING first_op
             """)
         if let first {
-            if first == (operation.origin ?? operation).rawValue { return true }
+            if first == (operation.origin ?? operation).wireName { return true }
             guard operation != .confirm else { throw BarrierError(.contradiction, "the \(call) follows no try") }
             return false
         }
         let last: String? = try queryValue(
             "SELECT last_op FROM apus_barrier WHERE gid = \(call.transactionID) AND branch_id = \(call.branch)")
-        switch (operation, last.flatMap(BranchCall.Operation.init(rawValue:))) {
+        switch (operation, last.flatMap(SagaOperation.init(wireName:))) {
         case (_, operation), (.try, .confirm): return false
-        case (.action, .compensate), (.try, .cancel):
+        case (.action, .compensation), (.try, .cancel):
             throw BarrierError(.late, "the \(call) comes after its \(last ?? "")")
         default: throw BarrierError(.contradiction, "the \(call) comes after its \(last ?? "removal")")
         }

@@ -2,21 +2,6 @@
 ///
 /// It is `Codable`, so that it can travel as a field of any request.
 public struct BranchCall: Codable, Hashable, Sendable, CustomStringConvertible {
-    /// The raw values are those of DTM.
-    public enum Operation: String, Codable, CaseIterable, Sendable {
-        case action, compensate
-        case `try`, confirm, cancel
-
-        /// The operation that must have taken effect before this one has anything to do; nil for `action` and `try`.
-        var origin: Operation? {
-            switch self {
-            case .action, .try: nil
-            case .compensate: .action
-            case .confirm, .cancel: .try
-            }
-        }
-    }
-
     /// For `transactionID` and for `branch`, in UTF-8: together they must fit an index entry of PostgreSQL.
     public static let maxIDBytes = 1_000
 
@@ -24,11 +9,11 @@ public struct BranchCall: Codable, Hashable, Sendable, CustomStringConvertible {
     public var transactionID: String
     /// The name of the step or branch. A call that needs two SQL transactions in one database takes two names.
     public var branch: String
-    public var operation: Operation
+    public var operation: SagaOperation
     /// As `SagaContext.fencingToken`; 0 if the caller has none. The barrier does not need it.
     public var fencingToken: Int64
 
-    public init(_ operation: Operation, transactionID: String, branch: String, fencingToken: Int64 = 0) {
+    public init(_ operation: SagaOperation, transactionID: String, branch: String, fencingToken: Int64 = 0) {
         self.transactionID = transactionID
         self.branch = branch
         self.operation = operation
@@ -36,8 +21,9 @@ public struct BranchCall: Codable, Hashable, Sendable, CustomStringConvertible {
     }
 
     /// The call that a step or a branch makes with its `context`.
-    public init(_ operation: Operation, _ context: SagaContext) {
-        self.init(operation, transactionID: context.sagaID, branch: context.step, fencingToken: context.fencingToken)
+    public init(_ context: SagaContext) {
+        self.init(
+            context.operation, transactionID: context.sagaID, branch: context.step, fencingToken: context.fencingToken)
     }
 
     public var description: String { "\(operation.rawValue) of \(transactionID)/\(branch)" }
@@ -50,6 +36,25 @@ public struct BranchCall: Codable, Hashable, Sendable, CustomStringConvertible {
                     .invalidCall,
                     "the \(name) must be 1 to \(Self.maxIDBytes) bytes without U+0000; it has \(id.utf8.count)")
             }
+        }
+    }
+}
+
+extension SagaOperation {
+    /// In the barrier's table and in calls of participants: DTM's names.
+    package var wireName: String { self == .compensation ? "compensate" : rawValue }
+
+    package init?(wireName: String) {
+        guard let operation = Self.allCases.first(where: { $0.wireName == wireName }) else { return nil }
+        self = operation
+    }
+
+    /// The operation that must have taken effect before this one has anything to do; nil for `action` and `try`.
+    var origin: SagaOperation? {
+        switch self {
+        case .action, .try: nil
+        case .compensation: .action
+        case .confirm, .cancel: .try
         }
     }
 }

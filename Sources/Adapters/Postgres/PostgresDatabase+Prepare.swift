@@ -1,0 +1,107 @@
+public import ApusSQL
+
+extension PostgresDatabase: PreparingDatabase {
+    /// PostgreSQL's `GIDSIZE`, without the terminator.
+    private static let maxNameBytes = 199
+
+    public func preparingIdentity() async throws -> String {
+        let row = try await endings.run { session in
+            try session.run(
+                """
+                SELECT current_setting('max_prepared_transactions'), concat(system_identifier, '/', oid)
+                FROM pg_control_system(), pg_database WHERE datname = current_database()
+                """
+            ).rows[0]
+        }
+        guard try row.decode(at: 0) != "0" else { throw turnedOff }
+        return try row.decode(at: 1)
+    }
+
+    /// It takes no turn, even with `writesTakeTurns`: in doubt, it would keep the lock of the whole schema.
+    public func prepare<T: Sendable>(
+        as name: String, _ body: @escaping @Sendable (any SQLConnection) throws -> T
+    ) async throws -> T {
+        let command = "PREPARE TRANSACTION \(try Self.literal(name))"
+        return try await pool.run { [turnedOff] session in
+            _ = try session.beginWriting(inTurn: false)
+            let value = try PostgresConnection.lend(session, to: body)
+            do {
+                try session.end(with: command)
+            } catch let error as SQLError {
+                // Run again, it might wait for its own locks.
+                if session.isBroken {
+                    throw SQLError(.outcomeUnknown, "the server went away while it prepared \(name)", cause: error)
+                }
+                switch (error.cause as? PostgresError)?.sqlState {
+                case "55000": throw turnedOff
+                case "53200": throw SQLError(.overloaded, "\(error.message); raise max_prepared_transactions")
+                default: throw error
+                }
+            }
+            return value
+        }
+    }
+
+    @discardableResult public func commitPrepared(_ name: String) async throws -> Bool {
+        try await end(with: "COMMIT PREPARED \(Self.literal(name))")
+    }
+
+    @discardableResult public func rollBackPrepared(_ name: String) async throws -> Bool {
+        try await end(with: "ROLLBACK PREPARED \(Self.literal(name))")
+    }
+
+    public func preparedTransactions(prefix: String) async throws -> [String] {
+        try await endings.run { session in
+            try session.run(
+                """
+                SELECT gid FROM pg_prepared_xacts WHERE database = current_database() AND starts_with(gid, \(prefix))
+                ORDER BY prepared
+                """
+            ).rows.map { try $0.decode(at: 0) }
+        }
+    }
+
+    private func end(with command: String) async throws -> Bool {
+        do {
+            try await endings.run { try $0.end(with: command) }
+            return true
+        } catch let error as SQLError {
+            switch (error.cause as? PostgresError)?.sqlState {
+            case "42704": return false
+            case "55000": throw SQLError(.busy, error.message, sql: command, cause: error.cause)
+            default: throw error
+            }
+        }
+    }
+
+    private var turnedOff: SQLError {
+        SQLError(
+            .cannotPrepare,
+            "\(address): max_prepared_transactions is 0; set it in postgresql.conf, to max_connections for example, and "
+                + "restart the server")
+    }
+
+    /// These commands take no parameters.
+    private static func literal(_ name: String) throws(SQLError) -> String {
+        let isPlain = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "_-.:".contains($0)) }
+        guard isPlain, (1...maxNameBytes).contains(name.utf8.count) else {
+            throw SQLError(
+                .misuse,
+                "the name of a prepared transaction must be 1 to \(maxNameBytes) ASCII letters, digits and _-.:")
+        }
+        return "'\(name)'"
+    }
+}
+
+extension PostgresSession {
+    /// Runs a command that ends a transaction, and is as little to be cancelled as a commit.
+    fileprivate func end(with command: String) throws {
+        // COMMIT PREPARED must be the first command of its pipeline, and an error here is not one of the command.
+        try roundTrip()
+        isCommitting = true
+        defer { isCommitting = false }
+        try queue(command: command)
+        try roundTrip()
+        isInTransaction = false
+    }
+}

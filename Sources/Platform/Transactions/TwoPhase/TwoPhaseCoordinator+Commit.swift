@@ -1,0 +1,162 @@
+import ApusChannels
+import ApusPrimitives
+import ApusResilience
+import ApusSQL
+import Logging
+import Metrics
+
+extension TwoPhaseCoordinator {
+    /// Between two attempts to write a decision whose answer was lost.
+    private static let decisionPause = Duration.milliseconds(100)
+
+    /// Errors after which `SQLDatabase` has certainly committed nothing.
+    private static let refusals: Set<SQLError.Code> = [
+        .unavailable, .busy, .overloaded, .conflict, .interrupted, .closed, .full, .readOnly, .permissionDenied,
+        .invalidStatement,
+    ]
+
+    /// Runs `body`, and commits all that it has prepared, or nothing.
+    ///
+    /// It returns when the decision is on disk and each database has committed. One that does not answer within `callTimeout`
+    /// is left to the recovery, and so are all if the task is cancelled then.
+    ///
+    /// - Parameter body: runs again after a rollback, as `Settings.retry` says, so it must have no other effects.
+    /// - Throws: what `body` throws, `CancellationError` or `SQLError`: `interrupted` after `Settings.timeout`, `cannotPrepare`.
+    ///   Nothing is committed then, except after `outcomeUnknown`: the log went away while it wrote the decision, and the
+    ///   recovery will commit all branches or none.
+    public func transaction<T: Sendable>(
+        _ body: @escaping @Sendable (TwoPhaseTransaction) async throws -> T
+    ) async throws -> T {
+        var number = 1
+        while true {
+            let id = try await begin()
+            do {
+                return try await attempt(id, body)
+            } catch let error as SQLError where [.busy, .conflict].contains(error.code) {
+                guard number < settings.retry.maxAttempts else { throw error }
+                // The two sides of a deadlock must not come back at the same moment; their IDs differ.
+                var random = SeededRandom(seed: UInt64(id.run.number) << 32 ^ UInt64(id.sequence))
+                try await time.sleep(for: settings.retry.delay(afterAttempt: number, using: &random))
+                number += 1
+            }
+        }
+    }
+
+    private func begin() async throws -> TwoPhaseID {
+        let run = try await currentRun()
+        return state.withLock { state in
+            state.lastSequence += 1
+            let id = TwoPhaseID(run: run, sequence: state.lastSequence)
+            state.active.insert(id)
+            return id
+        }
+    }
+
+    private func attempt<T: Sendable>(
+        _ id: TwoPhaseID, _ body: @escaping @Sendable (TwoPhaseTransaction) async throws -> T
+    ) async throws -> T {
+        let (transaction, start) = (TwoPhaseTransaction(id, over: participants), time.now())
+        var result: Result<T, any Error>
+        do {
+            result = .success(try await within(settings.timeout, "the transaction") { try await body(transaction) })
+        } catch {
+            result = .failure(error)
+        }
+        let (branches, failure) = transaction.close()
+        var fate = TwoPhaseStatus.Fate.rollBack
+        if case .success = result {
+            do {
+                if let failure { throw failure }
+                try await decide(branches, in: id.run)
+                fate = .commit
+            } catch {
+                if (error as? SQLError)?.code == .outcomeUnknown { fate = .undecided }
+                result = .failure(error)
+            }
+        }
+        await finish(branches, of: id, fate)
+        Timer(label: "apus_two_phase_duration_seconds", dimensions: [("outcome", fate.rawValue)])
+            .recordNanoseconds((time.now() - start).nanoseconds)
+        return try result.get()
+    }
+
+    /// Returns once the decision to commit is on disk. After any error but `outcomeUnknown` it never will be.
+    private func decide(_ branches: [TwoPhaseTransaction.Branch], in run: TwoPhaseRun) async throws {
+        let decisions = try branches.map { branch in
+            guard case .prepared(let identity) = branch.phase else {
+                throw SQLError(.misuse, "\(branch.participant.name): the body returned before its call of prepare")
+            }
+            return TwoPhaseLog.Decision(branch: branch.name, database: branch.participant.name, identity: identity)
+        }
+        guard !decisions.isEmpty else { return }
+        let isWritten: Bool
+        do {
+            isWritten = try await within(settings.timeout, "the log") { try await self.log.commit(decisions, in: run) }
+        } catch {
+            if error is CancellationError || (error as? SQLError).map({ Self.refusals.contains($0.code) }) == true {
+                throw error
+            }
+            return try await insist(on: decisions, in: run, after: error)
+        }
+        guard !isWritten else { return }
+        giveUp(run)
+        logger.warning(
+            "the run was struck out: it was too slow, or its owner runs twice", metadata: ["owner": "\(owner)"])
+        throw SQLError(.conflict, "the run of \(owner) was struck out before it could commit")
+    }
+
+    /// The first attempt may have been written, or may yet be, so this can only end in a commit or in doubt.
+    private func insist(on decisions: [TwoPhaseLog.Decision], in run: TwoPhaseRun, after error: any Error) async throws
+    {
+        let isWritten = try? await within(settings.timeout, "the log") {
+            while true {
+                if let isLive = try? await self.log.commit(decisions, in: run) {
+                    if isLive { return true }
+                    self.giveUp(run)
+                    // Without a row, a recovery may still have committed the branches and forgotten them.
+                    return try await !self.log.view(of: decisions.map(\.branch)).decided.isEmpty
+                }
+                try await self.time.sleep(for: Self.decisionPause)
+            }
+        }
+        guard isWritten != true else { return }
+        giveUp(run)
+        throw SQLError(
+            .outcomeUnknown, "the log went away while it wrote the decision; all databases will commit, or none",
+            cause: error)
+    }
+
+    /// The second phase.
+    private func finish(_ branches: [TwoPhaseTransaction.Branch], of id: TwoPhaseID, _ fate: TwoPhaseStatus.Fate) async
+    {
+        let left = await withTaskGroup(of: TwoPhaseTransaction.Branch?.self) { group in
+            for branch in branches { group.addTask { await self.isEnded(branch, fate) ? nil : branch } }
+            var left: [TwoPhaseTransaction.Branch] = []
+            for await case let branch? in group { left.append(branch) }
+            return left
+        }
+        state.withLock { _ = $0.active.remove(id) }
+        let now = time.now()
+        for branch in left {
+            branch.participant.doubts.withLock { $0.suspect(branch.name, fate, at: now) }
+            _ = branch.participant.news.trySend(())
+        }
+    }
+
+    private func isEnded(_ branch: TwoPhaseTransaction.Branch, _ fate: TwoPhaseStatus.Fate) async -> Bool {
+        switch branch.phase {
+        case .failed: return true
+        case .working, .unknown: return false
+        case .prepared:
+            guard fate != .undecided else { return false }
+            return (try? await end(branch.name, in: branch.participant, commits: fate == .commit)) != nil
+        }
+    }
+
+    /// - Returns: false if it had ended before.
+    func end(_ branch: String, in participant: TwoPhaseParticipant, commits: Bool) async throws -> Bool {
+        try await within(settings.callTimeout, participant.name) { [database = participant.database] in
+            commits ? try await database.commitPrepared(branch) : try await database.rollBackPrepared(branch)
+        }
+    }
+}

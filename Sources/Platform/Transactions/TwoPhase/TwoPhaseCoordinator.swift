@@ -1,0 +1,147 @@
+import ApusChannels
+import ApusPrimitives
+public import ApusResilience
+public import ApusSQL
+public import Logging
+public import ServiceLifecycle
+
+/// Commits a transaction in several databases, or in none: two-phase commit with presumed abort (Mohan, Lindsay and Obermarck,
+/// "Transaction Management in the R* Distributed Database Management System", 1986).
+///
+/// Each branch is prepared in its database, the decision to commit is written to the log, and then the branches are committed.
+/// `run` ends what a crash or a failure has left prepared, so it must run beside the callers of `transaction`.
+///
+/// Coordinators can share a log. A decision can only be written under a run that the log still knows, and recovery rolls back
+/// another's branch only after it has struck out that run. So no clock has a say in what is committed.
+public final class TwoPhaseCoordinator: Service {
+    public struct Settings: Sendable {
+        /// For the body of one attempt, and again for writing its decision.
+        public var timeout: Duration = .seconds(10)
+        /// For each call that ends a branch, and each call of the recovery.
+        public var callTimeout: Duration = .seconds(5)
+        /// For a transaction that waited too long for a lock, as in a deadlock across servers, or whose run was struck out.
+        public var retry = RetryPolicy(
+            maxAttempts: 5, baseDelay: .milliseconds(100), maxDelay: .seconds(2), jitter: .full)
+        /// How often each database is searched for branches in doubt.
+        public var recoveryInterval: Duration = .seconds(1)
+        /// How long an undecided branch of another owner is watched before it is rolled back. More than `timeout`, or
+        /// transactions that are only slow will have to run again.
+        public var takeOverAfter: Duration = .seconds(15)
+
+        public init() {}
+    }
+
+    /// For the database of the log; they have their own group. The other databases need no tables.
+    public static let migrations: [SQLMigration] = TwoPhaseLog.migrations
+
+    struct State {
+        /// Nil before the first one, and when the last was given up.
+        var run: TwoPhaseRun?
+        var lastSequence: Int64 = 0
+        /// Those that a call of `transaction` still looks after.
+        var active: Set<TwoPhaseID> = []
+    }
+
+    public let owner: String
+    let settings: Settings
+    let time: TimeSource
+    let logger: Logger
+    let log: TwoPhaseLog
+    /// Sorted by name.
+    let participants: [TwoPhaseParticipant]
+    let state = Locked(State())
+    private let registration = Semaphore(permits: 1)
+
+    /// Calls no database, so any of them may be away.
+    ///
+    /// - Parameters:
+    ///   - databases: by names that stay the same across restarts, and mean the same to all coordinators of the log.
+    ///   - log: SQLite or PostgreSQL, with `migrations` applied. It may be on the server of one of `databases`, but needs a pool
+    ///     of its own.
+    ///   - owner: the name of this instance, the same after each restart, which then ends the branches of the earlier run at
+    ///     once. Two processes with one name do no damage, but make each other's transactions fail.
+    /// - Throws: `SQLError`: `cannotPrepare` for an engine without prepared transactions; `misuse`.
+    public init(
+        databases: [String: any SQLDatabase], log: any SQLDatabase, owner: String, settings: Settings = Settings(),
+        time: TimeSource = .continuous, logger: Logger = Logger(label: "apus.two-phase")
+    ) throws {
+        let durations: KeyValuePairs = [
+            "timeout": settings.timeout, "callTimeout": settings.callTimeout,
+            "recoveryInterval": settings.recoveryInterval, "takeOverAfter": settings.takeOverAfter,
+        ]
+        if let bad = durations.first(where: { $0.value <= .zero }) {
+            throw SQLError(.misuse, "\(bad.key): must be positive")
+        }
+        guard !owner.isEmpty else { throw SQLError(.misuse, "owner: must not be empty") }
+        guard !databases.isEmpty else { throw SQLError(.misuse, "databases: must not be empty") }
+        participants = try databases.sorted { $0.key < $1.key }.map { name, database in
+            guard let preparing = database as? any PreparingDatabase else {
+                throw SQLError(
+                    .cannotPrepare,
+                    "\(name): \(type(of: database)) has no prepared transactions; use PostgreSQL, or a saga")
+            }
+            guard database as AnyObject !== log as AnyObject else {
+                throw SQLError(
+                    .misuse,
+                    "\(name) is also the log: open it a second time for that, or a decision may wait for a connection "
+                        + "behind the transactions that wait for its locks")
+            }
+            return TwoPhaseParticipant(name: name, database: preparing)
+        }
+        self.log = TwoPhaseLog(database: log)
+        (self.owner, self.settings, self.time, self.logger) = (owner, settings, time, logger)
+    }
+
+    /// Recovers each database by itself, until a graceful shutdown or until cancelled. Failures are shown by `status`, not thrown.
+    public func run() async throws {
+        await cancelWhenGracefulShutdown {
+            await withDiscardingTaskGroup { group in
+                for participant in self.participants { group.addTask { await self.keepRecovering(participant) } }
+            }
+        }
+    }
+
+    /// Begins one if there is none, which strikes out the owner's earlier run.
+    func currentRun() async throws -> TwoPhaseRun {
+        if let run = state.withLock({ $0.run }) { return run }
+        return try await within(settings.callTimeout, "the log") {
+            try await self.registration.withPermit {
+                if let run = self.state.withLock({ $0.run }) { return run }
+                let run = try await self.log.beginRun(of: self.owner)
+                self.state.withLock { $0.run = run }
+                return run
+            }
+        }
+    }
+
+    func giveUp(_ run: TwoPhaseRun) {
+        state.withLock { if $0.run == run { $0.run = nil } }
+    }
+
+    /// Cancels `body` after `limit`. Unlike `Deadline.run`, it reports what `body` did even then: a commit must not pass for a
+    /// timeout.
+    ///
+    /// - Throws: `SQLError.Code.interrupted` in place of the cancellation.
+    func within<T: Sendable>(
+        _ limit: Duration, _ subject: String, _ body: @escaping @Sendable () async throws -> T
+    ) async throws -> T {
+        let end = time.now() + limit
+        return try await withThrowingTaskGroup(of: T?.self) { [time] group in
+            group.addTask { try await body() }
+            group.addTask {
+                try? await time.sleep(until: end)
+                return nil
+            }
+            defer { group.cancelAll() }
+            do {
+                for try await result in group {
+                    if let result { return result }
+                    group.cancelAll()
+                }
+                throw CancellationError()
+            } catch is CancellationError where !Task.isCancelled && time.now() >= end {
+                throw SQLError(.interrupted, "\(subject) took more than \(limit)")
+            }
+        }
+    }
+}

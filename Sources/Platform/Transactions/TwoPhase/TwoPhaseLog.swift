@@ -1,0 +1,115 @@
+import ApusSQL
+
+/// The coordinators' runs and decisions. A decision is a row for each branch, so that each database can be recovered, and its
+/// rows forgotten, without the others. A branch without a row, of a run that is struck out, can never get one.
+struct TwoPhaseLog: Sendable {
+    /// A branch that is to be committed, or has been.
+    struct Decision: Sendable {
+        let branch: String
+        let database: String
+        /// As `PreparingDatabase.preparingIdentity`.
+        let identity: String
+    }
+
+    /// What the log says of some branches, at one moment.
+    struct View: Sendable {
+        var liveRuns: Set<Int64> = []
+        var decided: Set<String> = []
+    }
+
+    /// Rows that are read, and branches that are recovered, at a time.
+    static let batch = 1_000
+
+    // The reference and the unique run are a lock: on PostgreSQL, a decision holds its owner's row FOR KEY SHARE until it is
+    // visible, and a change of a unique column waits for that. Serializability alone would let a decision that has read its run
+    // commit after the run was struck out.
+    static let migrations = [
+        SQLMigration("1 log", group: "apus.two-phase") { connection in
+            let statements: [SQLQuery] = [
+                "CREATE TABLE apus_two_phase_log (id TEXT NOT NULL PRIMARY KEY, last_run BIGINT NOT NULL)",
+                "INSERT INTO apus_two_phase_log VALUES (\(String(UInt64.random(in: 0 ... .max), radix: 36)), 0)",
+                "CREATE TABLE apus_two_phase_runs (owner TEXT NOT NULL PRIMARY KEY, run BIGINT UNIQUE)",
+                """
+                CREATE TABLE apus_two_phase_decisions (
+                    branch TEXT NOT NULL PRIMARY KEY, database_name TEXT NOT NULL, database_identity TEXT NOT NULL,
+                    owner TEXT NOT NULL REFERENCES apus_two_phase_runs (owner))
+                """,
+            ]
+            for statement in statements { try connection.execute(statement) }
+        }
+    ]
+
+    let database: any SQLDatabase
+
+    /// Strikes out the owner's last run.
+    func beginRun(of owner: String) async throws -> TwoPhaseRun {
+        try await database.transaction { connection in
+            let row = try connection.queryOne(
+                "UPDATE apus_two_phase_log SET last_run = last_run + 1 RETURNING id, last_run")
+            guard let row else { throw SQLError(.corrupt, "apus_two_phase_log has lost its row") }
+            let run = TwoPhaseRun(logID: try row.decode(at: 0), number: try row.decode(at: 1))
+            try connection.execute(
+                """
+                INSERT INTO apus_two_phase_runs VALUES (\(owner), \(run.number))
+                ON CONFLICT (owner) DO UPDATE SET run = excluded.run
+                """)
+            return run
+        }
+    }
+
+    func strikeOut(run: Int64) async throws {
+        try await database.transaction { connection in
+            _ = try connection.execute("UPDATE apus_two_phase_runs SET run = NULL WHERE run = \(run)")
+        }
+    }
+
+    /// The point of no return. One statement, so that those of concurrent transactions share a commit. It may be repeated.
+    ///
+    /// - Parameter branches: at least one.
+    /// - Returns: false if `run` is struck out.
+    func commit(_ branches: [Decision], in run: TwoPhaseRun) async throws -> Bool {
+        let rows: [SQLQuery] = branches.map { "(\($0.branch), \($0.database), \($0.identity))" }
+        let values = rows.dropFirst().reduce(rows[0]) { "\($0), \($1)" }
+        let written = try await database.execute(
+            """
+            INSERT INTO apus_two_phase_decisions
+            SELECT column1, column2, column3, owner FROM (VALUES \(values)) AS branches, apus_two_phase_runs
+            WHERE run = \(run.number) ON CONFLICT (branch) DO UPDATE SET owner = excluded.owner
+            """)
+        return written > 0
+    }
+
+    func view(of branches: [String]) async throws -> View {
+        try await database.read { connection in
+            let runs = try connection.query("SELECT run FROM apus_two_phase_runs WHERE run IS NOT NULL")
+            let decided = try connection.query(
+                "SELECT branch FROM apus_two_phase_decisions WHERE branch IN (\(list: branches))")
+            return View(
+                liveRuns: Set(try runs.map { try $0.decode(at: 0) }),
+                decided: Set(try decided.map { try $0.decode(at: 0) }))
+        }
+    }
+
+    /// Up to `batch`.
+    func decisions(in name: String) async throws -> [Decision] {
+        try await decisions(where: "database_name = \(name)")
+    }
+
+    /// Up to `batch`.
+    func decisions(outside names: [String]) async throws -> [Decision] {
+        try await decisions(where: "database_name NOT IN (\(list: names))")
+    }
+
+    func forget(_ branches: [String]) async throws {
+        try await database.execute("DELETE FROM apus_two_phase_decisions WHERE branch IN (\(list: branches))")
+    }
+
+    private func decisions(where condition: SQLQuery) async throws -> [Decision] {
+        try await database.query(
+            """
+            SELECT branch, database_name, database_identity FROM apus_two_phase_decisions WHERE \(condition)
+            LIMIT \(Self.batch)
+            """
+        ).map { Decision(branch: try $0.decode(at: 0), database: try $0.decode(at: 1), identity: try $0.decode(at: 2)) }
+    }
+}

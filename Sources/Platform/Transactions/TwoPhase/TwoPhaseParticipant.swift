@@ -1,0 +1,29 @@
+import ApusChannels
+import ApusPrimitives
+import ApusSQL
+
+/// One database of a coordinator, and what is known to wait in it.
+final class TwoPhaseParticipant: Sendable {
+    let name: String
+    let database: any PreparingDatabase
+    let doubts = Locked(TwoPhaseDoubts())
+    /// That something was left for the recovery.
+    let news = Channel<Void>(capacity: 1)
+    private let knownIdentity = Locked<String?>(nil)
+
+    init(name: String, database: any PreparingDatabase) {
+        (self.name, self.database) = (name, database)
+    }
+
+    func identity() async throws -> String {
+        if let known = knownIdentity.withLock({ $0 }) { return known }
+        return try await askIdentity()
+    }
+
+    /// The address may have come to mean another database.
+    func askIdentity() async throws -> String {
+        let identity = try await database.preparingIdentity()
+        knownIdentity.withLock { $0 = identity }
+        return identity
+    }
+}

@@ -1,0 +1,130 @@
+import ApusPostgres
+import ApusPrimitives
+import ApusSQL
+import ApusTransactions
+import Foundation
+import TestSupport
+import Testing
+
+@Suite(.serialized) struct TwoPhaseFailureTests {
+    /// What four clients of two coordinators were told.
+    private struct Answers {
+        var last = 0
+        var committed: Set<Int> = []
+        var failed: Set<Int> = []
+    }
+
+    /// Runs transfers beside `harm`, and checks the books.
+    private func transfers(in bank: Bank, harm: (_ answers: Locked<Answers>) async throws -> Void) async throws {
+        let coordinators = try ["bank-1", "bank-2"].map { try bank.coordinator($0) { $0.takeOverAfter = .seconds(2) } }
+        let (answers, isOver) = (Locked(Answers()), Locked(false))
+        try await withThrowingTaskGroup { services in
+            for coordinator in coordinators { services.addTask { try await coordinator.run() } }
+            defer { services.cancelAll() }
+            try await withThrowingDiscardingTaskGroup { clients in
+                for coordinator in coordinators + coordinators {
+                    clients.addTask { while !isOver.withLock({ $0 }) { try await transfer(by: coordinator, answers) } }
+                }
+                defer { isOver.withLock { $0 = true } }
+                try await progress(of: answers)
+                try await harm(answers)
+                try await progress(of: answers)
+            }
+            try await eventually { try await bank.prepared() == 0 }
+            try await eventually { try await bank.log.query("SELECT branch FROM apus_two_phase_decisions").isEmpty }
+        }
+        let (books, told) = (try await bank.transfers(), answers.withLock { $0 })
+        #expect(books[0] == books[1] && Set(books[0]).count == books[0].count)
+        #expect(told.committed.isSubset(of: books[0]) && told.failed.isDisjoint(with: books[0]))
+    }
+
+    private func transfer(by coordinator: TwoPhaseCoordinator, _ answers: Locked<Answers>) async throws {
+        let id = answers.withLock {
+            $0.last += 1
+            return $0.last
+        }
+        let error = try await failure { try await coordinator.transfer(id, account: id % 10) }
+        answers.withLock {
+            if error == nil { $0.committed.insert(id) } else if error?.code != .outcomeUnknown { $0.failed.insert(id) }
+        }
+    }
+
+    private func progress(of answers: Locked<Answers>) async throws {
+        let before = answers.withLock { $0.committed.count }
+        try await eventually { answers.withLock { $0.committed.count } > before + 10 }
+    }
+
+    @Test func `kills, restarts and cut connections of databases and log leave no half transaction`() async throws {
+        let servers = [try await PostgresServer(Bank.preparing), try await PostgresServer(Bank.preparing)]
+        let bank = try await Bank([servers[0].url(), servers[1].url(), servers[0].url()])
+        try await transfers(in: bank) { answers in
+            for _ in 0..<Search.count(1, of: 15) {
+                for server in servers {
+                    try await server.sql(
+                        """
+                        SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+                        WHERE client_port > 0 AND pid <> pg_backend_pid()
+                        """)
+                    for end in [server.kill, server.stop] {
+                        try await progress(of: answers)
+                        try await end()
+                        try await server.start()
+                    }
+                }
+            }
+        }
+    }
+
+    @Test(arguments: [1, 2])
+    func `a full disk of a database or the log leaves no half transaction`(place: Int) async throws {
+        let (mounts, disk) = (try await Namespace(.mount), try TemporaryDirectory())
+        defer { withExtendedLifetime(disk) {} }
+        try await mounts.run("mount -t tmpfs -o size=96m,mode=777 tmpfs \(disk.path)")
+        let server = try await PostgresServer(
+            Bank.preparing + ["restart_after_crash = off"], in: mounts, disk: disk.path)
+        var urls = try await Bank.servers.map { $0.url() }
+        urls.insert(server.url(), at: place)
+        try await transfers(in: Bank(urls)) { answers in
+            let before = answers.withLock { $0.failed.count }
+            try await server.run("head -c 96m /dev/zero > ../ballast || :")
+            // The next segment of its own log finds no room.
+            _ = try? await server.sql("SELECT pg_switch_wal()")
+            try await eventually { answers.withLock { $0.failed.count } > before }
+            try await server.run("rm ../ballast")
+            try await server.stop()
+            try await server.start()
+        }
+    }
+
+    @Test func `a database that is away holds up only its own, and what waits is shown`() async throws {
+        let (west, urls) = (try await PostgresServer(Bank.preparing), try await Bank.servers.map { $0.url() })
+        let (bank, other) = (try await Bank([urls[0], west.url()]), try await Bank())
+        let coordinator = try bank.coordinator(more: ["north": other.west])
+        try await coordinator.running {
+            try await coordinator.transfer(1) { try await west.kill() }
+            try await eventually { coordinator.status[2].failure != nil }
+            #expect(coordinator.status.map { $0.waiting.map(\.fate) } == [[], [], [.commit]])
+            let refused = try await failure { try await coordinator.transfer(2) }
+            #expect(refused?.code == .unavailable && refused?.message.hasPrefix("west: ") == true)
+            try await coordinator.transaction { transaction in
+                for name in ["east", "north"] { try await transaction.book(3, on: name) }
+            }
+            try await west.start()
+            try await eventually { coordinator.status.allSatisfy { $0.failure == nil && $0.waiting.isEmpty } }
+        }
+        #expect(try await bank.transfers() == [[1, 3], [1]])
+    }
+
+    @Test func `a database that hangs delays a commit by no more than the call's timeout`() async throws {
+        let (west, east) = (try await PostgresServer(Bank.preparing), try await Bank.servers[0])
+        let bank = try await Bank([east.url(), west.url()])
+        let coordinator = try bank.coordinator { $0.callTimeout = .seconds(2) }
+        let processes = "$(head -1 postmaster.pid) $(pgrep -P $(head -1 postmaster.pid))"
+        try await eventually { await coordinator.recover().allSatisfy { $0.failure == nil } }
+        try await coordinator.transfer(1) { try await west.run("kill -STOP \(processes) || :") }
+        let waiting = coordinator.status[1].waiting
+        try await west.run("kill -CONT \(processes) || :")
+        #expect(waiting.map(\.fate) == [.commit])
+        try await coordinator.running { try await eventually { try await bank.transfers() == [[1], [1]] } }
+    }
+}

@@ -1,0 +1,126 @@
+import ApusPostgres
+import ApusPrimitives
+import ApusSQL
+import TestSupport
+import Testing
+
+@testable import ApusTransactions
+
+@Suite(.serialized) struct TwoPhaseRecoveryTests {
+    /// Leaves what a coordinator leaves that dies before the second phase.
+    private func crash(in bank: Bank, transfer: Int, isDecided: Bool) async throws {
+        let log = TwoPhaseLog(database: bank.log)
+        let id = TwoPhaseID(run: try await log.beginRun(of: "bank-1"), sequence: 1)
+        var decisions: [TwoPhaseLog.Decision] = []
+        for (name, database) in [("east", bank.east), ("west", bank.west)] {
+            let branch = id.branch(decisions.count)
+            try await database.prepare(as: branch) { _ = try $0.execute("INSERT INTO transfers VALUES (\(transfer))") }
+            decisions.append(.init(branch: branch, database: name, identity: try await database.preparingIdentity()))
+        }
+        if isDecided { #expect(try await log.commit(decisions, in: id.run)) }
+    }
+
+    @Test func `a restart ends its own branches at once, and nobody else's`() async throws {
+        let (bank, other) = (try await Bank(), try await Bank())
+        try await crash(in: bank, transfer: 1, isDecided: true)
+        try await crash(in: bank, transfer: 2, isDecided: false)
+        try await crash(in: other, transfer: 3, isDecided: false)
+        try await bank.east.prepare(as: "by-hand") { _ in }
+        let status = try await bank.coordinator().recover()
+        #expect(status.allSatisfy { $0.failure == nil && $0.waiting.isEmpty })
+        #expect(try await bank.transfers() == [[1], [1]])
+        #expect(try await [bank.prepared(), other.prepared()] == [0, 2])
+        #expect(try await bank.east.rollBackPrepared("by-hand"))
+        try await other.coordinator().recover()
+    }
+
+    @Test func `another owner shows an undecided branch, and takes it over after a while`() async throws {
+        let (bank, time) = (try await Bank(), ManualTime())
+        try await crash(in: bank, transfer: 1, isDecided: false)
+        let heir = try TwoPhaseCoordinator(
+            databases: ["east": bank.east, "west": bank.west], log: bank.log, owner: "bank-2", time: time.source,
+            logger: .silent)
+        await heir.recover()
+        time.advance(by: .seconds(14))
+        let waiting = await heir.recover().flatMap(\.waiting)
+        #expect(waiting.map(\.fate) == [.undecided, .undecided] && waiting.allSatisfy { $0.age == .seconds(14) })
+        time.advance(by: .seconds(1))
+        #expect(await heir.recover().flatMap(\.waiting).isEmpty)
+        #expect(try await bank.prepared() == 0)
+    }
+
+    @Test func `a live coordinator whose branches were rolled back runs the transaction again`() async throws {
+        let bank = try await Bank()
+        let hasty = try bank.coordinator("bank-2") { $0.takeOverAfter = .nanoseconds(1) }
+        let attempts = Locked(0)
+        try await bank.coordinator().transfer(1) {
+            attempts.withLock { $0 += 1 }
+            guard attempts.withLock({ $0 == 1 }) else { return }
+            try await eventually {
+                await hasty.recover()
+                return try await bank.prepared() == 0
+            }
+        }
+        #expect(attempts.withLock { $0 } == 2)
+        #expect(try await bank.transfers() == [[1], [1]])
+    }
+
+    /// A trigger holds the decision before its row lock, or before its commit.
+    @Test(arguments: [("TRIGGER hold BEFORE", "", 2), ("CONSTRAINT TRIGGER hold AFTER", "INITIALLY DEFERRED", 1)])
+    func `a decision under way in PostgreSQL and a take-over agree`(trigger: String, mode: String, runs: Int)
+        async throws
+    {
+        let urls = try await Bank.servers.map { $0.url() }
+        let bank = try await Bank(urls + [urls[0]]) { $0.busyTimeout = .seconds(600) }
+        try await bank.log.transaction { connection in
+            for statement in [
+                """
+                CREATE FUNCTION hold() RETURNS trigger LANGUAGE plpgsql AS
+                'BEGIN PERFORM pg_advisory_xact_lock(29); RETURN NEW; END'
+                """,
+                "CREATE \(trigger) INSERT ON apus_two_phase_decisions \(mode) FOR EACH ROW EXECUTE FUNCTION hold()",
+            ] { try connection.execute(SQLQuery(unchecked: statement)) }
+        }
+        @Sendable func blocked() async throws -> Int {
+            try await bank.east.query("SELECT FROM pg_locks WHERE NOT granted").count
+        }
+        let hasty = try bank.coordinator("bank-2") { $0.takeOverAfter = .nanoseconds(1) }
+        await hasty.recover()
+        try await bank.east.prepare(as: "hold") { _ = try $0.query("SELECT pg_advisory_xact_lock(29)") }
+        let attempts = Locked(0)
+        async let transfer: Void = bank.coordinator().transfer(1) { attempts.withLock { $0 += 1 } }
+        try await eventually { try await blocked() == 1 }
+        try await hasty.running {
+            try await eventually { try await blocked() > 1 ? true : try await bank.prepared() == 0 }
+        }
+        try await bank.east.rollBackPrepared("hold")
+        try await transfer
+        #expect(try await bank.transfers() == [[1], [1]])
+        #expect(attempts.withLock { $0 } >= runs)
+    }
+
+    @Test func `a name that means another database loses no decision`() async throws {
+        let bank = try await Bank()
+        try await crash(in: bank, transfer: 1, isDecided: true)
+        let confused = try TwoPhaseCoordinator(
+            databases: ["west": bank.east], log: bank.log, owner: "bank-1", logger: .silent)
+        let status = await confused.recover()
+        #expect(status[0].failure?.contains("must mean the same") == true && status[0].waiting.map(\.fate) == [.commit])
+        #expect(try await confused.decisionsElsewhere().mapValues(\.count) == ["east": 1])
+        try await bank.coordinator().recover()
+        #expect(try await bank.transfers() == [[1], [1]])
+    }
+
+    @Test func `more decisions than one batch are all forgotten`() async throws {
+        let bank = try await Bank()
+        let coordinator = try bank.coordinator { $0.recoveryInterval = .seconds(3_600) }
+        let (run, identity) = (try await coordinator.currentRun(), try await bank.east.preparingIdentity())
+        for sequence in 0...TwoPhaseLog.batch {
+            let branch = TwoPhaseID(run: run, sequence: Int64(sequence)).branch(0)
+            _ = try await coordinator.log.commit([.init(branch: branch, database: "east", identity: identity)], in: run)
+        }
+        try await coordinator.running {
+            try await eventually { try await coordinator.log.decisions(in: "east").isEmpty }
+        }
+    }
+}
