@@ -366,7 +366,7 @@ house.tests(
     support: ["TestSupport"],
     using: [.lifecycle, .logging, .nioCore, .nioPosix])
 house.tests(
-    "Transactions", on: ["Primitives", "Resilience", "SQL", "Transactions"], support: ["TestSupport"],
+    "Transactions", on: ["Primitives", "Resilience", "SQL", "Transactions", "Postgres"], support: ["TestSupport"],
     using: [.lifecycle, .logging])
 house.tests("Barrier", on: ["Primitives", "SQL", "Transactions", "Postgres"], support: ["TestSupport"])
 house.tests(

@@ -77,8 +77,7 @@ import Testing
                 return (
                     "s\(index)",
                     SagaMachine.Plan(
-                        hasCompensation: step.hasCompensation, retry: retry, compensationRetry: .untilCompensated,
-                        overdueAfter: .seconds(1_000_000))
+                        hasCompensation: step.hasCompensation, retry: retry, compensationRetry: .untilCompensated)
                 )
             })
         let new = SagaRecord(
@@ -94,7 +93,7 @@ import Testing
         var events = 0
         // Each turn of this loop is one claim; a crash, a wait or a stop ends it.
         while !disk.phase.isFinal {
-            var machine = SagaMachine(record: disk, plans: plans)
+            var machine = SagaMachine(record: disk, plans: plans, overdueAfter: .seconds(1_000_000))
             // An attempt that is put off is none.
             let isPostponed = !machine.dueSteps(at: now).isEmpty && Int.random(in: 0..<4, using: &random) == 0
             let beginning: SagaMachine.Event = .claimed(postponed: isPostponed ? [disk.openSteps[0]: .seconds(1)] : [:])

@@ -74,7 +74,7 @@ extension SagaCoordinator {
 
     /// Nil unless a saga with these steps is registered.
     private func begin(_ record: SagaRecord, fixedState: (any Sendable)?) -> ClaimedSaga? {
-        var machine = SagaMachine(record: record, plans: definitions.withLock { $0[record.name]?.plans } ?? [:])
+        var machine = machine(for: record, plans: definitions.withLock { $0[record.name]?.plans } ?? [:])
         var random = SystemRandomNumberGenerator()
         guard case .save(let revision, .kept) = machine.step(.claimed(), at: wallClock(), using: &random).first else {
             return nil

@@ -56,6 +56,7 @@ public final class SagaCoordinator: Service {
     let observers = Locked<[Observer]>([])
     let active: Locked<ActiveSagas>
     let budgets: SagaBudgets
+    private let overdueAfter: Locked<Duration>
 
     struct Observer {
         var ended: (@Sendable (SagaStatus) -> Void)?
@@ -78,6 +79,7 @@ public final class SagaCoordinator: Service {
         self.settings = settings
         active = Locked(ActiveSagas(limit: settings.maxConcurrent))
         budgets = SagaBudgets(settings.retryBudget)
+        overdueAfter = Locked(settings.overdueAfter)
         self.time = time
         self.wallClock = wallClock
         self.logger = logger
@@ -94,7 +96,7 @@ public final class SagaCoordinator: Service {
     /// Registers `saga`. Call it before `run`, on every coordinator of the database: a stored saga that is not
     /// registered is shown as `stuck`, and waits for a coordinator that has it.
     public func register<State>(_ saga: Saga<State>) {
-        let definition = SagaDefinition(saga, overdueAfter: settings.overdueAfter)
+        let definition = SagaDefinition(saga)
         definitions.withLock { definitions in
             precondition(definitions[saga.name] == nil, "the saga \(saga.name) is already registered")
             definitions[saga.name] = definition
@@ -115,6 +117,15 @@ public final class SagaCoordinator: Service {
     public func update(maxConcurrent: Int) {
         active.withLock { $0.limit = maxConcurrent }
         wake()
+    }
+
+    /// Replaces `Settings.overdueAfter` at run time.
+    public func update(overdueAfter: Duration) {
+        self.overdueAfter.withLock { $0 = overdueAfter }
+    }
+
+    func machine(for record: SagaRecord, plans: [String: SagaMachine.Plan]) -> SagaMachine {
+        SagaMachine(record: record, plans: plans, overdueAfter: overdueAfter.withLock { $0 })
     }
 
     /// Whether a new saga would have to queue here.

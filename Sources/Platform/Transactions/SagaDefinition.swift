@@ -19,13 +19,13 @@ struct SagaDefinition: Sendable {
         @Sendable (_ step: String, inout Held, SagaContext, TimeSource) async throws(CancellationError) ->
             SagaMachine.Outcome
 
-    init<State>(_ saga: Saga<State>, overdueAfter: Duration) {
+    init<State>(_ saga: Saga<State>) {
         name = saga.name
         let byName = Dictionary(uniqueKeysWithValues: saga.stages.joined().map { ($0.name, $0) })
         plans = byName.mapValues { step in
             SagaMachine.Plan(
                 hasCompensation: step.compensation != nil, retry: step.retry,
-                compensationRetry: step.compensationRetry, deadline: step.deadline, overdueAfter: overdueAfter)
+                compensationRetry: step.compensationRetry, deadline: step.deadline)
         }
         branches = byName.compactMapValues(\.branch)
         attempt = { name, held, context, time throws(CancellationError) in

@@ -43,7 +43,7 @@ struct SagaExecution: Sendable {
     }
 
     private func drive(_ group: inout ThrowingTaskGroup<Report, any Error>) async throws -> Bool {
-        var machine = saga.begun?.machine ?? SagaMachine(record: saga.record, plans: definition.plans)
+        var machine = saga.begun?.machine ?? coordinator.machine(for: saga.record, plans: definition.plans)
         var (fixedState, wakes, random) = (saga.begun?.fixedState, Set<Int64>(), SystemRandomNumberGenerator())
         var now = coordinator.wallClock()
         var event: SagaMachine.Event =

@@ -13,7 +13,6 @@ struct SagaMachine: Sendable {
         let compensationRetry: RetryPolicy
         /// Counted from the first attempt of the action; no attempt is scheduled later.
         var deadline: Duration?
-        var overdueAfter = Duration.seconds(60)
     }
 
     /// One attempt at a step or at its compensation.
@@ -90,6 +89,7 @@ struct SagaMachine: Sendable {
 
     private(set) var record: SagaRecord
     private let plans: [String: Plan]
+    private let overdueAfter: Duration
     private var stage = Stage.idle
     private var running: [Work] = []
     /// What finished during a save, which must write the record as it was.
@@ -97,7 +97,8 @@ struct SagaMachine: Sendable {
     private var isStopping = false
     private var counter = 0
 
-    init(record: SagaRecord, plans: [String: Plan]) {
+    init(record: SagaRecord, plans: [String: Plan], overdueAfter: Duration = .seconds(60)) {
+        self.overdueAfter = overdueAfter
         self.record = record
         self.plans = plans
     }
@@ -230,7 +231,7 @@ struct SagaMachine: Sendable {
 
     private mutating func becomesOverdue(_ index: Int, at now: Int64) -> Bool {
         guard record.steps[index].overdueAt == nil, let since = record.steps[index].mustEndSince,
-            let plan = plans[record.steps[index].name], now - since >= plan.overdueAfter.wholeMilliseconds
+            now - since >= overdueAfter.wholeMilliseconds
         else { return false }
         record.steps[index].overdueAt = now
         return true

@@ -1,0 +1,136 @@
+import ApusResilience
+
+@testable import ApusTransactions
+
+/// A participant behind a barrier, and its books.
+final class SimulatedBranch {
+    let name: String
+    let stage: Int
+    let isTCC: Bool
+    /// Its compensation, confirm and cancel fail until somebody does them by hand.
+    let cannotEnd: Bool
+    /// Its step adds one to a property of the state that others change too.
+    let counts: Bool
+    private var refusals: Int
+    private var last: SagaOperation?
+    private(set) var done = 0
+    private(set) var undone = 0
+    private(set) var confirmed = 0
+
+    init(name: String, stage: Int, isTCC: Bool, refusals: Int, cannotEnd: Bool, counts: Bool) {
+        (self.name, self.stage, self.isTCC) = (name, stage, isTCC)
+        (self.refusals, self.cannotEnd, self.counts) = (refusals, cannotEnd, counts)
+    }
+
+    /// One transaction.
+    ///
+    /// - Returns: false for a refusal, which leaves no trace.
+    func take(_ operation: SagaOperation, bug: SagaSimulation.Bug?) -> Bool {
+        let isOpen = last == .action || last == .try
+        switch operation {
+        case .action, .try:
+            if last == .confirm || isOpen && bug != .takeDoubledCalls { return true }
+            if last != nil, !isOpen, bug != .takeLateCalls { return false }
+            refusals -= 1
+            guard refusals < 0 else { return false }
+            done += 1
+        case .compensation, .cancel:
+            if isOpen || last == .confirm || last == nil && bug == .takeEmptyUndo { undone += 1 }
+        case .confirm:
+            if last != .confirm { confirmed += 1 }
+        }
+        last = operation
+        return true
+    }
+}
+
+extension SagaSimulation {
+    func branch(of step: SagaStepRecord) -> SimulatedBranch {
+        branches.first { step.name.hasPrefix($0.name) } ?? branches[0]
+    }
+
+    func check(_ holds: Bool, _ wrong: @autoclosure () -> String) {
+        if !holds { wrongs.append(wrong()) }
+    }
+
+    func attempt(_ work: SagaMachine.Work, of execution: Execution) {
+        let step = execution.machine.record.steps[work.index]
+        func finish(_ outcome: SagaMachine.Outcome) { tell(execution, .finished(ticket: work.ticket, outcome)) }
+        if step.role == .timer || step.role == .signal {
+            let left =
+                step.role == .timer ? (step.startedAt ?? 0) + 2_000 - clock(execution.node) : hasSignal ? 0 : 1 << 30
+            return after(1...100) {
+                finish(left > 0 ? .waits(reason: "waits", pause: .milliseconds(left)) : .succeeded(state: work.state))
+            }
+        }
+        let branch = branch(of: step)
+        let isConfirm = step.name.hasSuffix("/confirm")
+        let operation = isConfirm ? .confirm : step.operation(isCompensation: work.isCompensation)
+        checkCall(operation, of: branch, at: work.index, by: execution)
+        after(1_000...1_000) { finish(.failed(message: "timeout", decision: .retry)) }
+        transmit {
+            let isFirst = operation == .action || operation == .try
+            // The participant crashes before its commit, or after it.
+            guard isFirst || !branch.cannotEnd, !self.crashes() else { return }
+            let isTaken = branch.take(operation, bug: self.bug)
+            guard !self.crashes() else { return }
+            self.transmit {
+                guard isTaken else { return finish(.aborted(reason: "no", isFinal: self.bug == .noCancelAfterRefusal)) }
+                finish(.succeeded(state: isFirst ? self.changed(work.state, by: branch) : work.state))
+            }
+        }
+    }
+
+    /// Loses, doubles and delays, and so reorders.
+    private func transmit(_ deliver: @escaping () -> Void) {
+        guard !isFault() else { return }
+        for _ in 0..<(isFault() ? 2 : 1) { after(isFault() ? 1...8_000 : 1...50, deliver) }
+    }
+
+    private func changed(_ json: [UInt8], by branch: SimulatedBranch) -> [UInt8] {
+        var state: [String: Int] = (try? SagaState.decode(json)) ?? [:]
+        state[branch.name] = 1
+        if branch.counts { state["count", default: 0] += 1 }
+        return (try? SagaState.encode(state)) ?? []
+    }
+
+    private func checkCall(
+        _ operation: SagaOperation, of branch: SimulatedBranch, at index: Int, by execution: Execution
+    ) {
+        sent.insert(operation)
+        check(
+            !sent.contains(.confirm) || sent.isDisjoint(with: [.cancel, .compensation]),
+            "one step was confirmed, and one undone")
+        if isClaimed, execution.token == token {
+            let isUndo = operation == .cancel || operation == .compensation
+            check(
+                disk.steps[index].phase == (isUndo ? .compensating : .running) && disk.steps[index].retryAt == nil,
+                "the \(operation) of \(branch.name) began before it was on disk")
+        }
+        switch operation {
+        case .action, .try:
+            check(branches.allSatisfy { $0.stage >= branch.stage || $0.done > 0 }, "\(branch.name) began too early")
+        case .confirm:
+            check(branches.allSatisfy { $0.done > 0 }, "\(branch.name) was confirmed too early")
+        case .compensation:
+            check(
+                branches.allSatisfy { $0.stage <= branch.stage || $0.done == $0.undone },
+                "\(branch.name) was compensated before a later step")
+        case .cancel: break
+        }
+    }
+
+    /// When the last late message has arrived.
+    func audit() -> [String] {
+        guard disk.phase.isFinal else { return ["it never ended: \(disk.steps)"] }
+        let state: [String: Int] = (try? SagaState.decode(disk.state)) ?? [:]
+        for branch in branches {
+            let books = [branch.done, branch.undone, branch.confirmed]
+            let right = disk.phase == .succeeded ? [[1, 0, branch.isTCC ? 1 : 0]] : [[0, 0, 0], [1, 1, 0]]
+            check(right.contains(books), "\(disk.phase), but \(branch.name) was done, undone, confirmed \(books) times")
+            check(disk.phase != .succeeded || state[branch.name] == 1, "the change of \(branch.name) is lost")
+        }
+        check(disk.phase != .succeeded || state["count"] ?? 0 == branches.count(where: \.counts), "a count is lost")
+        return wrongs
+    }
+}
