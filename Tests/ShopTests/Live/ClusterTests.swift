@@ -50,7 +50,9 @@ extension LiveTests {
 
         /// The same with servers that are there already; and nothing is left when the starter itself is killed.
         @Test(.timeLimit(.minutes(5)))
-        func `it runs on etcd and PostgreSQL`() async throws {
+        func `it runs on etcd and PostgreSQL, and a sale outlasts the death of orders, stock and database`()
+            async throws
+        {
             let etcd = try await EtcdServer(.etcd(), count: 3)
             let server = try await PostgresServer()
             let cluster = try await LiveCluster(arguments: [
@@ -67,14 +69,40 @@ extension LiveTests {
                 }
                 try await server.kill()
                 try await server.start()
-                for member in ["order-1", "payment-2", "gateway-1"] {
+                for member in ["payment-2", "gateway-1"] {
                     try await record.waitForAnswers(10)
                     try await cluster.kill(member)
                 }
+                try await Self.killDuringSale(cluster, server, record)
             }
             _ = try await cluster.end(SIGKILL)
             try await checkEnd(of: cluster, "--database", server.url())
             try await server.stop()
+        }
+
+        /// While a few pieces are fought over, an order service and an inventory die together, and then PostgreSQL.
+        private static func killDuringSale(_ cluster: LiveCluster, _ server: PostgresServer, _ record: Record)
+            async throws
+        {
+            let page = try #require(cluster.url(of: "dashboard-1"))
+            for round in 0..<Search.count(1, of: 6) {
+                _ = try await Customer.untilAnswered {
+                    try await Customer.call(
+                        .shared, .PUT, "\(page)/internal/stock/first-light-print", body: ["available": 3])
+                }
+                // Stock is between its try and its end.
+                try await eventually {
+                    try await server.sql(
+                        "SELECT COUNT(*) FROM shop_inventory.reservations WHERE state = 'held' AND expires_at IS NULL")
+                        != "0"
+                }
+                async let order: Void = cluster.kill("order-\(1 + round % 2)")
+                async let inventory: Void = cluster.kill("inventory-\(1 + round / 2 % 2)")
+                try await server.kill()
+                try await server.start()
+                _ = try await (order, inventory)
+                try await record.waitForAnswers(10)
+            }
         }
 
         /// Customers at both gateways order while `body` runs; then what they were promised is checked.

@@ -17,6 +17,7 @@ enum DashboardHost {
         // It is built after the services of this process.
         return platform.host(services: platform.configsOfOthers() + [source.brokers as any Service]) { router in
             settings.add(to: router)
+            OverdueRoutes(client: platform.client).add(to: router)
             router.get("/") { _, _ in response(page.html(DashboardView(await snapshots.value))) }
             router.get("/sale") { _, _ in response(await salePages.value) }
             router.get("/internal/sale") { _, _ in try Response.json(await SaleStatus(asking: platform.client)) }

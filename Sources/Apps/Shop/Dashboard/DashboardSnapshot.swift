@@ -49,6 +49,29 @@ struct DashboardSnapshot: Sendable {
 
 /// An order as `GET /internal/orders/recent` tells it: no customer, no card.
 struct RecentOrder: Codable, Sendable {
+    /// About a step that is overdue, or that an operator has seen to.
+    struct Note: Codable, Sendable {
+        let step: String
+        let overdueSince: String?
+        /// What its last attempt said.
+        let error: String?
+        let byHand: ByHand?
+
+        enum CodingKeys: String, CodingKey {
+            case step, error
+            case overdueSince = "overdue_since"
+            case byHand = "by_hand"
+        }
+    }
+
+    struct ByHand: Codable, Sendable {
+        /// `retried` or `resolved`.
+        let kind: String
+        let by: String
+        let reason: String
+        let at: String
+    }
+
     let id: String
     let status: String
     let reason: String?
@@ -57,9 +80,10 @@ struct RecentOrder: Codable, Sendable {
     let lines: [OrderLine]
     let createdAt: Int64
     let steps: [OrderStep]
+    var notes: [Note]?
 
     enum CodingKeys: String, CodingKey {
-        case id, status, reason, total, currency, lines, steps
+        case id, status, reason, total, currency, lines, steps, notes
         case createdAt = "created_at_ms"
     }
 }

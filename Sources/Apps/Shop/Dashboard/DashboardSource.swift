@@ -44,7 +44,7 @@ struct DashboardSource: Sendable {
         }
     }
 
-    /// The latest orders; while the order service is unavailable, the last known ones.
+    /// The overdue orders, then the latest; while the order service is unavailable, the last known ones.
     private func orders() async -> DashboardSnapshot.Orders {
         do {
             let orders = try await policy.run(
@@ -54,7 +54,9 @@ struct DashboardSource: Sendable {
                     return last
                 }
             ) { _ in
-                let orders = try await client.call(OrderRPC.recent, Self.orderCount, of: .order).orders
+                let overdue = try await client.call(OrderRPC.overdue, Self.orderCount, of: .order).orders
+                let recent = try await client.call(OrderRPC.recent, Self.orderCount, of: .order).orders
+                let orders = overdue + recent.filter { order in !overdue.contains { $0.id == order.id } }
                 lastOrders.withLock { $0 = orders }
                 return orders
             }

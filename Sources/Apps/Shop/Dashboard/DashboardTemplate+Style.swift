@@ -56,7 +56,7 @@ extension DashboardTemplate {
         .steps .compensating, .steps .compensated { border-color: var(--warn); background: var(--warnfill);
           color: var(--warn); }
         .steps .failed { border-color: var(--bad); background: var(--badfill); color: var(--bad); }
-        .reason { margin-top: .4rem; font-size: .9rem; color: var(--bad); }
+        .reason { margin-top: .4rem; font-size: .9rem; color: var(--bad); overflow-wrap: anywhere; }
         @media (max-width: 34rem) { .steps { grid-template-columns: repeat(2, 1fr); } .head .total { margin-left: 0; } }
         """
 }

@@ -92,6 +92,7 @@ enum DashboardTemplate {
         {{/steps}}
         </ol>
         {{#reason}}<p class="reason">{{.}}</p>{{/reason}}
+        {{#notes}}<p class="reason">{{.}}</p>{{/notes}}
         </li>
         {{/orders}}
         </ol>

@@ -20,7 +20,9 @@ extension DashboardView {
         queues = Queue.all(of: snapshot.messages)
         self.orders = orders.map { Order($0, now: snapshot.takenAt) }
         let pending = orders.count { $0.status == "pending" }
-        ordersSummary = orders.isEmpty ? "" : "\(pending) of the last \(orders.count) orders pending"
+        let overdue = orders.count { $0.notes?.contains { $0.overdueSince != nil } == true }
+        let alert = overdue > 0 ? ", \(overdue) overdue" : ""
+        ordersSummary = orders.isEmpty ? "" : "\(pending) of the last \(orders.count) orders pending\(alert)"
         ordersProblem = snapshot.orders.problem.map { why in
             let old = snapshot.orders.list == nil ? "" : ". Showing the last known orders"
             return "The order service is not responding: \(why)\(old)"
@@ -51,6 +53,11 @@ extension DashboardView.Order {
         age = Self.age(milliseconds: now - order.createdAt)
         lines = order.lines.map { "\($0.quantity) × \($0.name)" }.joined(separator: ", ")
         steps = order.steps.map(DashboardView.Step.init)
+        notes = (order.notes ?? []).flatMap { note in
+            let overdue = note.overdueSince.map { "\(note.step) is overdue since \($0), and needs an operator" }
+            let byHand = note.byHand.map { "\(note.step) was \($0.kind) by hand at \($0.at) by \($0.by): \($0.reason)" }
+            return [overdue, byHand].compactMap(\.self)
+        }
     }
 
     static func age(milliseconds: Int64) -> String {

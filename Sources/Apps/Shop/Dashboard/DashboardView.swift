@@ -38,6 +38,7 @@ struct DashboardView: Sendable {
         let lines: String
         let reason: String?
         let steps: [Step]
+        let notes: [String]
     }
 
     struct Step: Sendable {

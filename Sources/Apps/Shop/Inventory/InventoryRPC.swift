@@ -1,6 +1,7 @@
 import ApusRPC
 
-/// What other services call of the inventory. `commit` and `release` take an order's ID.
+/// What other services call of the inventory. `commit` and `release` take an order's ID; in a TCC they are its confirm
+/// and its cancel.
 enum InventoryRPC {
     static let products = RPCMethod<[String], InventoryAPI.ProductList>("shop.Inventory.Products", .safe)
     static let reserve = RPCMethod<Fenced<InventoryAPI.ReserveRequest>, Reservation.State>(
@@ -22,7 +23,9 @@ enum InventoryRPC {
             service.on(audit) { try await auditor.findings(settledBefore: $0) }
             service.on(reservations) { try await Books.reservations(of: $0, in: database) }
             service.on(products) { InventoryAPI.ProductList(products: try await inventory.products(ids: $0)) }
-            service.on(reserve) { try await inventory.reserve($0.request, token: $0.token, waits: true).state }
+            service.on(reserve) {
+                try await inventory.reserve($0.request, token: $0.token, waits: true, isTry: $0.isTry == true).state
+            }
             service.on(commit) { try await inventory.commit(orderID: $0.request, token: $0.token).state }
             service.on(release) { try await inventory.release(orderID: $0.request, token: $0.token).state }
         }

@@ -57,10 +57,13 @@ struct InventoryService: Sendable {
         return try await product(id)
     }
 
-    /// - Parameter waits: the caller asks again, or releases, if the `out-of-stock` has a `position` in the product's line.
+    /// - Parameters:
+    ///   - waits: the caller asks again, or releases, if the `out-of-stock` has a `position` in the product's line.
+    ///   - isTry: the caller will commit or release, whatever happens. There is no lease, so the commit cannot fail.
     /// - Throws: `Problem`: 422 naming the field, 409 `out-of-stock`, `unknown-product`, `reservation-released`,
     ///   `reservation-differs` or `stale-fencing-token`.
-    func reserve(_ request: InventoryAPI.ReserveRequest, token: ClaimToken, waits: Bool = false) async throws
+    func reserve(_ request: InventoryAPI.ReserveRequest, token: ClaimToken, waits: Bool = false, isTry: Bool = false)
+        async throws
         -> Reservation
     {
         var errors = FieldErrors()
@@ -84,7 +87,7 @@ struct InventoryService: Sendable {
         return try Self.reservation(
             of: request.orderID, token: token,
             try await store.reserve(
-                request.lines, for: request.orderID, token: token.value, expiresAt: now + lease, now: now,
+                request.lines, for: request.orderID, token: token.value, expiresAt: isTry ? nil : now + lease, now: now,
                 waiting: waits ? terms : nil))
     }
 

@@ -32,10 +32,10 @@ extension InventoryStore {
     /// - Parameters:
     ///   - lines: each product once, each quantity at least one.
     ///   - token: the fencing token of the caller.
-    ///   - expiresAt: when the lease ends, in milliseconds since 1970.
+    ///   - expiresAt: when the lease ends, in milliseconds since 1970; nil for no lease.
     ///   - waiting: the terms on which the order joins a line if its shortage may pass; nil when it does not wait.
     func reserve(
-        _ lines: [Reservation.Line], for orderID: String, token: Int64, expiresAt: Int64, now: Int64,
+        _ lines: [Reservation.Line], for orderID: String, token: Int64, expiresAt: Int64?, now: Int64,
         waiting: StockLine.Terms? = nil
     ) async throws -> ReservationOutcome {
         let lines = lines.sorted { $0.productID < $1.productID }

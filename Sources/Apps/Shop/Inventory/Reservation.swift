@@ -3,7 +3,7 @@ import ApusSQL
 /// Stock that is set aside for one order.
 struct Reservation: Hashable, Sendable {
     enum State: String, Codable, Sendable, SQLBindable, SQLDecodable {
-        /// Set aside until the lease ends. → committed, released, expired.
+        /// Set aside, until the lease ends if there is one. → committed, released, expired.
         case held
         /// Sold. → released, when the order is undone after all.
         case committed
@@ -27,6 +27,6 @@ struct Reservation: Hashable, Sendable {
     let state: State
     /// Sorted by product.
     let lines: [Line]
-    /// When the lease ends, in milliseconds since 1970; nil unless held.
+    /// When the lease ends, in milliseconds since 1970; nil unless held on a lease.
     let expiresAt: Int64?
 }

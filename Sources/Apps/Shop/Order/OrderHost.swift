@@ -56,7 +56,7 @@ enum OrderHost {
         return platform.host(services: services, rpc: OrderRPC.serving(service, auditor)) { routes.add(to: $0) }
     }
 
-    /// Follows the setting `max_running`.
+    /// Follows the settings `max_running` and `overdue_seconds`.
     private struct Pace: Service {
         let config: ConfigCenter
         let service: OrderService
@@ -67,6 +67,7 @@ enum OrderHost {
                     let count = service.settings().maxRunning
                     service.open.update(concurrency: count)
                     service.coordinator.update(maxConcurrent: count)
+                    service.coordinator.update(overdueAfter: .seconds(service.settings().overdueSeconds))
                 }
             }
         }

@@ -36,7 +36,7 @@ extension OrderPeers {
 
 extension OrderPeers.Call {
     fileprivate func fenced<Request>(_ request: Request) -> Fenced<Request> {
-        Fenced(request: request, fencingToken: fencingToken)
+        Fenced(request: request, fencingToken: fencingToken, isTry: operation == .try ? true : nil)
     }
 }
 

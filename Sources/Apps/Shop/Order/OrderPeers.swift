@@ -1,3 +1,5 @@
+import ApusTransactions
+
 /// What the order service asks of the others. The shop calls them by RPC (`OrderPeers+RPC`); tests put in services
 /// that die, answer late or answer twice.
 struct OrderPeers: Sendable {
@@ -6,6 +8,7 @@ struct OrderPeers: Sendable {
         let fencingToken: Int64
         /// The first attempt of its step under the first claim of its saga: nothing can have been refused before.
         var isFirst = false
+        var operation = SagaOperation.action
     }
 
     /// The cart as it is now.

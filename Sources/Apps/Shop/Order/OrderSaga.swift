@@ -3,6 +3,9 @@ import ApusResilience
 import ApusTransactions
 
 /// The saga of an order: create → reserve → charge → confirm, and back again when a step is refused.
+///
+/// The stock is a TCC branch: reserve is its try. An order that was stored before that has the same four steps as plain
+/// actions, and keeps them: its reservation has a lease, and its confirm can be refused.
 enum OrderSaga {
     /// Names the steps as customers and the dashboard see them. They are stored: do not rename them.
     enum Step: String, CaseIterable, Sendable {
@@ -17,9 +20,12 @@ enum OrderSaga {
             "order",
             steps: [
                 step(.create, steps.takeCart, undo: steps.returnCart),
-                step(.reserve, steps.reserve, undo: steps.unreserve),
+                .tcc(
+                    Step.reserve.rawValue, retry: retry, deadline: patience, endRetry: untilAnswered,
+                    classify: classify,
+                    confirmStep: Step.confirm.rawValue, try: body(steps.reserve), confirm: body(steps.confirm),
+                    cancel: body(steps.unreserve)),
                 step(.charge, timeout: .seconds(20), steps.charge, undo: steps.uncharge),
-                step(.confirm, retry: untilAnswered, deadline: nil, steps.confirm, undo: nil),
             ])
         saga.hasFixedState = true
         return saga
@@ -29,12 +35,8 @@ enum OrderSaga {
     static let retry = RetryPolicy(
         maxAttempts: 8, baseDelay: .milliseconds(200), multiplier: 2, maxDelay: .seconds(10), jitter: .full)
 
-    /// See `OrderSteps.confirm`.
+    /// Compensations and confirms are wanted soon: a customer's money may be held.
     static let untilAnswered = RetryPolicy(
-        maxAttempts: .max, baseDelay: .milliseconds(200), multiplier: 2, maxDelay: .seconds(30), jitter: .full)
-
-    /// Compensations are few and wanted soon: a customer's money may be held.
-    static let untilUndone = RetryPolicy(
         maxAttempts: .max, baseDelay: .milliseconds(200), multiplier: 2, maxDelay: .seconds(30), jitter: .full)
 
     /// No attempt of a step that can be undone begins later than this after its first: then the order is cancelled.
@@ -43,34 +45,26 @@ enum OrderSaga {
     private typealias Body = @Sendable (OrderSagaState, OrderPeers.Call) async throws -> Void
 
     private static func step(
-        _ name: Step, retry: RetryPolicy = retry, timeout: Duration = .seconds(10), deadline: Duration? = patience,
-        _ body: @escaping Body, undo: Body?
+        _ name: Step, timeout: Duration = .seconds(10), _ action: @escaping Body, undo: @escaping Body
     ) -> SagaStep<OrderSagaState> {
-        // Money and goods depend on it: it takes precedence over calls for display.
-        let priority = RequestPriority.critical
-        let action: SagaStep<OrderSagaState>.Body = { state, context in
+        SagaStep(
+            name.rawValue, retry: retry, timeout: timeout, deadline: patience, compensationRetry: untilAnswered,
+            classify: classify, action: body(action), compensation: body(undo))
+    }
+
+    private static func body(_ body: @escaping Body) -> SagaStep<OrderSagaState>.Body {
+        { state, context in
+            let call = OrderPeers.Call(
+                fencingToken: context.fencingToken, isFirst: context.attempt == 1 && context.fencingToken == 1,
+                operation: context.operation)
             do {
-                let known = state
-                try await RequestPriority.$current.withValue(priority) {
-                    let isFirst = context.attempt == 1 && context.fencingToken == 1
-                    try await body(known, OrderPeers.Call(fencingToken: context.fencingToken, isFirst: isFirst))
-                }
+                // Money and goods depend on it: it takes precedence over calls for display.
+                try await RequestPriority.$current.withValue(.critical) { [state] in try await body(state, call) }
             } catch let refusal as OrderRefusal {
-                throw SagaAbort(refusal.reason)
+                // `OrderSteps` has made the service reject a duplicate too.
+                throw SagaAbort(refusal.reason, isFinal: true)
             }
         }
-        var compensation: SagaStep<OrderSagaState>.Body?
-        if let undo {
-            compensation = { state, context in
-                let known = state
-                try await RequestPriority.$current.withValue(priority) {
-                    try await undo(known, OrderPeers.Call(fencingToken: context.fencingToken))
-                }
-            }
-        }
-        return SagaStep(
-            name.rawValue, retry: retry, timeout: timeout, deadline: deadline, compensationRetry: untilUndone,
-            classify: classify, action: action, compensation: compensation)
     }
 
     /// A call that ended without an answer is never a no: that is what `OrderRefusal` is for.

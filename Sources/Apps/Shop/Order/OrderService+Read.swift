@@ -75,11 +75,7 @@ extension OrderService {
     func recent(limit: Int) async throws -> RecentOrders {
         var recent: [RecentOrder] = []
         for order in try await store.recent(limit: limit) {
-            recent.append(
-                RecentOrder(
-                    id: order.id, status: order.status.rawValue, reason: order.reason, total: order.total,
-                    currency: order.currency, lines: order.lines, createdAt: order.createdAt,
-                    steps: try await steps(of: order.id)))
+            recent.append(RecentOrder(order, saga: try await coordinator.status(of: order.id)))
         }
         return RecentOrders(orders: recent)
     }

@@ -16,6 +16,8 @@ struct OrderSettings: Sendable, Equatable {
     var isAuditing = true
     /// `event_delay_seconds`: how long the events of an order may be held back in a `Rush`.
     var eventDelaySeconds = 60
+    /// `overdue_seconds`: how long the undoing or the confirmation of a step may fail before an operator is alerted.
+    var overdueSeconds = 60
 
     static let defaultPage = 20
     static let pendingRange = 1...100_000
@@ -27,6 +29,7 @@ struct OrderSettings: Sendable, Equatable {
             "max_page": .int(settings.maxPage), "auditing": .bool(settings.isAuditing), "max_open_per_buyer": .int(0),
             "max_orders_per_minute": .int(0), "max_unpaid_per_hour": .int(0), "purchase_limits": .string(""),
             "max_running": .int(settings.maxRunning), "event_delay_seconds": .int(settings.eventDelaySeconds),
+            "overdue_seconds": .int(settings.overdueSeconds),
         ]
     }
 
@@ -48,6 +51,7 @@ struct OrderSettings: Sendable, Equatable {
         if case .bool(let value) = config.value(for: "auditing") { isAuditing = value }
         read("max_pending", Self.pendingRange, into: &maxPending)
         read("event_delay_seconds", 0...3_600, into: &eventDelaySeconds)
+        read("overdue_seconds", 1...86_400, into: &overdueSeconds)
         read("max_running", 1...1_000, into: &maxRunning)
         read("max_page", 1...500, into: &maxPage)
         read("max_open_per_buyer", 0...10_000, into: &limits.maxOpen)

@@ -1,4 +1,5 @@
 import ApusSecurity
+import ApusTransactions
 
 /// The steps of an order's saga and what undoes each, apart from who runs them.
 ///
@@ -54,12 +55,16 @@ struct OrderSteps: Sendable {
 
     /// The point of no return: the goods are sold, and then the order says so.
     ///
-    /// Only a response that the goods are out of stock cancels the order (`unreserve` then rejects late calls). Without a
-    /// response it is unknown whether they were sold, so the call is retried until there is one.
+    /// It is retried until there is a response. As a plain action, on a reservation with a lease, it can find the goods out of
+    /// stock, which cancels the order (`unreserve` then rejects late calls).
     func confirm(_ state: OrderSagaState, _ call: OrderPeers.Call) async throws {
-        try await refusable(state, call) {
+        if call.operation == .confirm {
             try await peers.commit(state, call)
-        } undo: {
+        } else {
+            try await refusable(state, call) {
+                try await peers.commit(state, call)
+            } undo: {
+            }
         }
         try await store.confirm(state.orderID, at: clock.milliseconds)
     }

@@ -6,6 +6,11 @@ extension OrderStore {
         try Self.order(await database.query(Self.withLines(where: "id = \(id) AND user_id = \(user)")))
     }
 
+    /// Whoever's it is.
+    func order(_ id: String) async throws -> Order? {
+        try Self.order(await database.query(Self.withLines(where: "id = \(id)")))
+    }
+
     func order(of user: String, key: IdempotencyKey) async throws -> (order: Order, fingerprint: [UInt8])? {
         try Self.attempt(await database.query(Self.withLines(of: user, key: key)))
     }

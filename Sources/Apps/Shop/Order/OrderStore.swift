@@ -89,12 +89,20 @@ struct OrderStore: Sendable {
 
     /// Ends the order as sold. Doing it twice is doing it once; an order that was cancelled stays so.
     func confirm(_ id: String, at now: Int64) async throws {
-        try await end(id, as: .confirmed, reason: "NULL", at: now)
+        try await database.transaction { try Self.confirm(id, at: now, in: $0) }
+    }
+
+    static func confirm(_ id: String, at now: Int64, in connection: any SQLConnection) throws {
+        try end(id, as: .confirmed, reason: "NULL", at: now, in: connection)
     }
 
     /// Ends the order as not sold, for the reason noted before, else for `reason`.
     func cancel(_ id: String, reason: String, at now: Int64) async throws {
-        try await end(id, as: .cancelled, reason: "COALESCE(reason, \(reason))", at: now)
+        try await database.transaction { try Self.cancel(id, reason: reason, at: now, in: $0) }
+    }
+
+    static func cancel(_ id: String, reason: String, at now: Int64, in connection: any SQLConnection) throws {
+        try end(id, as: .cancelled, reason: "COALESCE(reason, \(reason))", at: now, in: connection)
     }
 
     /// Writes down that the order was refused, before anything is undone for it: it never goes forward again.
@@ -114,20 +122,20 @@ struct OrderStore: Sendable {
         }
     }
 
-    private func end(_ id: String, as status: Order.Status, reason: SQLQuery, at now: Int64) async throws {
-        try await database.transaction { connection in
-            let ended = try connection.queryOne(
-                """
-                UPDATE orders SET status = \(status.rawValue), reason = \(reason), ended_at = \(now)
-                WHERE id = \(id) AND status = 'pending' RETURNING user_id, total, currency, reason
-                """)
-            guard let ended else { return try Self.expect(status, id, in: connection) }
-            try OrderEvent(
-                kind: status == .confirmed ? .confirmed : .cancelled, orderID: id, userID: ended.decode("user_id"),
-                time: now, total: ended.decode("total"), currency: ended.decode("currency"),
-                reason: ended.decode("reason", as: String?.self)
-            ).addToOutbox(in: connection)
-        }
+    private static func end(
+        _ id: String, as status: Order.Status, reason: SQLQuery, at now: Int64, in connection: any SQLConnection
+    ) throws {
+        let ended = try connection.queryOne(
+            """
+            UPDATE orders SET status = \(status.rawValue), reason = \(reason), ended_at = \(now)
+            WHERE id = \(id) AND status = 'pending' RETURNING user_id, total, currency, reason
+            """)
+        guard let ended else { return try expect(status, id, in: connection) }
+        try OrderEvent(
+            kind: status == .confirmed ? .confirmed : .cancelled, orderID: id, userID: ended.decode("user_id"),
+            time: now, total: ended.decode("total"), currency: ended.decode("currency"),
+            reason: ended.decode("reason", as: String?.self)
+        ).addToOutbox(in: connection)
     }
 
     private static func expect(_ status: Order.Status, _ id: String, in connection: any SQLConnection) throws {

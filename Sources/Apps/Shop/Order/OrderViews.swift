@@ -126,7 +126,7 @@ struct OrderStep: Codable, Sendable, Equatable {
         self.retryAt = retryAt
     }
 
-    private static func text(_ date: Date) -> String {
+    static func text(_ date: Date) -> String {
         WallClock.text(milliseconds: Int64((date.timeIntervalSince1970 * 1000).rounded()))
     }
 }

@@ -1,0 +1,32 @@
+import ApusHosting
+import ApusRPC
+import ApusTransactions
+import Hummingbird
+
+/// Overdue orders over HTTP, for an operator on this machine: the gateway does not lead here.
+struct OverdueRoutes: Sendable {
+    let client: PeerClient
+
+    private struct Decision: Decodable, Sendable {
+        let by: String
+        let reason: String
+    }
+
+    func add(to router: Router<ServiceContext>) {
+        router.get("/internal/overdue") { _, _ in
+            try Response.json(try await client.call(OrderRPC.overdue, OrderRoutes.maxRecent, of: .order))
+        }
+        router.post("/internal/overdue/:id/:step/retry") { try await intervene(.retried, $0, $1) }
+        router.post("/internal/overdue/:id/:step/resolve") { try await intervene(.resolved, $0, $1) }
+    }
+
+    private func intervene(_ kind: SagaIntervention.Kind, _ request: Request, _ context: ServiceContext) async throws
+        -> Response
+    {
+        let decision = try await request.decodeStrictly(as: Decision.self, context: context)
+        let asked = OrderService.Intervention(
+            orderID: try context.identifier("id"), step: try context.parameters.require("step"), kind: kind,
+            by: decision.by, reason: decision.reason)
+        return try Response.json(try await client.call(OrderRPC.intervene, asked, of: .order))
+    }
+}

@@ -1,0 +1,72 @@
+import ApusRPC
+import ApusSecurity
+import ApusTransactions
+
+/// The way out for an order whose undoing or confirmation does not end.
+extension OrderService {
+    struct Intervention: Codable, Sendable {
+        let orderID: String
+        let step: String
+        let kind: SagaIntervention.Kind
+        let by: String
+        let reason: String
+    }
+
+    /// The orders with an overdue step, those that wait longest first.
+    func overdue(limit: Int) async throws -> RecentOrders {
+        var orders: [RecentOrder] = []
+        for saga in try await coordinator.overdue(limit: limit) {
+            if let order = try await store.order(saga.id) { orders.append(RecentOrder(order, saga: saga)) }
+        }
+        return RecentOrders(orders: orders)
+    }
+
+    /// - Returns: the order afterwards.
+    /// - Throws: `Problem`: 404, 409 unless the step is being undone or confirmed, 422.
+    func intervene(_ asked: Intervention) async throws -> RecentOrder {
+        let (id, now) = (asked.orderID, clock.milliseconds)
+        let unknown = Problem.notFound("There is no such order.")
+        guard Identifiers.isRecordID(id) else { throw unknown }
+        do {
+            switch asked.kind {
+            case .retried:
+                try await coordinator.retry(step: asked.step, of: id, by: asked.by, reason: asked.reason)
+            case .resolved:
+                try await coordinator.resolve(step: asked.step, of: id, by: asked.by, reason: asked.reason) {
+                    // These two steps would also have ended the order, and nobody can do that by hand.
+                    switch OrderSaga.Step(rawValue: asked.step) {
+                    case .create: try OrderStore.cancel(id, reason: OrderSteps.unknownReason, at: now, in: $0)
+                    case .confirm: try OrderStore.confirm(id, at: now, in: $0)
+                    case .reserve, .charge, nil: break
+                    }
+                }
+            }
+        } catch let error as SagaError {
+            let detail = error.message.prefix(1).uppercased() + error.message.dropFirst() + "."
+            switch error.code {
+            case .notFound: throw Problem.notFound(detail)
+            case .wrongPhase: throw Problem.conflict(detail)
+            default: throw Problem.unprocessable(detail)
+            }
+        }
+        guard let order = try await store.order(id) else { throw unknown }
+        return RecentOrder(order, saga: try await coordinator.status(of: id))
+    }
+}
+
+extension RecentOrder {
+    init(_ order: Order, saga: SagaStatus?) {
+        let steps = saga?.steps ?? []
+        let notes = steps.filter { $0.overdueSince != nil || $0.intervention != nil }.map { step in
+            Note(
+                step: step.name, overdueSince: step.overdueSince.map(OrderStep.text), error: step.error,
+                byHand: step.intervention.map {
+                    .init(kind: $0.kind.rawValue, by: $0.by, reason: $0.reason, at: OrderStep.text($0.at))
+                })
+        }
+        self.init(
+            id: order.id, status: order.status.rawValue, reason: order.reason, total: order.total,
+            currency: order.currency, lines: order.lines, createdAt: order.createdAt,
+            steps: steps.map(OrderStep.init), notes: notes.isEmpty ? nil : notes)
+    }
+}

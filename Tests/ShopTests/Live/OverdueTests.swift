@@ -1,0 +1,62 @@
+import ApusRPC
+import ApusSQL
+import AsyncHTTPClient
+import NIOHTTP1
+import TestSupport
+import Testing
+
+@testable import shop
+
+extension LiveTests {
+    struct OverdueTests {
+        @Test func `an operator ends an order whose stock cannot be confirmed`() async throws {
+            let shop = try await LiveShop()
+            try await shop.start()
+            let boss = try Operator(of: shop, client: .shared)
+            let overdue = boss.url.replacing("/settings", with: "/overdue")
+            try await boss.makeSignUpCheap()
+            try await boss.mustSet("order", "overdue_seconds", to: 1)
+            let inventory = try SQLiteDatabase(path: "\(shop.data)/inventory.db")
+            defer { inventory.close() }
+            try await inventory.execute(
+                "CREATE TRIGGER broken BEFORE UPDATE ON reservations BEGIN SELECT RAISE(ABORT, 'broken'); END")
+            let customer = try await Customer("ada", client: .shared, url: shop.url)
+            #expect(try await customer.add("star-map", quantity: 1).status == 200)
+            let id = try await customer.order(card: TestCard.approves.rawValue, key: "1").decode(Customer.Seen.self).id
+            func listed() async throws -> [String] {
+                try await Customer.call(.shared, .GET, overdue).decode(RecentOrders.self).orders.map(\.id)
+            }
+            func post(_ path: String, by: String = "Bo") async throws -> Customer.Answer {
+                try await Customer.call(
+                    .shared, .POST, "\(overdue)/\(path)", body: ["by": by, "reason": "sold by hand"])
+            }
+
+            try await eventually { try await listed() == [id] }
+            try await eventually { try await customer.get("/").text.contains("confirm is overdue since") }
+            #expect(shop.log.contains("a saga step is overdue"))
+            let held = try await inventory.query("SELECT state, expires_at FROM reservations").map(\.values)
+            #expect(held == [[.text("held"), .null]], "a try has no lease")
+            #expect(try await post("\(id)/charge/resolve").status == 409)
+            #expect(try await post("\(id)/ship/resolve").status == 404)
+            #expect(try await post("01HF7YAT000000000000000000/confirm/resolve").status == 404)
+            #expect(try await post("\(id)/confirm/resolve", by: " ").status == 422)
+            #expect(try await customer.get("/internal/overdue").status == 404)
+            #expect(
+                try await post("\(id)/confirm/retry").decode(RecentOrder.self).notes?.first?.byHand?.kind == "retried")
+
+            #expect(try await post("\(id)/confirm/resolve").decode(RecentOrder.self).status == "confirmed")
+            #expect(try await listed() == [])
+            try await eventually { try await customer.get("/").text.contains("by Bo: sold by hand") }
+            #expect(try await !customer.get("/orders/\(id)").text.contains("by hand"))
+            try await inventory.execute("DROP TRIGGER broken")
+            let port = try #require(shop.instances.first { $0.id == "inventory-1" }?.port)
+            let sale = try await Customer.call(
+                .shared, .POST, "http://127.0.0.1:\(port)/internal/reservations/\(id)/commit",
+                headers: [ClaimToken.headerName: "1000"])
+            #expect(sale.status == 200, "\(sale.text)")
+            #expect(try await shop.stop() == 0, "\(shop.log)")
+            let audit = try await shop.audit()
+            #expect(audit.status == 0, "\(audit.output)")
+        }
+    }
+}
