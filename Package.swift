@@ -225,6 +225,9 @@ house.platform(
 house.platform(
     "Transactions", on: ["Primitives", "Channels", "Resilience", "SQL"], using: [.lifecycle, .logging, .metrics])
 house.platform(
+    "Participants", on: ["Primitives", "Channels", "Resilience", "Observability", "GRPC", "RPC", "Transactions"],
+    using: [.asyncHTTPClient, .httpTypes, .hummingbird, .nioCore, .nioHTTP1, .protobuf])
+house.platform(
     "Config", on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Coordination"],
     using: [.crypto, .lifecycle, .logging, .yams])
 house.platform(
@@ -370,9 +373,13 @@ house.tests(
     using: [.lifecycle, .logging])
 house.tests("Barrier", on: ["Primitives", "SQL", "Transactions", "Postgres"], support: ["TestSupport"])
 house.tests(
-    "TwoPhase", on: ["Primitives", "Channels", "Resilience", "SQL", "Transactions", "Postgres"],
+    "TwoPhase", on: ["Primitives", "Channels", "Resilience", "Observability", "SQL", "Transactions", "Postgres"],
     support: ["TestSupport"],
-    using: [.logging])
+    using: [.logging, .metrics])
+house.tests(
+    "Participants",
+    on: ["Primitives", "Resilience", "SQL", "Coordination", "GRPC", "RPC", "Hosting", "Transactions", "Participants"],
+    support: ["TestSupport"], using: [.httpTypes, .hummingbird, .logging, .nioCore, .protobuf])
 house.tests(
     "Shop",
     on: [

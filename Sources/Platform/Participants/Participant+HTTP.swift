@@ -1,0 +1,154 @@
+import ApusChannels
+import ApusObservability
+import ApusPrimitives
+public import ApusRPC
+import ApusResilience
+public import ApusTransactions
+public import AsyncHTTPClient
+import Foundation
+import NIOCore
+import NIOHTTP1
+
+extension Participant where Request: Encodable {
+    /// A participant that gets each operation as a POST of JSON.
+    ///
+    /// - Parameters:
+    ///   - url: `http` or `https`.
+    ///   - others: for operations that have a URL of their own.
+    ///   - headers: sent with each call, such as `Authorization`.
+    ///   - client: nil uses one for the whole process. Your own must not follow redirects.
+    /// - Throws: `invalidCall` for a URL that is none.
+    public static func http(
+        _ url: String, others: [SagaOperation: String] = [:], headers: [String: String] = [:], client: HTTPClient? = nil
+    ) throws -> Participant {
+        let (usual, others) = (try HTTPCall.Target(url), try others.mapValues(HTTPCall.Target.init))
+        return Participant { request, context in
+            let call = try HTTPCall(request, context, headers: headers)
+            return try await call.post(to: others[context.operation] ?? usual, by: client ?? HTTPCall.client)
+        }
+    }
+
+    /// As `http`, at a service that `client` finds by name, with its balancing and its breakers.
+    ///
+    /// - Parameter others: for operations that have a path of their own.
+    /// - Throws: `invalidCall` for a path that does not begin with "/".
+    public static func service(
+        _ name: String, path: String, others: [SagaOperation: String] = [:], headers: [String: String] = [:],
+        client: ServiceClient
+    ) throws -> Participant {
+        guard path.hasPrefix("/"), others.values.allSatisfy({ $0.hasPrefix("/") }) else {
+            throw ParticipantError(.invalidCall, "the paths of the participant \(name) must begin with /")
+        }
+        return Participant { request, context in
+            let (call, path) = (try HTTPCall(request, context, headers: headers), others[context.operation] ?? path)
+            let subject = name + path.prefix { $0 != "?" }
+            let response: ServiceResponse
+            do {
+                response = try await client.send(
+                    ServiceRequest("POST", call.addingQuery(to: path), headers: call.headers, body: call.body), to: name
+                )
+            } catch let problem as Problem {
+                throw ParticipantError(
+                    .failed, "\(subject): \(problem)", retryAfter: problem.retryAfter, cause: problem)
+            }
+            return try HTTPCall.reply(
+                of: subject, status: response.status, retryAfter: response.header("retry-after"), body: response.body)
+        }
+    }
+}
+
+/// One call as HTTP has it.
+struct HTTPCall {
+    struct Target {
+        let url: String
+        /// Without what may be secret.
+        let subject: String
+
+        init(_ url: String) throws {
+            guard let parts = URLComponents(string: url, encodingInvalidCharacters: false),
+                ["http", "https"].contains(parts.scheme), let host = parts.host, !host.isEmpty,
+                (1...65_535).contains(parts.port ?? 80), parts.fragment == nil, parts.user == nil
+            else {
+                throw ParticipantError(
+                    .invalidCall,
+                    "a participant's URL must be http[s]://host[:port]/path[?query]; credentials belong in a header")
+            }
+            self.url = url
+            subject = host + (parts.port.map { ":\($0)" } ?? "") + parts.path
+        }
+    }
+
+    static let maxReplyBytes = 1 << 20
+    /// Of a body that becomes a reason.
+    private static let maxReasonBytes = 400
+    /// For a call that has no deadline.
+    private static let longestWait = Duration.seconds(60)
+
+    /// Never shut down: it lives as long as the process.
+    static let client: HTTPClient = {
+        var configuration = HTTPClient.Configuration()
+        // A POST that is redirected becomes a GET, whose 200 would pass for a success.
+        configuration.redirectConfiguration = .disallow
+        configuration.connectionPool.idleTimeout = .seconds(20)
+        configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = 256
+        // The step has a retry policy of its own.
+        configuration.connectionPool.retryConnectionEstablishment = false
+        return HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
+    }()
+
+    let headers: [(name: String, value: String)]
+    let body: [UInt8]
+    private let query: String
+
+    init(_ request: some Encodable, _ context: SagaContext, headers: [String: String]) throws {
+        body = try JSONCoding.encode(request)
+        query = CallField.allCases.map { "\($0.rawValue)=\(ServiceRequest.pathSegment($0.value(in: context)))" }
+            .joined(separator: "&")
+        self.headers =
+            headers.sorted { $0.key < $1.key }.map { ($0.key, $0.value) } + [
+                ("content-type", "application/json"), ("idempotency-key", CallField.escaped(context.idempotencyKey)),
+                (SagaContext.fencingTokenHeader, String(context.fencingToken)),
+            ]
+    }
+
+    func addingQuery(to target: String) -> String { target + (target.contains("?") ? "&" : "?") + query }
+
+    func post(to target: Target, by client: HTTPClient) async throws -> ParticipantReply {
+        var message = HTTPClientRequest(url: addingQuery(to: target.url))
+        (message.method, message.headers, message.body) = (.POST, HTTPHeaders(headers), .bytes(ByteBuffer(bytes: body)))
+        message.headers.add(
+            name: TraceContext.parentHeader, value: (TraceContext.current?.child() ?? .root()).traceparent)
+        let now = TimeSource.continuous.now()
+        let deadline = Deadline.current ?? Deadline(after: Self.longestWait, from: now)
+        message.headers.add(name: Deadline.headerName, value: deadline.headerValue(at: now))
+        let (response, reply): (HTTPClientResponse, ByteBuffer)
+        do {
+            response = try await client.execute(message, timeout: TimeAmount(deadline.remaining(at: now)))
+            reply = try await response.body.collect(upTo: Self.maxReplyBytes)
+        } catch {
+            try Task.checkCancellation()
+            let reason =
+                error is NIOTooManyBytesError ? "the reply has more than \(Self.maxReplyBytes) bytes" : "\(error)"
+            throw ParticipantError(.failed, "\(target.subject): \(reason)", cause: error)
+        }
+        return try Self.reply(
+            of: target.subject, status: Int(response.status.code),
+            retryAfter: response.headers.first(name: "retry-after"),
+            body: Array(reply.readableBytesView))
+    }
+
+    static func reply(of subject: String, status: Int, retryAfter: String?, body: [UInt8]) throws -> ParticipantReply {
+        if (200...299).contains(status), status != 202 { return ParticipantReply(bytes: body) }
+        let detail =
+            (try? JSONCoding.decode(Problem.self, from: body))?.detail
+            ?? String(decoding: body.prefix(maxReasonBytes), as: UTF8.self).trimmingCharacters(
+                in: .whitespacesAndNewlines)
+        let reason = "\(subject) answered \(status)" + (detail.isEmpty ? "" : ": \(detail)")
+        let pause = retryAfter.flatMap { Problem(status: status, headers: ["Retry-After": $0]).retryAfter }
+        switch status {
+        case 202, 425: throw SagaWait(stillRunning: reason, pause: pause)
+        case 409: throw ParticipantError(.refused, reason)
+        default: throw ParticipantError(.failed, reason, retryAfter: pause)
+        }
+    }
+}

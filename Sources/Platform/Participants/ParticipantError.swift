@@ -1,0 +1,43 @@
+public import ApusResilience
+
+/// Why a call of a participant did not succeed.
+public struct ParticipantError: Error, Sendable, CustomStringConvertible {
+    /// The set may grow.
+    public struct Code: RawRepresentable, Hashable, Sendable {
+        public let rawValue: String
+
+        public init(rawValue: String) {
+            self.rawValue = rawValue
+        }
+
+        /// 409 or ABORTED: a business failure. Unlike after a `SagaAbort`, the step itself is compensated too, which keeps out a
+        /// duplicate of the call that is still on its way.
+        public static let refused = Code(rawValue: "refused")
+        /// Any other answer, or none: the call may have taken effect.
+        public static let failed = Code(rawValue: "failed")
+        /// It succeeded, but its reply does not decode.
+        public static let invalidReply = Code(rawValue: "invalidReply")
+        /// An address or an ID that cannot be sent.
+        public static let invalidCall = Code(rawValue: "invalidCall")
+    }
+
+    public let code: Code
+    /// For a person. It has no password and no query of a URL.
+    public let message: String
+    /// How long the participant asked to be left alone.
+    public let retryAfter: Duration?
+    public let cause: (any Error)?
+
+    init(_ code: Code, _ message: String, retryAfter: Duration? = nil, cause: (any Error)? = nil) {
+        (self.code, self.message, self.retryAfter, self.cause) = (code, message, retryAfter, cause)
+    }
+
+    public var description: String { "\(code.rawValue): \(message)" }
+
+    /// The `classify` of a step that calls a participant: a refusal is final, and `Retry-After` is honoured.
+    @Sendable public static func classify(_ error: any Error) -> RetryDecision {
+        guard let error = error as? ParticipantError else { return .standard(error) }
+        if [.refused, .invalidCall].contains(error.code) { return .stop }
+        return error.retryAfter.map { .retryAfter($0) } ?? .retry
+    }
+}

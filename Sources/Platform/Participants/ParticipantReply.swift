@@ -1,0 +1,26 @@
+import ApusRPC
+public import SwiftProtobuf
+
+/// What a participant answered to a call that succeeded.
+public struct ParticipantReply: Hashable, Sendable {
+    /// The body of the response, or the message of gRPC.
+    public let bytes: [UInt8]
+
+    /// - Throws: `ParticipantError.Code.invalidReply` unless it is such JSON.
+    public func json<Value: Decodable>(as type: Value.Type = Value.self) throws(ParticipantError) -> Value {
+        try decoding { try JSONCoding.decode(type, from: bytes) }
+    }
+
+    /// - Throws: `ParticipantError.Code.invalidReply` unless it is such a message.
+    public func message<Value: Message>(as type: Value.Type = Value.self) throws(ParticipantError) -> Value {
+        try decoding { try Value(serializedBytes: bytes) }
+    }
+
+    private func decoding<Value>(_ decode: () throws -> Value) throws(ParticipantError) -> Value {
+        do {
+            return try decode()
+        } catch {
+            throw ParticipantError(.invalidReply, "the reply is no \(Value.self): \(error)", cause: error)
+        }
+    }
+}

@@ -1,0 +1,57 @@
+public import ApusResilience
+public import ApusTransactions
+
+extension SagaStep {
+    /// Keeps in the state what the action or the try has answered.
+    public typealias ReplyHandler = @Sendable (inout State, ParticipantReply) throws -> Void
+
+    /// A step whose action and compensation are calls of `participant`. The compensation is called after a refusal too.
+    ///
+    /// - Parameter request: makes what is sent, for each call anew; it must give the compensation all that it gave the action.
+    ///
+    /// The other parameters are those of `init(_:retry:timeout:deadline:compensationRetry:classify:action:compensation:)`.
+    public init<Request>(
+        _ name: String, at participant: Participant<Request>, retry: RetryPolicy = .classic,
+        timeout: Duration = .seconds(10), deadline: Duration? = nil, compensationRetry: RetryPolicy = .untilCompensated,
+        request: @escaping @Sendable (State) -> Request, reply: ReplyHandler? = nil
+    ) {
+        self.init(
+            name, retry: retry, timeout: timeout, deadline: deadline, compensationRetry: compensationRetry,
+            classify: ParticipantError.classify, action: Self.calling(participant, request, reply),
+            compensation: Self.calling(participant, request))
+    }
+
+    /// A branch of a TCC whose try, confirm and cancel are calls of `participant`.
+    ///
+    /// - Parameter request: as for a step.
+    ///
+    /// The other parameters are those of `tcc(_:retry:timeout:deadline:endRetry:classify:confirmStep:try:confirm:cancel:)`.
+    public static func tcc<Request>(
+        _ name: String, at participant: Participant<Request>, retry: RetryPolicy = .classic,
+        timeout: Duration = .seconds(10), deadline: Duration = .seconds(30), endRetry: RetryPolicy = .untilCompensated,
+        request: @escaping @Sendable (State) -> Request, reply: ReplyHandler? = nil
+    ) -> SagaStep {
+        tcc(
+            name, retry: retry, timeout: timeout, deadline: deadline, endRetry: endRetry,
+            classify: ParticipantError.classify, try: calling(participant, request, reply),
+            confirm: calling(participant, request), cancel: calling(participant, request))
+    }
+
+    private static func calling<Request>(
+        _ participant: Participant<Request>, _ request: @escaping @Sendable (State) -> Request,
+        _ reply: ReplyHandler? = nil
+    ) -> Body {
+        { state, context in
+            do {
+                let answer = try await participant.call(request(state), context)
+                try reply?(&state, answer)
+            } catch let abort as SagaAbort {
+                // From `reply`, when the action has taken effect: it needs its compensation.
+                throw ParticipantError(.refused, abort.reason)
+            } catch let error as ParticipantError where error.code == .invalidCall {
+                // No call with this ID was ever sent, so there is nothing to undo.
+                if [.action, .try].contains(context.operation) { throw error }
+            }
+        }
+    }
+}

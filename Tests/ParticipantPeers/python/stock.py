@@ -1,0 +1,34 @@
+"""usage: stock.py PORT SQLITE_FILE"""
+import contextlib, http.server, json, sqlite3, sys, time, urllib.parse
+
+BARRIER = """INSERT INTO apus_barrier AS b VALUES (:gid, :branch_id, :op, :op, :now)
+    ON CONFLICT (gid, branch_id) DO UPDATE SET last_op = :op, at_ms = :now
+    WHERE b.last_op IN ('action', 'try') AND :op NOT IN ('action', 'try')
+    RETURNING first_op IN ('action', 'try')"""
+# What each operation adds to free and to held.
+MOVES = {"action": (-1, 0), "compensate": (1, 0), "try": (-1, 1), "confirm": (0, -1), "cancel": (1, -1)}
+
+
+class Stock(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        call = dict(urllib.parse.parse_qsl(urllib.parse.urlsplit(self.path).query), now=int(time.time() * 1000))
+        try:
+            amount = json.loads(self.rfile.read(int(self.headers["Content-Length"])))["amount"]
+            if type(amount) is not int or amount <= 0:
+                raise ValueError(amount)
+            move = [amount * sign for sign in MOVES[call["op"]]]
+            with contextlib.closing(sqlite3.connect(sys.argv[2], timeout=30)) as database, database:
+                if database.execute(BARRIER, call).fetchall() == [(1,)]:
+                    database.execute("UPDATE pool SET free = free + ?, held = held + ?", move)
+            status, text = 200, b""
+        except sqlite3.IntegrityError:
+            status, text = 409, b"out of stock"
+        except (KeyError, OverflowError, TypeError, ValueError, sqlite3.ProgrammingError):
+            status, text = 400, b"needs gid, branch_id, op and a positive amount"
+        self.send_response(status)
+        self.send_header("Content-Length", len(text))
+        self.end_headers()
+        self.wfile.write(text)
+
+
+http.server.ThreadingHTTPServer(("127.0.0.1", int(sys.argv[1])), Stock).serve_forever()
