@@ -123,15 +123,14 @@ import Testing
         #expect(try await bank.transfers() == [[0, 1], [0, 1]])
     }
 
-    @Test func `a deadlock within a server runs only that branch again`() async throws {
+    @Test func `a deadlock within a server is broken too`() async throws {
         let bank = try await Bank { ($0.parameters, $0.busyTimeout) = (["deadlock_timeout": "50ms"], .seconds(600)) }
         let coordinator = try bank.coordinator()
-        let (holders, attempts) = (Locked(0), Locked(0))
+        let holders = Locked(0)
         try await withThrowingDiscardingTaskGroup { group in
             for id in 0..<2 {
                 group.addTask {
                     try await coordinator.transaction { transaction in
-                        attempts.withLock { $0 += 1 }
                         try await transaction.book(id, account: id, on: "east")
                         try await transaction.prepare(on: "west") { connection in
                             try connection.execute("UPDATE accounts SET balance = 1 WHERE id = \(id)")

@@ -75,6 +75,63 @@ import Testing
         }
     }
 
+    @Test func `a coordinator that is killed leaves nothing that its next start does not end`() async throws {
+        let servers = try await Bank.servers
+        let urls = [
+            try await servers[0].newDatabase(), try await servers[1].newDatabase(), try await servers[0].newDatabase(),
+        ]
+        let bank = try await Bank(urls) { $0.schema = "bank" }
+        var (round, interrupted) = (0, 0)
+        while interrupted < Search.count(2, of: 50), round < 500 {
+            round += 1
+            await #expect(processExitsWith: .signal(SIGKILL)) { [urls = urls as [String], round = round as Int] in
+                let bank = try await Bank(urls) { $0.schema = "bank" }
+                let (coordinator, done) = (try bank.coordinator(), Locked(0))
+                try await withThrowingDiscardingTaskGroup { group in
+                    for client in 0..<8 {
+                        group.addTask {
+                            for number in 0..<100 {
+                                try await coordinator.transfer(round * 1_000 + client * 100 + number, account: client)
+                                done.withLock { $0 += 1 }
+                                if done.withLock({ $0 > 10 + round % 8 }) { kill(getpid(), SIGKILL) }
+                            }
+                        }
+                    }
+                }
+            }
+            if try await bank.prepared() > 0 { interrupted += 1 }
+            // What the dead process had sent may still be carried out.
+            try await eventually {
+                try await bank.coordinator().recover()
+                let books = try await bank.transfers()
+                return try await bank.prepared() == 0 && books[0] == books[1]
+            }
+        }
+        #expect(interrupted > 0)
+    }
+
+    @Test func `a branch that is prepared although its answer never came is rolled back`() async throws {
+        let (west, east) = (try await PostgresServer(Bank.preparing), try await Bank.servers[0])
+        let bank = try await Bank([east.url(), west.url()])
+        let coordinator = try bank.coordinator()
+        // It writes what it is sent to its disk, and then waits for a standby that is not there.
+        try await west.sql("ALTER SYSTEM SET synchronous_standby_names = 'absent'")
+        try await west.stop()
+        try await west.start()
+        async let error = failure { try await coordinator.transfer(1) }
+        try await eventually {
+            try await west.sql("SELECT COUNT(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") == "1"
+        }
+        try await west.sql("ALTER SYSTEM RESET synchronous_standby_names")
+        try await west.kill()
+        #expect(try await error?.code == .unavailable)
+        #expect(coordinator.status.map { $0.waiting.map(\.fate) } == [[], [.rollBack]])
+        try await west.start()
+        #expect(try await bank.prepared() == 1)
+        try await coordinator.running { try await eventually { try await bank.prepared() == 0 } }
+        #expect(try await bank.transfers() == [[], []])
+    }
+
     @Test(arguments: [1, 2])
     func `a full disk of a database or the log leaves no half transaction`(place: Int) async throws {
         let (mounts, disk) = (try await Namespace(.mount), try TemporaryDirectory())
@@ -121,9 +178,12 @@ import Testing
         let coordinator = try bank.coordinator { $0.callTimeout = .seconds(2) }
         let processes = "$(head -1 postmaster.pid) $(pgrep -P $(head -1 postmaster.pid))"
         try await eventually { await coordinator.recover().allSatisfy { $0.failure == nil } }
-        try await coordinator.transfer(1) { try await west.run("kill -STOP \(processes) || :") }
+        let error = try await failure {
+            try await coordinator.transfer(1) { try await west.run("kill -STOP \(processes) || :") }
+        }
         let waiting = coordinator.status[1].waiting
         try await west.run("kill -CONT \(processes) || :")
+        #expect(error == nil)
         #expect(waiting.map(\.fate) == [.commit])
         try await coordinator.running { try await eventually { try await bank.transfers() == [[1], [1]] } }
     }

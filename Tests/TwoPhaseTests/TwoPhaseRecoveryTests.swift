@@ -1,6 +1,8 @@
+import ApusObservability
 import ApusPostgres
 import ApusPrimitives
 import ApusSQL
+import Metrics
 import TestSupport
 import Testing
 
@@ -42,10 +44,27 @@ import Testing
             logger: .silent)
         await heir.recover()
         time.advance(by: .seconds(14))
-        let waiting = await heir.recover().flatMap(\.waiting)
+        let registry = PrometheusRegistry(includesProcess: false)
+        let waiting = await withMetricsFactory(registry) { await heir.recover().flatMap(\.waiting) }
+        for line in [
+            #"waiting{database="east"} 1"#, #"oldest_waiting_seconds{database="west"} 14"#,
+            #"recovery_failing{database="east"} 0"#,
+        ] {
+            #expect(registry.exposition().contains("apus_two_phase_" + line))
+        }
         #expect(waiting.map(\.fate) == [.undecided, .undecided] && waiting.allSatisfy { $0.age == .seconds(14) })
         time.advance(by: .seconds(1))
-        #expect(await heir.recover().flatMap(\.waiting).isEmpty)
+        try await withMetricsFactory(registry) {
+            await heir.recover()
+            try await heir.transfer(2)
+        }
+        for line in [
+            #"waiting{database="east"} 0"#, #"recovered_total{database="west",outcome="rollback"} 1"#,
+            #"duration_seconds_count{outcome="commit"} 1"#,
+        ] {
+            #expect(registry.exposition().contains("apus_two_phase_" + line))
+        }
+        #expect(try await bank.transfers() == [[2], [2]])
         #expect(try await bank.prepared() == 0)
     }
 

@@ -4,7 +4,7 @@ public struct TwoPhaseStatus: Hashable, Sendable {
         /// Another coordinator may still decide, or the log cannot be read.
         case undecided
         case commit
-        case rollBack
+        case rollBack = "rollback"
     }
 
     /// A prepared transaction, which keeps its locks. While its database is away, it may have ended already.
