@@ -86,6 +86,7 @@ final class SimulatedServer: PreparingDatabase {
     struct Disk {
         var prepared: [Work] = []
         var committed: [Int] = []
+        var rolledBack: [String] = []
     }
 
     private final class Connection: SQLConnection {
@@ -152,7 +153,7 @@ final class SimulatedServer: PreparingDatabase {
             disk.withLock { disk in
                 guard let place = disk.prepared.firstIndex(where: { $0.name == name }) else { return false }
                 let work = disk.prepared.remove(at: place)
-                if commits { disk.committed.append(work.transfer) }
+                if commits { disk.committed.append(work.transfer) } else { disk.rolledBack.append(name) }
                 return true
             }
         }

@@ -40,11 +40,17 @@ final class TwoPhaseSimulation {
     private var faults: Int
     /// Servers, and nil for the log.
     private var away: [Int?] = []
+    /// How the labels begin of calls that this seed tends to hold up, on their way there or back.
+    private let slow: [String]
+    /// The steps for which a call, by its ID, is still held up.
+    private var stalls: [Int: Int] = [:]
+    private var everDecided: Set<String> = []
 
     /// - Parameter faults: of 100 steps; nil leaves it to the seed.
     init(seed: UInt64, faults: Int? = nil, bug: PlantedBug? = nil) throws {
         (random, self.bug, log) = (SeededRandom(seed: seed), bug, try SQLiteDatabase.inMemory())
         self.faults = faults ?? [3, 8, 20][Int(seed % 3)]
+        slow = [[], ["decide"], ["search", "commit"], ["prepare", "write"], ["read", "forget"]][Int(seed % 5)]
         servers = (0..<3).map { [network] in SimulatedServer($0, on: network, bug: bug) }
         for server in servers {
             server.disk.withLock { $0.prepared = Self.strangers.map { .init(name: $0, transfer: -1, account: -1) } }
@@ -58,19 +64,20 @@ final class TwoPhaseSimulation {
         try await log.migrate(TwoPhaseCoordinator.migrations)
         try await log.execute("UPDATE apus_two_phase_log SET id = \(bug == .sharesNamesWithOthers ? "other" : "ours")")
         processes = [try start(0), try start(1)]
-        for _ in 0..<steps { try await step() }
-        await crash(0)
-        await crash(1)
-        (faults, away) = (0, [2])
-        while network.calls.withLock({ !$0.isEmpty }) { try await step() }
-        processes[1] = try start(1, clients: 0)
+        var failure: (any Error)?
         do {
+            for _ in 0..<steps { try await step() }
+            for number in 0...1 { await crash(number) }
+            (faults, away) = (0, [2])
+            while network.calls.withLock({ !$0.isEmpty }) { try await step() }
+            processes[1] = try start(1, clients: 0)
             try await converge()
-            await crash(1)
+            try await checkLog()
         } catch {
-            await crash(1)
-            throw error
+            failure = error
         }
+        for number in 0...1 { await crash(number) }
+        if let failure { throw failure }
         try checkBooks()
     }
 
@@ -134,7 +141,8 @@ final class TwoPhaseSimulation {
 
     private func step() async throws {
         await network.runTasks()
-        let calls = network.calls.withLock { $0 }
+        stalls = faults > 0 ? stalls.compactMapValues { $0 > 1 ? $0 - 1 : nil } : [:]
+        let calls = network.calls.withLock { $0 }.filter { stalls[$0.id] == nil }
         // What nobody waits for tends to stay on its way, so that it comes late.
         let awaited = calls.filter { $0.caller != nil }
         let pool = faults > 0 && Int.random(in: 0..<10, using: &random) > 0 ? awaited : calls
@@ -142,7 +150,15 @@ final class TwoPhaseSimulation {
             for process in processes { process.time.advance(by: .seconds(1)) }
             return
         }
-        guard Int.random(in: 0..<100, using: &random) < faults else { return await deliver(call) }
+        if faults > 0, slow.contains(where: call.label.hasPrefix), Int.random(in: 0..<3, using: &random) == 0 {
+            stalls[call.id] = .random(in: 10...120, using: &random)
+            return
+        }
+        guard Int.random(in: 0..<100, using: &random) < faults else {
+            await deliver(call)
+            if call.answer == nil, ["decide", "forget"].contains(call.label) { try await checkLog() }
+            return
+        }
         let (fault, number) = (Int.random(in: 0..<10, using: &random), Int.random(in: 0...1, using: &random))
         trace.append("fault \(fault) \(number) \(call.label)")
         switch fault {
@@ -206,6 +222,21 @@ final class TwoPhaseSimulation {
             try await step()
         }
         throw Broken(description: "never: \(goal)")
+    }
+
+    /// What would be half a transaction after one more fault.
+    private func checkLog() async throws {
+        let rows = try await log.query("SELECT branch FROM apus_two_phase_decisions")
+        let decided = try rows.map { try $0.decode(at: 0, as: String.self) }
+        everDecided.formUnion(decided)
+        for server in servers.indices {
+            if let name = servers[server].disk.withLock({ $0.rolledBack }).first(where: everDecided.contains) {
+                throw Broken(description: "\(name) is both decided and rolled back")
+            }
+            if let name = prepared(in: server).first(where: { everDecided.contains($0) && !decided.contains($0) }) {
+                throw Broken(description: "the decision for \(name) is forgotten while it is prepared")
+            }
+        }
     }
 
     private func checkBooks() throws {
