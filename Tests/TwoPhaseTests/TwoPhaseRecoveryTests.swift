@@ -9,6 +9,28 @@ import Testing
 @testable import ApusTransactions
 
 @Suite(.serialized) struct TwoPhaseRecoveryTests {
+    /// Writes the first decision, and loses the answer.
+    private struct SilentLog: SQLDatabase {
+        let real: any SQLDatabase
+        let meanwhile: @Sendable () async -> Void
+        let hasLost = Locked(false)
+
+        func read<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
+            try await real.read(body)
+        }
+
+        func transaction<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
+            try await real.transaction(body)
+        }
+
+        func execute(_ query: SQLQuery) async throws -> Int {
+            let count = try await real.execute(query)
+            if hasLost.withLock({ exchange(&$0, with: true) }) { return count }
+            await meanwhile()
+            throw SQLError(.outcomeUnknown, "no answer")
+        }
+    }
+
     /// Leaves what a coordinator leaves that dies before the second phase.
     private func crash(in bank: Bank, transfer: Int, isDecided: Bool) async throws {
         let log = TwoPhaseLog(database: bank.log)
@@ -116,6 +138,23 @@ import Testing
         try await transfer
         #expect(try await bank.transfers() == [[1], [1]])
         #expect(attempts.withLock { $0 } >= runs)
+    }
+
+    /// The first recovery strikes the run out and commits; the second forgets the decision.
+    @Test(arguments: [(0, nil), (1, nil), (2, SQLError.Code.outcomeUnknown)])
+    func `a decision whose answer is lost is never taken for a rollback`(recoveries: Int, code: SQLError.Code?)
+        async throws
+    {
+        let bank = try await Bank()
+        let twin = try bank.coordinator()
+        let log = SilentLog(real: bank.log) { for _ in 0..<recoveries { await twin.recover() } }
+        var settings = TwoPhaseCoordinator.Settings()
+        (settings.timeout, settings.callTimeout) = (.seconds(120), .seconds(120))
+        let coordinator = try TwoPhaseCoordinator(
+            databases: ["east": bank.east, "west": bank.west], log: log, owner: twin.owner, settings: settings,
+            logger: .silent)
+        #expect(try await failure { try await coordinator.transfer(1) }?.code == code)
+        #expect(try await bank.transfers() == [[1], [1]])
     }
 
     @Test func `a name that means another database loses no decision`() async throws {
