@@ -21,7 +21,7 @@ SOAK_SECONDS ?= 240
 # How long the thread sanitizer watches.
 TSAN_SECONDS ?= 20
 
-.PHONY: help run run-cluster flash-sale profile-orders package test prove prove-package attack simulate resilience-figures tsan bench bench-channels bench-gateway bench-grpc bench-kv bench-log bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql smoke soak format lint tidy clean
+.PHONY: help run run-cluster flash-sale profile-orders package test prove prove-package attack simulate resilience-figures tsan bench bench-channels bench-gateway bench-grpc bench-kv bench-log bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql bench-transactions smoke soak format lint tidy clean
 
 help:
 	@echo 'make run      build and start the order platform;  PORT=8080 DATA=shop-data CONFIGURATION=debug'
@@ -113,7 +113,8 @@ tsan:
 	fi; \
 	timeout 300 "$$stress" $(TSAN_SECONDS)
 
-bench: bench-channels bench-gateway bench-grpc bench-kv bench-log bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql
+bench: bench-channels bench-gateway bench-grpc bench-kv bench-log bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql \
+	bench-transactions
 
 bench-channels:
 	@scripts/prepare bench
@@ -158,6 +159,11 @@ bench-rpc:
 bench-sql:
 	@scripts/prepare bench
 	Benchmarks/sql.py
+
+# Sagas, TCC and two-phase commit over two databases.
+bench-transactions:
+	@scripts/prepare bench
+	Benchmarks/transactions.py
 
 bench-raft:
 	@scripts/prepare bench

@@ -75,6 +75,17 @@ let package = Package(
             ],
             path: "SQL", swiftSettings: settings),
         .executableTarget(
+            name: "transaction-benchmark",
+            dependencies: [
+                .product(name: "ApusChannels", package: "apus"),
+                .product(name: "ApusPostgres", package: "apus"),
+                .product(name: "ApusPrimitives", package: "apus"),
+                .product(name: "ApusSQL", package: "apus"),
+                .product(name: "ApusTransactions", package: "apus"),
+                .product(name: "Logging", package: "swift-log"),
+            ],
+            path: "Transactions", swiftSettings: settings),
+        .executableTarget(
             name: "message-benchmark",
             dependencies: [
                 .product(name: "ApusMessaging", package: "apus"), .product(name: "ApusRabbitMQ", package: "apus"),

@@ -30,7 +30,7 @@ def quietly(*command, **options):
 
 
 @contextlib.contextmanager
-def postgres():
+def postgres(options=""):
     """Yields a function that returns the URL of a new database."""
     os.environ["PATH"] = ":".join([os.environ["PATH"], *sorted(glob.glob("/usr/lib/postgresql/*/bin"), reverse=True)])
     owner, port = {"user": "nobody"} if os.getuid() == 0 else {}, free_port()
@@ -43,7 +43,7 @@ def postgres():
     with tempfile.TemporaryDirectory() as folder:
         os.chmod(folder, 0o1777)
         quietly("initdb", "-D", "data", "-U", "postgres", "-E", "UTF8", "--no-locale", cwd=folder, **owner)
-        quietly("pg_ctl", "start", "-D", "data", "-l", "log", "-o", f"-p {port} -k ''", cwd=folder, **owner)
+        quietly("pg_ctl", "start", "-D", "data", "-l", "log", "-o", f"-p {port} -k '' {options}", cwd=folder, **owner)
         try:
             yield new_database
         finally:
