@@ -24,9 +24,9 @@ struct Bank {
     }
 
     /// One transaction: the barrier, and an update.
-    func call(_ operation: BranchCall.Operation, balance: Int = 0, pending: Int = 0) -> SagaStep<Transfer>.Body {
+    func call(balance: Int = 0, pending: Int = 0) -> SagaStep<Transfer>.Body {
         { transfer, context in
-            let (call, account) = (BranchCall(operation, context), transfer.account)
+            let (call, account) = (BranchCall(context), transfer.account)
             try await database.transaction { connection in
                 guard try connection.barrier(call) else { return }
                 try connection.execute(Self.change(account, balance: balance, pending: pending))
@@ -35,13 +35,13 @@ struct Bank {
     }
 
     func step(_ name: String, amount: Int) -> SagaStep<Transfer> {
-        SagaStep(name, action: call(.action, balance: amount), compensation: call(.compensate, balance: -amount))
+        SagaStep(name, action: call(balance: amount), compensation: call(balance: -amount))
     }
 
     func branch(_ name: String, amount: Int) -> SagaStep<Transfer> {
         .tcc(
-            name, try: call(.try, pending: amount), confirm: call(.confirm, balance: amount, pending: -amount),
-            cancel: call(.cancel, pending: -amount))
+            name, try: call(pending: amount), confirm: call(balance: amount, pending: -amount),
+            cancel: call(pending: -amount))
     }
 
     func total() async throws -> Int {

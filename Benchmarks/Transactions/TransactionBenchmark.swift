@@ -21,7 +21,9 @@ struct TransactionBenchmark {
 
     static func main() async throws {
         let words = CommandLine.arguments
-        guard words.count == 7, let clients = Int(words[2]), let seconds = Int(words[3]) else {
+        guard words.count == 7, ["empty", "saga", "tcc", "2pc"].contains(words[1]), let clients = Int(words[2]),
+            let seconds = Int(words[3])
+        else {
             return print("see Benchmarks/transactions.py")
         }
         LoggingSystem.bootstrap {
@@ -31,10 +33,11 @@ struct TransactionBenchmark {
         }
         let kind = words[1]
         let bench = try await TransactionBenchmark(
-            clients: clients, seconds: seconds, log: open(words[4]), first: Bank(open(words[5])),
-            second: Bank(open(words[6])))
+            clients: clients, seconds: seconds, log: open(words[4], takingTurns: true),
+            first: Bank(open(words[5], takingTurns: kind != "2pc")),
+            second: Bank(open(words[6], takingTurns: kind != "2pc")))
         let start = ContinuousClock.now
-        let count = try await bench.sagas(bench.definition(kind))
+        let count = try await kind == "2pc" ? bench.twoPhase() : bench.sagas(kind)
         let rate = Int(Double(count) / (start.duration(to: .now) / .seconds(1)))
         let totals = try await [bench.first.total(), bench.second.total()]
         guard kind == "empty" || totals == [-count, count] else {
@@ -43,10 +46,11 @@ struct TransactionBenchmark {
         print("rate=\(rate) count=\(count)")
     }
 
-    private static func open(_ place: String) async throws -> any SQLDatabase {
+    /// - Parameter takingTurns: shares commits, which prepared transactions cannot.
+    private static func open(_ place: String, takingTurns: Bool) async throws -> any SQLDatabase {
         guard place.hasPrefix("postgres://") else { return try SQLiteDatabase(path: place) }
         var settings = PostgresDatabase.Settings()
-        settings.writesTakeTurns = true
+        settings.writesTakeTurns = takingTurns
         return try await PostgresDatabase(PostgresAddress(place), settings: settings)
     }
 
@@ -59,7 +63,10 @@ struct TransactionBenchmark {
     }
 
     /// Each client starts a saga, and waits until its end is on disk.
-    private func sagas(_ saga: Saga<Transfer>) async throws -> Int {
+    private func sagas(_ kind: String) async throws -> Int {
+        var definition = definition(kind)
+        definition.hasFixedState = true
+        let saga = definition
         try await log.migrate(SagaCoordinator.migrations)
         var settings = SagaCoordinator.Settings()
         settings.maxConcurrent = 2 * clients
@@ -73,6 +80,22 @@ struct TransactionBenchmark {
             waiting.withLock { $0[id] = end }
             try await coordinator.start(saga, id: id, state: transfer)
             guard try await end.value == .succeeded else { throw Failure(message: "\(id) was compensated") }
+        }
+    }
+
+    private func twoPhase() async throws -> Int {
+        try await log.migrate(TwoPhaseCoordinator.migrations)
+        let coordinator = try TwoPhaseCoordinator(
+            databases: ["first": first.database, "second": second.database], log: log, owner: "bench")
+        async let _ = coordinator.run()
+        return try await load { _, transfer in
+            try await coordinator.transaction { transaction in
+                for (name, amount) in [("first", -1), ("second", 1)] {
+                    try await transaction.prepare(on: name) {
+                        try $0.execute(Bank.change(transfer.account, balance: amount))
+                    }
+                }
+            }
         }
     }
 

@@ -10,6 +10,8 @@ public struct Saga<State: Codable & Sendable>: Sendable {
     public let steps: [SagaStep<State>]
     /// The steps of a stage run at the same time. The last stage is that of the confirms, if there are any.
     let stages: [[SagaStep<State>]]
+    /// The steps of a saga that begins.
+    let records: [SagaStepRecord]
     /// For steps that only read the state: it is not coded between them, and their changes to it are dropped.
     public var hasFixedState = false
 
@@ -32,19 +34,13 @@ public struct Saga<State: Codable & Sendable>: Sendable {
         let names = self.stages.joined().map(\.name)
         precondition(!names.isEmpty, "the saga \(name) has no steps")
         precondition(Set(names).count == names.count, "the saga \(name) has two steps of the same name")
-    }
-
-    /// The steps of a saga that begins.
-    var records: [SagaStepRecord] {
-        var records: [SagaStepRecord] = []
-        for stage in stages {
-            for (index, step) in stage.enumerated() {
+        records = self.stages.flatMap { stage in
+            stage.enumerated().map { index, step in
                 var record = SagaStepRecord(name: step.name, hasCompensation: step.compensation != nil)
                 (record.role, record.isParallel) = (step.role, index > 0 ? true : nil)
-                records.append(record)
+                return record
             }
         }
-        return records
     }
 }
 
@@ -110,11 +106,12 @@ extension RetryPolicy {
 public struct SagaAbort: Error, Hashable, Sendable, CustomStringConvertible {
     /// Human-readable; stored in the saga's status.
     public let reason: String
-    /// The service would also refuse a late duplicate of the call, so a try needs no cancel.
-    public let isFinal: Bool
+    /// Whether the service would also refuse a late duplicate of the call; if not, the step is compensated or cancelled as well,
+    /// which keeps the duplicate out. Nil counts as true for an action, and as false for a try.
+    public let isFinal: Bool?
 
     public init(_ reason: String) {
-        self.init(reason, isFinal: false)
+        (self.reason, isFinal) = (reason, nil)
     }
 
     public init(_ reason: String, isFinal: Bool) {

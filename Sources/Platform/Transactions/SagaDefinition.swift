@@ -25,7 +25,8 @@ struct SagaDefinition: Sendable {
         plans = byName.mapValues { step in
             SagaMachine.Plan(
                 hasCompensation: step.compensation != nil, retry: step.retry,
-                compensationRetry: step.compensationRetry, deadline: step.deadline)
+                compensationRetry: step.compensationRetry, deadline: step.deadline, role: step.role,
+                confirmStep: step.confirm?.name)
         }
         branches = byName.compactMapValues(\.branch)
         attempt = { name, held, context, time throws(CancellationError) in

@@ -13,6 +13,15 @@ struct SagaMachine: Sendable {
         let compensationRetry: RetryPolicy
         /// Counted from the first attempt of the action; no attempt is scheduled later.
         var deadline: Duration?
+        var role: SagaStepRole?
+        /// Of a try: the step that confirms it.
+        var confirmStep: String?
+
+        /// Plain actions may go on as a try and its confirm, if the saga has both.
+        func fits(_ step: SagaStepRecord, of record: SagaRecord) -> Bool {
+            if let confirmStep, !record.steps.contains(where: { $0.name == confirmStep }) { return false }
+            return step.role == role || step.role == nil && (role == .try || role == .confirm)
+        }
     }
 
     /// One attempt at a step or at its compensation.
@@ -28,7 +37,7 @@ struct SagaMachine: Sendable {
 
     enum Outcome: Hashable, Sendable {
         case succeeded(state: [UInt8])
-        case aborted(reason: String, isFinal: Bool = false)
+        case aborted(reason: String, isFinal: Bool? = nil)
         /// It may have taken effect.
         case failed(message: String, decision: RetryDecision)
         /// The step asks to be run again after `pause`.
@@ -151,6 +160,9 @@ struct SagaMachine: Sendable {
             if step.hasCompensation, !plan.hasCompensation {
                 return stick("the step \(step.name) of the saga \(record.name) no longer has a compensation")
             }
+            guard plan.fits(step, of: record) else {
+                return stick("the step \(step.name) of the saga \(record.name) is now of another kind")
+            }
         }
         for index in record.steps.indices where record.steps[index].phase == .running {
             // Begun and not ended, nor waiting: whoever began it is gone, and its effect may be there.
@@ -256,8 +268,8 @@ struct SagaMachine: Sendable {
         case .aborted(let reason, _) where record.steps[index].mustEnd:
             backOff(work, because: reason, decision: .retry, at: now, using: &random)
         case .aborted(let reason, let isFinal):
-            // A duplicate of the refused try may still arrive, and only a cancel keeps it out.
-            if record.steps[index].role == .try, !isFinal { record.steps[index].isUncertain = true }
+            // A duplicate of the refused call may still arrive, and only its undoing keeps it out.
+            if !(isFinal ?? (record.steps[index].role != .try)) { record.steps[index].isUncertain = true }
             fail(index, because: reason, at: now)
         case .failed(let message, let decision):
             record.steps[index].isUncertain = true

@@ -145,21 +145,37 @@ struct SagaStore: Sendable {
     /// - Returns: false when another run has claimed the saga since.
     func save(_ record: SagaRecord, token: Int64, claim: SagaMachine.Claim) async throws -> Bool {
         let (state, steps) = (Self.text(record.state), try record.steps.json())
-        // It sets no more than can have changed, since each column costs its index: `renew` keeps the claim.
-        var columns: SQLQuery = """
-            phase = \(record.phase.rawValue), state = \(state), steps = \(steps), error = \(record.error)
-            """
-        if record.steps.contains(where: { $0.overdueAt != nil }) {
-            columns = "\(columns), overdue_at_ms = \(record.overdueAt)"
-        }
-        if case .released(let due) = claim {
-            columns = """
-                \(columns), stuck_phase = \(record.stuckPhase?.rawValue), ended_at_ms = \(record.endedAt), owner = NULL,
-                    run = NULL, due_at_ms = \(Self.due(due, of: record))
+        let isPlain = record.steps.allSatisfy { $0.overdueAt == nil && !$0.awaitsSignal }
+        let query: SQLQuery
+        // It sets no more than can have changed, since each column costs its index: `renew` keeps the claim. The usual
+        // statements are literals, which need not be put together and looked up each time.
+        switch (claim, isPlain) {
+        case (.kept, true):
+            query = """
+                UPDATE apus_sagas SET phase = \(record.phase.rawValue), state = \(state), steps = \(steps),
+                    error = \(record.error)
+                WHERE id = \(record.id) AND token = \(token) AND run = \(run)
+                """
+        case (.released(let due), true):
+            query = """
+                UPDATE apus_sagas SET phase = \(record.phase.rawValue), stuck_phase = \(record.stuckPhase?.rawValue),
+                    state = \(state), steps = \(steps), error = \(record.error), ended_at_ms = \(record.endedAt),
+                    owner = NULL, run = NULL, due_at_ms = \(due)
+                WHERE id = \(record.id) AND token = \(token) AND run = \(run)
+                """
+        case (_, false):
+            var release: SQLQuery = ""
+            if case .released(let due) = claim {
+                release = ", owner = NULL, run = NULL, due_at_ms = \(Self.due(due, of: record))"
+            }
+            query = """
+                UPDATE apus_sagas SET phase = \(record.phase.rawValue), stuck_phase = \(record.stuckPhase?.rawValue),
+                    state = \(state), steps = \(steps), error = \(record.error), ended_at_ms = \(record.endedAt),
+                    overdue_at_ms = \(record.overdueAt)\(release)
+                WHERE id = \(record.id) AND token = \(token) AND run = \(run)
                 """
         }
-        return try await database.execute(
-            "UPDATE apus_sagas SET \(columns) WHERE id = \(record.id) AND token = \(token) AND run = \(run)") == 1
+        return try await database.execute(query) == 1
     }
 
     /// At once if a signal has come since its step looked: its sender saw a claimed saga, and left it alone.

@@ -11,6 +11,8 @@ final class SimulatedBranch {
     let cannotEnd: Bool
     /// Its step adds one to a property of the state that others change too.
     let counts: Bool
+    /// It refuses every action or try, not only the first.
+    let refusesForGood: Bool
     private var refusals: Int
     private var last: SagaOperation?
     private(set) var done = 0
@@ -20,6 +22,7 @@ final class SimulatedBranch {
     init(name: String, stage: Int, isTCC: Bool, refusals: Int, cannotEnd: Bool, counts: Bool) {
         (self.name, self.stage, self.isTCC) = (name, stage, isTCC)
         (self.refusals, self.cannotEnd, self.counts) = (refusals, cannotEnd, counts)
+        refusesForGood = refusals == .max
     }
 
     /// One transaction.
@@ -75,7 +78,9 @@ extension SagaSimulation {
             let isTaken = branch.take(operation, bug: self.bug)
             guard !self.crashes() else { return }
             self.transmit {
-                guard isTaken else { return finish(.aborted(reason: "no", isFinal: self.bug == .noCancelAfterRefusal)) }
+                let isFinal =
+                    self.bug == .noCancelAfterRefusal ? true : branch.isTCC || branch.refusesForGood ? nil : false
+                guard isTaken else { return finish(.aborted(reason: "no", isFinal: isFinal)) }
                 finish(.succeeded(state: isFirst ? self.changed(work.state, by: branch) : work.state))
             }
         }

@@ -75,7 +75,7 @@ final class SagaSimulation {
                 let isTCC = shape == .tcc || shape == .mixed && chance(50)
                 branches.append(
                     SimulatedBranch(
-                        name: name, stage: stage, isTCC: isTCC, refusals: chance(12) ? (isTCC ? 1 : .max) : 0,
+                        name: name, stage: stage, isTCC: isTCC, refusals: chance(12) ? (chance(50) ? 1 : .max) : 0,
                         cannotEnd: chance(10), counts: chance(50)))
                 stages[stage].append(
                     isTCC

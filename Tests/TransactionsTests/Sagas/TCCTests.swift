@@ -81,6 +81,20 @@ struct TCCTests {
         #expect(calls.withLock { $0 } == ["try a", "cancel a", "undo last", "undo first"])
     }
 
+    @Test(arguments: [false, true])
+    func `a saga is stuck rather than half confirmed when its step becomes a branch, or ceases to be one`(
+        wasBranch: Bool
+    ) async throws {
+        let coordinator = try await Bench().coordinator()
+        let plain = SagaStep<Int>("a", action: { _, _ in }, compensation: { _, _ in })
+        let sagas = [plain, branch("a") { _, _ in }].map { Saga("transfer", steps: [$0]) }
+        try await coordinator.start(sagas[wasBranch ? 1 : 0], id: "t", state: 0)
+        coordinator.register(sagas[wasBranch ? 0 : 1])
+        try await whileRunning(coordinator) {
+            try await eventually { try await coordinator.status(of: "t")?.error?.hasSuffix("of another kind") == true }
+        }
+    }
+
     @Test func `no try begins after its deadline`() async throws {
         let bench = try await Bench()
         let retry = RetryPolicy(maxAttempts: .max, baseDelay: .seconds(1), jitter: .none)
@@ -109,18 +123,22 @@ struct TCCTests {
             let (bench, bank) = (try await Bench(), try SQLiteDatabase.inMemory())
             try await bank.migrate(Barrier.migrations)
             try await bank.execute("CREATE TABLE books (call TEXT NOT NULL)")
-            func body(_ operation: BranchCall.Operation) -> SagaStep<Int>.Body {
-                { _, context in
-                    try await bank.transaction { connection in
-                        guard try connection.barrier(BranchCall(operation, context)) else { return }
-                        if refuses, context.step == "b" { throw SagaAbort("no") }
-                        try connection.execute("INSERT INTO books VALUES (\(operation.rawValue + " " + context.step))")
-                    }
+            let body: SagaStep<Int>.Body = { _, context in
+                try await bank.transaction { connection in
+                    guard try connection.barrier(BranchCall(context)) else { return }
+                    if refuses, context.step == "b" { throw SagaAbort("no") }
+                    try connection.execute(
+                        "INSERT INTO books VALUES (\(context.operation.rawValue + " " + context.step))")
                 }
             }
-            let saga = Saga<Int>.tcc(
-                "transfer",
-                branches: ["a", "b"].map { .tcc($0, try: body(.try), confirm: body(.confirm), cancel: body(.cancel)) })
+            let first = SagaStep<Int>.tcc("a", deadline: .seconds(30)) { number, context in
+                try await body(&number, context)
+            } confirm: { number, context in
+                try await body(&number, context)
+            } cancel: { number, context in
+                try await body(&number, context)
+            }
+            let saga = Saga.tcc("transfer", branches: [first, .tcc("b", try: body, confirm: body, cancel: body)])
             try await bench.coordinator().start(saga, id: "t", state: 0)
             let lives = [CrashingDatabase(bench.database, crash: crash, at: point), CrashingDatabase(bench.database)]
             for life in lives {
