@@ -167,6 +167,7 @@ house.core("Placement", on: ["Primitives", "Resilience"])
 house.core("Traffic", on: ["Primitives", "Resilience", "Placement"])
 house.core("KV", on: ["Primitives"], using: [.deque])
 house.core("Raft", on: ["Primitives"], using: [.deque])
+house.core("Agreement", on: ["Primitives"])
 house.core("Bcrypt", on: ["Primitives"])
 
 house.platform("Text", on: [])
@@ -275,7 +276,7 @@ house.app(
     on: [
         "Primitives", "Channels", "GRPC", "EtcdAPI", "Text", "Observability", "ControlPlane", "Etcd", "Resilience",
         "KV", "Coordination", "Messaging", "Hosting", "Config", "Dialects", "Console", "RabbitMQ", "ConfigBus", "HTTP",
-        "Traffic", "Gateway", "GatewayConfig",
+        "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,
@@ -306,6 +307,7 @@ house.program("Simulate", product: "simulate", on: ["Primitives", "RaftSimulatio
 house.tests(
     "RaftSimulation", on: ["simulate", "Primitives", "Raft"], support: ["RaftSimulation", "TestSupport"],
     except: ["Mutations"])
+house.tests("Agreement", on: ["Primitives", "Agreement"], support: ["TestSupport"], except: ["Mutations"])
 house.tests(
     "Observability", on: ["Primitives", "Resilience", "Observability"], support: ["TestSupport"],
     using: [.logging, .metrics])

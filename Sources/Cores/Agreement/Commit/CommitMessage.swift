@@ -1,0 +1,96 @@
+/// How a transaction ends.
+public enum CommitOutcome: String, Hashable, Sendable {
+    case commit
+    case abort
+}
+
+/// The messages of two-phase and three-phase commit.
+public enum CommitMessage: Hashable, AgreementMessage {
+    /// What a node that has not decided says about itself.
+    public enum Doubt: String, Hashable, Sendable {
+        /// It voted yes, and knows no more.
+        case uncertain
+        /// It knows that everybody voted yes.
+        case precommitted
+        /// It was down, and may have missed anything.
+        case restarted
+    }
+
+    /// Can you commit?
+    case prepare
+    /// The sender can commit, and will not abort on its own any more.
+    case yes
+    case no
+    /// Everybody voted yes. Only in three-phase commit.
+    case precommit
+    case outcome(CommitOutcome)
+    /// Answers `outcome` in two-phase commit, and `precommit` in three-phase commit.
+    case ack
+    /// What do you know? Answered with `outcome` or `state`.
+    case query
+    case state(Doubt)
+
+    public var kind: String {
+        switch self {
+        case .prepare: "prepare"
+        case .yes: "yes"
+        case .no: "no"
+        case .precommit: "precommit"
+        case .outcome(let outcome): outcome.rawValue
+        case .ack: "ack"
+        case .query: "query"
+        case .state: "state"
+        }
+    }
+
+    public var description: String {
+        if case .state(let doubt) = self { "state: \(doubt.rawValue)" } else { kind }
+    }
+}
+
+/// What a node of two-phase or three-phase commit keeps on disk.
+public enum CommitRecord: Hashable, Sendable, CustomStringConvertible {
+    /// The coordinator has asked for votes.
+    case begun
+    /// The participant has voted yes.
+    case prepared
+    /// The coordinator of three-phase commit may have said `precommit`, and can no longer abort on its own.
+    case precommitted
+    case decided(CommitOutcome)
+
+    public var description: String {
+        switch self {
+        case .begun: "begun"
+        case .prepared: "prepared"
+        case .precommitted: "precommitted"
+        case .decided(let outcome): outcome.rawValue
+        }
+    }
+}
+
+public typealias CommitEffects = Effects<CommitMessage, CommitRecord>
+
+extension [CommitRecord] {
+    var outcome: CommitOutcome? {
+        for case .decided(let outcome) in self { return outcome }
+        return nil
+    }
+}
+
+extension CommitEffects {
+    init(sending message: CommitMessage, to peers: [Peer]) {
+        self.init()
+        send(message, to: peers)
+    }
+
+    init(deciding outcome: CommitOutcome, because reason: String) {
+        self.init()
+        records = [.decided(outcome)]
+        decisions = [Decision(outcome.rawValue, because: reason)]
+    }
+
+    init(recalling outcome: CommitOutcome) {
+        self.init()
+        decisions = [Decision(outcome.rawValue, because: "it is on its disk")]
+    }
+}

@@ -1,0 +1,64 @@
+/// The memory of Paxos: a value is chosen once a majority of acceptors has accepted it in one ballot.
+///
+/// Lamport, "Paxos Made Simple" (2001), section 2.2. One promise covers all slots (section 3).
+public struct PaxosAcceptor: AgreementNode {
+    /// The highest ballot that it has answered.
+    public private(set) var promised: Ballot?
+    private var accepted: [Int: Proposal] = [:]
+
+    /// - Parameter records: what it wrote in earlier lives, in order.
+    public init(records: [PaxosRecord] = []) {
+        for record in records { apply(record) }
+    }
+
+    public var situation: String {
+        guard let promised else { return "has promised nothing" }
+        let values = proposals(from: 0).map { "\($0.value) in \($0.ballot)" }.joined(separator: ", ")
+        return "promised \(promised), accepted \(values.isEmpty ? "nothing" : values)"
+    }
+
+    public mutating func start() -> PaxosEffects { PaxosEffects() }
+
+    public mutating func tick() -> PaxosEffects { PaxosEffects() }
+
+    public mutating func receive(_ message: PaxosMessage, from sender: Peer) -> PaxosEffects {
+        var effects = PaxosEffects()
+        switch message {
+        case .prepare(let ballot, let firstSlot):
+            if let refusal = refusal(of: ballot, to: sender) { return refusal }
+            if promised != ballot { write(.promised(ballot), &effects) }
+            effects.send(.promise(ballot, accepted: proposals(from: firstSlot)), to: [sender])
+        case .accept(let proposal):
+            if let refusal = refusal(of: proposal.ballot, to: sender) { return refusal }
+            if accepted[proposal.slot] != proposal { write(.accepted(proposal), &effects) }
+            effects.send(.accepted(proposal.ballot, slot: proposal.slot), to: [sender])
+        default:
+            break
+        }
+        return effects
+    }
+
+    func refusal(of ballot: Ballot, to sender: Peer) -> PaxosEffects? {
+        guard let promised, ballot < promised else { return nil }
+        var effects = PaxosEffects()
+        effects.send(.reject(ballot, promised: promised), to: [sender])
+        return effects
+    }
+
+    private func proposals(from firstSlot: Int) -> [Proposal] {
+        accepted.values.filter { $0.slot >= firstSlot }.sorted { $0.slot < $1.slot }
+    }
+
+    private mutating func write(_ record: PaxosRecord, _ effects: inout PaxosEffects) {
+        apply(record)
+        effects.records.append(record)
+    }
+
+    private mutating func apply(_ record: PaxosRecord) {
+        switch record {
+        case .promised(let ballot): promised = ballot
+        case .accepted(let proposal): (promised, accepted[proposal.slot]) = (proposal.ballot, proposal)
+        case .began, .chosen: break
+        }
+    }
+}

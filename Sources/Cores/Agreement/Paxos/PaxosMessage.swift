@@ -1,0 +1,99 @@
+/// The number of an attempt to get a value chosen. No two attempts have the same: it names its proposer, which never uses a
+/// round twice.
+public struct Ballot: Hashable, Comparable, Sendable, CustomStringConvertible {
+    public let round: Int
+    public let proposer: Peer
+
+    public init(round: Int, proposer: Peer) {
+        self.round = round
+        self.proposer = proposer
+    }
+
+    public static func < (left: Ballot, right: Ballot) -> Bool {
+        (left.round, left.proposer) < (right.round, right.proposer)
+    }
+
+    public var description: String { "\(round).\(proposer)" }
+}
+
+/// A value that is put forward in a ballot.
+public struct Proposal: Hashable, Sendable, CustomStringConvertible {
+    public let ballot: Ballot
+    /// As in `Decision`.
+    public let slot: Int
+    public let value: String
+
+    public init(ballot: Ballot, slot: Int = 0, value: String) {
+        self.ballot = ballot
+        self.slot = slot
+        self.value = value
+    }
+
+    public var description: String { "\(ballot)\(mark(of: slot)) \(value)" }
+}
+
+private func mark(of slot: Int) -> String { slot == 0 ? "" : " #\(slot)" }
+
+/// The messages of Paxos. The last three are only used with many decrees.
+public enum PaxosMessage: Hashable, AgreementMessage {
+    /// Phase 1a, for all slots from this one on.
+    case prepare(Ballot, firstSlot: Int)
+    /// Phase 1b: the sender will accept nothing in a lower ballot, and this is the last that it accepted in each slot.
+    case promise(Ballot, accepted: [Proposal])
+    /// Phase 2a.
+    case accept(Proposal)
+    /// Phase 2b.
+    case accepted(Ballot, slot: Int)
+    case reject(Ballot, promised: Ballot)
+    case chosen(slot: Int, value: String)
+    /// The leader lives, and knows the first `length` slots.
+    case heartbeat(Ballot, length: Int)
+    case fetch(firstSlot: Int)
+
+    public var kind: String {
+        switch self {
+        case .prepare: "prepare"
+        case .promise: "promise"
+        case .accept: "accept"
+        case .accepted: "accepted"
+        case .reject: "reject"
+        case .chosen: "chosen"
+        case .heartbeat: "heartbeat"
+        case .fetch: "fetch"
+        }
+    }
+
+    public var description: String {
+        switch self {
+        case .prepare(let ballot, _), .heartbeat(let ballot, _): "\(kind) \(ballot)"
+        case .promise(let ballot, let accepted):
+            "promise \(ballot)" + accepted.map { ", has\(mark(of: $0.slot)) \($0.value) from \($0.ballot)" }.joined()
+        case .accept(let proposal): "accept \(proposal)"
+        case .accepted(let ballot, let slot): "accepted \(ballot)\(mark(of: slot))"
+        case .reject(let ballot, let promised): "reject \(ballot) < \(promised)"
+        case .chosen(let slot, let value): "chosen\(mark(of: slot)) \(value)"
+        case .fetch(let slot): "fetch from\(mark(of: slot))"
+        }
+    }
+}
+
+/// What a node of Paxos keeps on disk.
+public enum PaxosRecord: Hashable, Sendable, CustomStringConvertible {
+    /// The proposer has used this ballot.
+    case began(Ballot)
+    case promised(Ballot)
+    /// Also a promise of its ballot.
+    case accepted(Proposal)
+    case chosen(slot: Int, value: String)
+
+    public var description: String {
+        switch self {
+        case .began(let ballot): "ballot \(ballot)"
+        case .promised(let ballot): "promised \(ballot)"
+        case .accepted(let proposal): "accepted \(proposal)"
+        case .chosen(let slot, let value): "chosen\(mark(of: slot)) \(value)"
+        }
+    }
+}
+
+public typealias PaxosEffects = Effects<PaxosMessage, PaxosRecord>

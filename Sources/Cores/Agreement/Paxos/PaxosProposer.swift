@@ -1,0 +1,81 @@
+public import ApusPrimitives
+
+/// A proposer of single-decree Paxos: it gets its value chosen, or finds out which other one is.
+///
+/// Lamport, "Paxos Made Simple" (2001), sections 2.2 to 2.4.
+public struct PaxosProposer: AgreementNode {
+    /// Nil until it is known here.
+    public private(set) var chosen: String?
+    private let id: Peer
+    private let value: String
+    private let acceptors: [Peer]
+    private let rivalry: Rivalry
+    private var random: SeededRandom
+    /// The highest that it has used or heard of.
+    private var round: Int
+    private var campaign: Campaign?
+    private var pause: Int
+    private var defeats = 0
+
+    /// - Parameters:
+    ///   - acceptors: at least one, the same for every proposer.
+    ///   - pause: ticks before its first ballot.
+    ///   - records: what it wrote in earlier lives, in order.
+    public init(
+        id: Peer, value: String, acceptors: [Peer], rivalry: Rivalry = .backsOff, pause: Int = 0,
+        records: [PaxosRecord] = [], random: SeededRandom
+    ) {
+        (self.id, self.value, self.acceptors) = (id, value, acceptors)
+        (self.rivalry, self.pause, self.random) = (rivalry, pause, random)
+        round = records.lastRound
+        for case .chosen(_, let value) in records { chosen = value }
+    }
+
+    public var situation: String { campaign?.situation ?? "waits before its next ballot" }
+
+    public mutating func start() -> PaxosEffects {
+        var effects = PaxosEffects()
+        if let chosen { effects.decisions = [Decision(chosen, because: "it is on its disk")] }
+        beginIfDue(&effects)
+        return effects
+    }
+
+    public mutating func receive(_ message: PaxosMessage, from sender: Peer) -> PaxosEffects {
+        var effects = PaxosEffects()
+        switch message {
+        case .promise(let ballot, let accepted):
+            guard campaign?.promised(ballot, by: sender, accepted: accepted) == true else { break }
+            let inherited = campaign?.inherited[0]?.value
+            if let inherited, inherited != value { effects.notes = ["gives up \(value): \(inherited) may be chosen"] }
+            campaign?.propose(inherited ?? value, slot: 0, &effects)
+        case .accepted(let ballot, let slot):
+            guard let decision = campaign?.accepted(ballot, slot: slot, by: sender) else { break }
+            (chosen, campaign) = (decision.value, nil)
+            effects.records = [.chosen(slot: slot, value: decision.value)]
+            effects.decisions = [decision]
+        case .reject(let ballot, let promised) where ballot == campaign?.ballot:
+            (campaign, round) = (nil, max(round, promised.round))
+            defeats += 1
+            pause = rivalry.pause(afterDefeats: defeats, using: &random)
+            if pause > 0 { effects.notes = ["is overtaken, and backs off"] }
+            beginIfDue(&effects)
+        default:
+            break
+        }
+        return effects
+    }
+
+    public mutating func tick() -> PaxosEffects {
+        var effects = PaxosEffects()
+        campaign?.tick(&effects)
+        pause = max(pause - 1, 0)
+        beginIfDue(&effects)
+        return effects
+    }
+
+    private mutating func beginIfDue(_ effects: inout PaxosEffects) {
+        guard chosen == nil, campaign == nil, pause <= 0 else { return }
+        round += 1
+        campaign = Campaign(Ballot(round: round, proposer: id), firstSlot: 0, acceptors: acceptors, &effects)
+    }
+}

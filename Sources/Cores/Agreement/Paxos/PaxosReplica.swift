@@ -1,0 +1,175 @@
+public import ApusPrimitives
+
+/// A replica of multi-decree Paxos: proposer, acceptor and learner of a log of commands.
+///
+/// A leader runs phase 1 once for all slots that it does not know, proposes again what may have been chosen there, fills the
+/// gaps with `noOp`, and from then on needs one round trip for a command. Lamport, "Paxos Made Simple" (2001), section 3.
+public struct PaxosReplica: AgreementNode {
+    /// The command that fills a gap.
+    public static let noOp = "no-op"
+    /// Commands that wait to be chosen.
+    public static let maxPending = 1_024
+    /// A leader proposes no new command while this many slots are open.
+    public static let maxOpenSlots = 8
+    /// Slots in the answer to one `fetch`.
+    public static let maxFetchedSlots = 32
+
+    /// What is chosen, without gaps: slot 1 first. Its decisions come in this order.
+    public private(set) var log: [String] = []
+    private let id: Peer
+    private let replicas: [Peer]
+    private let rivalry: Rivalry
+    private var random: SeededRandom
+    private var acceptor: PaxosAcceptor
+    /// Chosen after a gap.
+    private var ahead: [Int: Decision] = [:]
+    private var pending: [String] = []
+    /// The highest that it has used or heard of.
+    private var round: Int
+    private var campaign: Campaign?
+    private var nextSlot = 1
+    /// Ticks until it campaigns, or as leader until its next heartbeat.
+    private var pause: Int
+
+    /// - Parameters:
+    ///   - replicas: all of them, with `id`.
+    ///   - pause: ticks before its first ballot, unless it hears of a leader.
+    ///   - records: what it wrote in earlier lives, in order.
+    public init(
+        id: Peer, replicas: [Peer], rivalry: Rivalry = .backsOff, pause: Int = Timing.timeout,
+        records: [PaxosRecord] = [], random: SeededRandom
+    ) {
+        (self.id, self.replicas) = (id, replicas)
+        (self.rivalry, self.pause, self.random) = (rivalry, pause, random)
+        acceptor = PaxosAcceptor(records: records)
+        round = max(records.lastRound, acceptor.promised?.round ?? 0)
+        for case .chosen(_, let value) in records { log.append(value) }
+    }
+
+    public var situation: String {
+        campaign?.situation ?? acceptor.promised.map { "last promised ballot \($0)" } ?? "knows no leader"
+    }
+
+    /// Keeps `command` in memory until it is in the log, and proposes it from the next tick on whenever this replica leads. A
+    /// client gives it to every replica. Equal commands are one command, though after a change of leader it can fill two slots.
+    ///
+    /// - Returns: false when `maxPending` commands wait already.
+    public mutating func submit(_ command: String) -> Bool {
+        if pending.contains(command) || log.contains(command) { return true }
+        guard pending.count < Self.maxPending else { return false }
+        pending.append(command)
+        return true
+    }
+
+    public mutating func start() -> PaxosEffects {
+        var effects = PaxosEffects()
+        effects.decisions = log.enumerated().map { Decision($1, slot: $0 + 1, because: "it is on its disk") }
+        if pause <= 0 { begin(&effects) }
+        return settled(effects)
+    }
+
+    public mutating func receive(_ message: PaxosMessage, from sender: Peer) -> PaxosEffects {
+        var effects = PaxosEffects()
+        handle(message, from: sender, &effects)
+        return settled(effects)
+    }
+
+    public mutating func tick() -> PaxosEffects {
+        var effects = PaxosEffects()
+        pause = max(pause - 1, 0)
+        campaign?.tick(&effects)
+        if let campaign, campaign.isPrepared {
+            proposePending(&effects)
+            if pause == 0 {
+                pause = Timing.resend
+                effects.send(.heartbeat(campaign.ballot, length: log.count), to: replicas.filter { $0 != id })
+            }
+        } else if campaign == nil, pause == 0 {
+            begin(&effects)
+        }
+        return settled(effects)
+    }
+
+    /// Handles its messages to itself at once: all records are written before anything leaves, so that is safe.
+    private mutating func settled(_ effects: PaxosEffects) -> PaxosEffects {
+        var effects = effects
+        while let place = effects.messages.firstIndex(where: { $0.to == id }) {
+            let message = effects.messages.remove(at: place).message
+            handle(message, from: id, &effects)
+        }
+        return effects
+    }
+
+    private mutating func handle(_ message: PaxosMessage, from sender: Peer, _ effects: inout PaxosEffects) {
+        switch message {
+        case .prepare, .accept:
+            let answer = acceptor.receive(message, from: sender)
+            effects.records += answer.records
+            effects.messages += answer.messages
+            if let promised = acceptor.promised, promised.proposer == sender { yield(to: promised) }
+        case .heartbeat(let ballot, let length):
+            if let refusal = acceptor.refusal(of: ballot, to: sender) {
+                effects.messages += refusal.messages
+            } else {
+                yield(to: ballot)
+            }
+            if length > log.count { effects.send(.fetch(firstSlot: log.count + 1), to: [sender]) }
+        case .reject(let ballot, let promised):
+            if ballot == campaign?.ballot { yield(to: promised) }
+        case .promise(let ballot, let accepted):
+            if campaign?.promised(ballot, by: sender, accepted: accepted) == true { lead(&effects) }
+        case .accepted(let ballot, let slot):
+            guard let decision = campaign?.accepted(ballot, slot: slot, by: sender) else { break }
+            learn(decision, &effects)
+            effects.send(.chosen(slot: slot, value: decision.value), to: replicas.filter { $0 != id })
+        case .chosen(let slot, let value):
+            learn(Decision(value, slot: slot, because: "\(sender) said so"), &effects)
+        case .fetch(let firstSlot):
+            for place in log.indices.dropFirst(max(firstSlot, 1) - 1).prefix(Self.maxFetchedSlots) {
+                effects.send(.chosen(slot: place + 1, value: log[place]), to: [sender])
+            }
+        }
+    }
+
+    private mutating func begin(_ effects: inout PaxosEffects) {
+        round += 1
+        let ballot = Ballot(round: round, proposer: id)
+        campaign = Campaign(ballot, firstSlot: log.count + 1, acceptors: replicas, &effects)
+    }
+
+    private mutating func yield(to ballot: Ballot) {
+        round = max(round, ballot.round)
+        guard ballot.proposer != id else { return }
+        campaign = nil
+        pause = rivalry == .duels ? 0 : Timing.timeout + rivalry.pause(afterDefeats: 2, using: &random)
+    }
+
+    private mutating func lead(_ effects: inout PaxosEffects) {
+        guard let inherited = campaign?.inherited else { return }
+        effects.notes.append("leads: phase 1 is done for all slots")
+        (nextSlot, pause) = (max(log.count, inherited.keys.max() ?? 0) + 1, Timing.resend)
+        for slot in log.count + 1..<nextSlot {
+            campaign?.propose(inherited[slot]?.value ?? Self.noOp, slot: slot, &effects)
+        }
+    }
+
+    private mutating func proposePending(_ effects: inout PaxosEffects) {
+        for command in pending {
+            guard let open = campaign?.open, open.count < Self.maxOpenSlots else { return }
+            if open.contains(where: { $0.proposal.value == command }) { continue }
+            campaign?.propose(command, slot: nextSlot, &effects)
+            nextSlot += 1
+        }
+    }
+
+    private mutating func learn(_ decision: Decision, _ effects: inout PaxosEffects) {
+        guard decision.slot > log.count else { return }
+        ahead[decision.slot] = decision
+        pending.removeAll { $0 == decision.value }
+        while let next = ahead.removeValue(forKey: log.count + 1) {
+            log.append(next.value)
+            effects.records.append(.chosen(slot: next.slot, value: next.value))
+            effects.decisions.append(next)
+        }
+    }
+}

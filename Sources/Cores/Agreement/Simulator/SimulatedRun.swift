@@ -1,0 +1,50 @@
+/// All that happened in a simulation, and how it ended.
+public struct SimulatedRun: Hashable, Sendable {
+    /// What became of a message.
+    public enum Fate: Hashable, Sendable {
+        case underWay
+        case arrived(tick: Int)
+        case lost
+        case cutOff
+        case receiverDown
+    }
+
+    public enum Event: Hashable, Sendable {
+        /// At the time when it was sent. A doubled message is here twice.
+        case message(from: Peer, to: Peer, kind: String, text: String, isCopy: Bool, fate: Fate)
+        case wrote(Peer, String)
+        case noted(Peer, String)
+        /// Not again after a restart, unless it is another value.
+        case decided(Peer, Decision)
+        case incident(Faults.Incident)
+        /// The liveness phase begins.
+        case calm
+    }
+
+    public struct Entry: Hashable, Sendable {
+        public let tick: Int
+        public internal(set) var event: Event
+    }
+
+    /// A node at the end.
+    public struct Node: Hashable, Sendable {
+        public let peer: Peer
+        /// Those of all its lives, in order.
+        public let decisions: [Decision]
+        /// Nil when it is down.
+        public let situation: String?
+        /// It is up, and has not learned all that it should.
+        public let isWaiting: Bool
+    }
+
+    public let trace: [Entry]
+    public let nodes: [Node]
+    public let lastTick: Int
+    /// The first breach of safety: two decisions that differ, or one that the protocol does not allow.
+    public let violation: String?
+    /// The places in `Faults.script` of the incidents whose moment never came, or that changed nothing.
+    public let missedIncidents: [Int]
+
+    /// No node that is up waits for a decision.
+    public var isSettled: Bool { !nodes.contains(where: \.isWaiting) }
+}
