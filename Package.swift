@@ -371,6 +371,9 @@ house.tests(
     "Transactions", on: ["Primitives", "Resilience", "SQL", "Transactions"], support: ["TestSupport"],
     using: [.lifecycle, .logging])
 house.tests(
+    "Workflow", on: ["Primitives", "Resilience", "SQL", "Transactions", "Postgres", "Observability"],
+    support: ["TestSupport"], using: [.lifecycle, .logging, .metrics], except: ["Histories"])
+house.tests(
     "Shop",
     on: [
         "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",

@@ -1,0 +1,91 @@
+import ApusPrimitives
+import Foundation
+
+extension Workflow {
+    /// Checks that this code could go on with, or would have made, a run with this history. No step runs, and no database is
+    /// needed.
+    ///
+    /// - Throws: `WorkflowError`: `cannotReplay` with the first difference; `invalid` for a history of another workflow.
+    public func replay(_ history: WorkflowHistory) async throws {
+        let status = history.status
+        guard status.workflow == name else {
+            throw WorkflowError(.invalid, "\(status.id) is a run of \(status.workflow), not of \(name)")
+        }
+        let isOpen = status.phase != .completed && status.phase != .failed
+        let flaw: String? =
+            switch await definition.play(history, in: nil).ending {
+            case .stuck(let reason): reason
+            case .runaway: WorkflowExecution.runaway
+            case .abandoned(let error): throw error
+            case .completed: status.phase == .failed ? "the run failed, but the code returns" : nil
+            case .failed(let error):
+                status.phase == .completed ? "the run completed, but the code throws \"\(error)\"" : nil
+            case .parked, .yields, .startsOver: isOpen ? nil : "the run \(status.phase) there, but the code goes on"
+            }
+        if let flaw { throw WorkflowError(.cannotReplay, "\(name) cannot replay the run \(status.id): \(flaw)") }
+    }
+
+    /// `replay` for each history of this workflow that `WorkflowWorker.export` has written to `folder`.
+    ///
+    /// - Returns: how many that were; at least 1.
+    /// - Throws: `WorkflowError`: `cannotReplay` with a line for each run that fails; `invalid` when a `.json` file is no
+    ///   history, or the folder has none of this workflow, so that a wrong path does not pass.
+    @discardableResult public func replay(historiesIn folder: String) async throws -> Int {
+        let files = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
+        var (count, flaws) = (0, [String]())
+        for file in files.sorted() where file.hasSuffix(".json") {
+            let history = try WorkflowHistory(path: "\(folder)/\(file)")
+            guard history.status.workflow == name else { continue }
+            count += 1
+            do {
+                try await replay(history)
+            } catch let error as WorkflowError {
+                flaws.append("\(file): \(error)")
+            }
+        }
+        guard flaws.isEmpty else { throw WorkflowError(.cannotReplay, flaws.joined(separator: "\n")) }
+        guard count > 0 else { throw WorkflowError(.invalid, "there is no history of \(name) in \(folder)") }
+        return count
+    }
+}
+
+extension WorkflowWorker {
+    /// Writes the histories of the newest runs of a workflow to `folder`, which is created if need be, one JSON file each. They
+    /// contain the inputs, results and signals as they are.
+    ///
+    /// - Parameters:
+    ///   - limit: 1 to `maxListed`; other values are clamped.
+    ///   - phase: only runs in it.
+    /// - Returns: the number of files.
+    /// - Throws: as `history(of:)`, or what writing a file throws.
+    @discardableResult public func export<Input, Output>(
+        _ workflow: Workflow<Input, Output>, to folder: String, limit: Int = 100, phase: WorkflowStatus.Phase? = nil
+    ) async throws -> Int {
+        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
+        let runs = try await recent(limit: limit, workflow: workflow.name, phase: phase)
+        for run in runs {
+            // An id can be long and contain anything; the checksum keeps those apart that read the same here.
+            let readable = String(run.id.prefix(100).map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "-" })
+            let file = "\(folder)/\(readable)-\(String(CRC32C.checksum(Array(run.id.utf8)), radix: 16)).json"
+            try (encoder.encode(await history(of: run.id)) + [UInt8(ascii: "\n")]).write(
+                to: URL(filePath: file), options: .atomic)
+        }
+        return runs.count
+    }
+}
+
+extension WorkflowHistory {
+    fileprivate init(path: String) throws {
+        do {
+            self = try JSONDecoder().decode(Self.self, from: Data(contentsOf: URL(filePath: path)))
+        } catch {
+            throw WorkflowError(.invalid, "\(path) is no history of a workflow: \(error)")
+        }
+        guard format == Self.currentFormat else {
+            throw WorkflowError(
+                .invalid, "\(path) has the format \(format), and this version reads \(Self.currentFormat)")
+        }
+    }
+}

@@ -1,0 +1,82 @@
+/// A function that survives crashes: after one, it runs again from its beginning, and each step that it had finished returns
+/// what it returned before, from the history in the database.
+///
+/// So the body has to be deterministic: what it does next may depend only on its input and on what `WorkflowSteps` returns.
+/// Calls to other services, the clock and random numbers belong inside a step.
+public struct Workflow<Input: Codable & Sendable, Output: Sendable>: Sendable {
+    let definition: WorkflowDefinition
+    let coding: WorkflowCoding<Output>
+
+    /// Stored with each run: do not change it while there are stored ones.
+    public var name: String { definition.name }
+
+    /// - Parameter body: an error that it throws ends the run as `failed`.
+    public init(_ name: String, _ body: @escaping @Sendable @concurrent (Input, WorkflowSteps) async throws -> Output)
+    where Output: Codable {
+        self.init(name, coding: WorkflowCoding(), body)
+    }
+
+    /// A workflow without a result.
+    public init(_ name: String, _ body: @escaping @Sendable @concurrent (Input, WorkflowSteps) async throws -> Void)
+    where Output == Void {
+        self.init(name, coding: .nothing, body)
+    }
+
+    private init(
+        _ name: String, coding: WorkflowCoding<Output>,
+        _ body: @escaping @Sendable @concurrent (Input, WorkflowSteps) async throws -> Output
+    ) {
+        self.coding = coding
+        definition = WorkflowDefinition(name: name, inputType: Input.self) { input, steps in
+            let output = try await body(steps.decoded(input, by: WorkflowCoding<Input>(), of: "the input"), steps)
+            return try coding.encode(output)
+        }
+    }
+}
+
+/// The name and the payload of a message to a running workflow.
+public struct WorkflowSignal<Payload: Codable & Sendable>: Sendable {
+    public let name: String
+
+    public init(_ name: String) {
+        self.name = name
+    }
+}
+
+/// A workflow that another has started.
+public struct WorkflowChild<Output: Sendable>: Sendable {
+    /// `<parent>/<generation>/<workflow>/<n>` for the parent's nth child of this workflow.
+    public let id: String
+    let coding: WorkflowCoding<Output>
+    /// What the parent's history calls it.
+    let label: String
+}
+
+/// Passed to each attempt of a step.
+public struct WorkflowStepContext: Hashable, Sendable {
+    public let workflowID: String
+    /// `<workflowID>/<generation>/<step>/<n>` for the nth step of this name; the same for each attempt.
+    public let idempotencyKey: String
+    /// From 1. It also counts attempts that a crash interrupted.
+    public let attempt: Int
+    /// Increases each time a worker claims the run: a service can reject a lower one than it has seen.
+    public let fencingToken: Int64
+}
+
+/// How values become the JSON of a history.
+struct WorkflowCoding<Value: Sendable>: Sendable {
+    let encode: @Sendable (Value) throws -> String
+    let decode: @Sendable (String) throws -> Value
+}
+
+extension WorkflowCoding where Value: Codable {
+    init() {
+        self.init(
+            encode: { String(decoding: try SagaState.encode($0), as: UTF8.self) },
+            decode: { try SagaState.decode(Array($0.utf8)) })
+    }
+}
+
+extension WorkflowCoding<Void> {
+    static var nothing: Self { Self(encode: { _ in "null" }, decode: { _ in }) }
+}

@@ -1,0 +1,63 @@
+import ApusPrimitives
+
+/// A workflow without the types of its input and output.
+struct WorkflowDefinition: Sendable {
+    /// How one pass through the body ends.
+    enum Ending: Sendable {
+        case completed(output: String)
+        case failed(String)
+        case startsOver(input: String)
+        /// The run waits, and its claim is released. In a check: the code has come to the end of the history.
+        case parked
+        /// The worker stops, and another may go on at once.
+        case yields
+        case stuck(String)
+        /// The body catches every error and never returns. It was left suspended for good, so each further try costs memory.
+        case runaway
+        /// It is unknown what the database has: only a replay can tell.
+        case abandoned(any Error)
+    }
+
+    struct Pass: Sendable {
+        let ending: Ending
+        let unsaved: WorkflowProgress
+    }
+
+    let name: String
+    let inputType: any Sendable.Type
+    let body: @Sendable @concurrent (_ input: String, WorkflowSteps) async throws -> String
+
+    /// Replays `history`, and goes on from its end.
+    ///
+    /// - Parameter execution: nil for a check, which stops at the end of the history and does nothing.
+    func play(_ history: WorkflowHistory, in execution: WorkflowExecution?) async -> Pass {
+        let task = Locked<Task<Void, Never>?>(nil)
+        return await withTaskCancellationHandler {
+            // A task of its own, so that a runaway body can be left behind.
+            await withCheckedContinuation { continuation in
+                let started = Task {
+                    let steps = WorkflowSteps(history, inputType: inputType, execution: execution) {
+                        continuation.resume(returning: $0)
+                    }
+                    do {
+                        steps.finish(.completed(output: try await body(history.input, steps)))
+                    } catch {
+                        steps.finish(.failed(SagaState.message(of: error)))
+                    }
+                }
+                task.withLock { $0 = started }
+                if Task.isCancelled { started.cancel() }
+            }
+        } onCancel: {
+            task.withLock { $0 }?.cancel()
+        }
+    }
+}
+
+/// What a run has done since its last commit. It is written with whatever comes next, and always before a side effect.
+struct WorkflowProgress: Sendable {
+    /// The number of events that the database has.
+    var position: Int
+    var events: [WorkflowHistory.Event] = []
+    var pending: WorkflowStatus.Pending?
+}

@@ -1,0 +1,52 @@
+/// What goes wrong in or with a workflow.
+public struct WorkflowError: Error, Hashable, Sendable, CustomStringConvertible {
+    public struct Code: RawRepresentable, Hashable, Sendable, Codable {
+        public let rawValue: String
+
+        public init(rawValue: String) {
+            self.rawValue = rawValue
+        }
+
+        /// A step threw `WorkflowAbort`.
+        public static let stepAborted = Code(rawValue: "stepAborted")
+        /// A step has no attempt left, or its result cannot be stored. It may have taken effect.
+        public static let stepFailed = Code(rawValue: "stepFailed")
+        /// The run whose result was asked for, a child for example, threw an error.
+        public static let failed = Code(rawValue: "failed")
+        /// It was cancelled.
+        public static let cancelled = Code(rawValue: "cancelled")
+        /// There is no such run, or it was purged.
+        public static let notFound = Code(rawValue: "notFound")
+        /// The run has ended, and takes no signals.
+        public static let ended = Code(rawValue: "ended")
+        /// Too many signals wait for the run: send this one again later.
+        public static let overloaded = Code(rawValue: "overloaded")
+        /// An identifier, a name, a value or a file is not acceptable; trying again does not help.
+        public static let invalid = Code(rawValue: "invalid")
+        /// The code does not do what a history says that it did.
+        public static let cannotReplay = Code(rawValue: "cannotReplay")
+    }
+
+    public let code: Code
+    /// For a person. Of the error of a step only this text is left, so that a replay throws what the first run threw.
+    public let message: String
+
+    init(_ code: Code, _ message: String) {
+        self.code = code
+        self.message = message
+    }
+
+    public var description: String { message }
+}
+
+/// A business failure, thrown by a step: there is no retry, and the workflow gets `WorkflowError.Code.stepAborted` with
+/// `reason` as the message.
+public struct WorkflowAbort: Error, Hashable, Sendable, CustomStringConvertible {
+    public let reason: String
+
+    public init(_ reason: String) {
+        self.reason = reason
+    }
+
+    public var description: String { reason }
+}

@@ -1,0 +1,121 @@
+import ApusPrimitives
+import ApusResilience
+import Logging
+import Metrics
+
+/// One claimed run on its way: it is replayed, and goes on until it waits, ends or is lost.
+struct WorkflowExecution: Sendable {
+    let claim: WorkflowClaim
+    let worker: WorkflowWorker
+    private let logger: Logger
+
+    init(_ claim: WorkflowClaim, worker: WorkflowWorker) {
+        (self.claim, self.worker) = (claim, worker)
+        var logger = worker.logger
+        logger[metadataKey: "workflow"] = "\(claim.workflow)"
+        logger[metadataKey: "workflow_id"] = "\(claim.id)"
+        self.logger = logger
+    }
+
+    /// - Parameter claimed: no later than the claim was made.
+    func run(_ definition: WorkflowDefinition, claimed: MonotonicTime) async {
+        await withTaskGroup(of: Void.self) { group in
+            group.addTask { await advance(definition) }
+            group.addTask { await keepClaim(since: claimed) }
+            await group.next()
+            group.cancelAll()
+        }
+    }
+
+    @discardableResult func write(
+        _ progress: WorkflowProgress, _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Turn
+    ) async throws -> WorkflowRow.Turn {
+        try await worker.store.write(progress, under: claim, at: worker.wallClock(), change)
+    }
+
+    func attempted(_ step: String, outcome: String, took: Duration) {
+        Timer(
+            label: "apus_workflow_step_duration_seconds",
+            dimensions: [("workflow", claim.workflow), ("step", step), ("outcome", outcome)]
+        ).recordNanoseconds(took.nanoseconds)
+    }
+
+    /// Returns when the claim is lost, or could not be renewed in time.
+    private func keepClaim(since claimed: MonotonicTime) async {
+        let (time, ttl) = (worker.time, worker.settings.claimTTL)
+        var valid = Deadline(after: ttl, from: claimed)
+        while (try? await time.sleep(for: ttl / 3)) != nil, !valid.hasPassed(at: time.now()) {
+            let start = time.now()
+            do {
+                let isHeld = try await valid.run(on: time) {
+                    try await worker.store.renew(claim, until: worker.moment(after: ttl))
+                }
+                guard isHeld else { return }
+                valid = Deadline(after: ttl, from: start)
+            } catch {
+                if Task.isCancelled || valid.hasPassed(at: time.now()) { return }
+                logger.warning("cannot renew the claim on a workflow", metadata: ["error": "\(error)"])
+            }
+        }
+    }
+
+    private func advance(_ definition: WorkflowDefinition) async {
+        do {
+            try await settle(await definition.play(try await worker.history(of: claim.id), in: self))
+        } catch is WorkflowStore.ClaimLost {
+            logger.notice("the workflow was taken over by another worker, or cancelled")
+        } catch {
+            if !Task.isCancelled { logger.warning("cannot go on with the workflow", metadata: ["error": "\(error)"]) }
+            let damage = (error as? WorkflowError).map { SagaState.message($0.message) }
+            let pause =
+                damage != nil
+                ? worker.settings.stuckRetryInterval : Task.isCancelled ? .zero : worker.settings.pollInterval
+            // Not cancelled with this task, so that nobody has to wait for the claim to expire; if it fails, they do.
+            _ = await Task {
+                try await worker.store.release(claim, until: worker.moment(after: pause), stuckBecause: damage)
+            }.result
+        }
+    }
+
+    private func settle(_ pass: WorkflowDefinition.Pass) async throws {
+        let retry = worker.moment(after: worker.settings.stuckRetryInterval)
+        switch pass.ending {
+        case .completed(let json), .startsOver(let json):
+            do {
+                _ = try worker.checked(json)
+            } catch {
+                return try await stick(pass, "the result or next input cannot be stored: \(error)", until: retry)
+            }
+            if case .startsOver = pass.ending {
+                try await write(pass.unsaved) { try $0.startOver(input: json) }
+            } else {
+                try await write(pass.unsaved) { try $0.end(as: .completed, output: json) }
+                worker.ended(claim.workflow, as: .completed)
+            }
+        case .failed(let error):
+            try await write(pass.unsaved) { try $0.end(as: .failed, error: error) }
+            worker.ended(claim.workflow, as: .failed)
+            logger.notice("the workflow failed", metadata: ["error": "\(error)"])
+        case .yields:
+            try await write(pass.unsaved) { try $0.release(as: .queued, until: $0.now) }
+        case .stuck(let reason):
+            try await stick(pass, reason, until: retry)
+        case .runaway:
+            // Its interruption may have parked it already, and so given up the claim.
+            logger.error("the workflow is stuck", metadata: ["error": "\(Self.runaway)"])
+            try await worker.store.markStuck(claim, because: Self.runaway)
+        case .abandoned(let error):
+            throw error
+        case .parked:
+            break
+        }
+    }
+
+    static let runaway = "the code catches every error in an endless loop: catch only WorkflowError"
+
+    private func stick(_ pass: WorkflowDefinition.Pass, _ reason: String, until due: Int64) async throws {
+        let reason = SagaState.message(reason)
+        try await write(pass.unsaved) { try $0.release(as: .stuck, until: due, error: reason) }
+        logger.error("the workflow is stuck", metadata: ["error": "\(reason)"])
+    }
+}

@@ -1,0 +1,40 @@
+/// All that a replay of one run needs. Values are JSON texts.
+public struct WorkflowHistory: Hashable, Sendable, Codable {
+    /// Something that the workflow asked for, and the answer.
+    public struct Event: Hashable, Sendable, Codable {
+        public enum Kind: String, Hashable, Sendable, Codable {
+            case step
+            case timer
+            case signal
+            /// A child was started.
+            case child
+            /// A child's result was taken.
+            case result
+            /// The run has taken the new side of `WorkflowSteps.changed`.
+            case change
+        }
+
+        public let kind: Kind
+        public let name: String
+        /// Nil for a failure, and for a signal that did not come in time.
+        public var value: String?
+        public var errorCode: WorkflowError.Code?
+        public var error: String?
+
+        var byteCount: Int { name.utf8.count + (value?.utf8.count ?? 0) + (error?.utf8.count ?? 0) }
+    }
+
+    static let currentFormat = 1
+
+    /// Of an exported file.
+    public var format = currentFormat
+    public let status: WorkflowStatus
+    /// Of this generation, like the events.
+    public let input: String
+    public let events: [Event]
+}
+
+extension WorkflowHistory.Event.Kind {
+    /// For messages: `step "charge"`.
+    func named(_ name: String) -> String { "\(self == .result ? "the result of child" : rawValue) \"\(name)\"" }
+}

@@ -1,0 +1,63 @@
+import ApusSQL
+
+extension WorkflowRow {
+    /// Nil when there is no such run.
+    func status() throws -> WorkflowStatus? {
+        guard WorkflowStore.flaw(ofName: id) == nil else { return nil }
+        return try connection.queryOne("SELECT \(WorkflowStatus.columns) FROM apus_workflows WHERE id = \(id)")
+            .map(WorkflowStatus.init)
+    }
+
+    /// - Throws: `WorkflowError.Code.notFound`.
+    func existingStatus() throws -> WorkflowStatus {
+        guard let status = try status() else { throw WorkflowError(.notFound, "there is no run \(id)") }
+        return status
+    }
+
+    /// Nil until the run has ended.
+    func result() throws -> Result<String, WorkflowError>? {
+        let status = try existingStatus()
+        switch status.phase {
+        case .completed:
+            return .success(try connection.queryValue("SELECT output FROM apus_workflows WHERE id = \(id)") ?? "")
+        case .failed: return .failure(WorkflowError(.failed, status.error ?? ""))
+        case .cancelled: return .failure(WorkflowError(.cancelled, status.error ?? ""))
+        case .queued, .running, .waiting, .stuck: return nil
+        }
+    }
+
+    /// - Throws: `WorkflowError`: `notFound`, and `invalid` for a damaged one.
+    func history() throws -> WorkflowHistory {
+        let status = try existingStatus()
+        guard let run = try connection.queryOne("SELECT input, pending FROM apus_workflows WHERE id = \(id)"),
+            try run.decode("pending", as: String?.self) == nil || status.pending != nil
+        else { throw WorkflowError(.invalid, "what the run \(id) has begun cannot be decoded") }
+        let rows = try connection.query("SELECT * FROM apus_workflow_events WHERE run = \(id) ORDER BY number")
+        let events = try zip(1..., rows).map { number, row in
+            guard try row.decode("number", as: Int.self) == number,
+                let kind = Event.Kind(rawValue: try row.decode("kind"))
+            else { throw WorkflowError(.invalid, "event \(number) of the run \(id) is missing, or of an unknown kind") }
+            return try Event(
+                kind: kind, name: row.decode("name"), value: row.decode("value"),
+                errorCode: row.decode("error_code", as: String?.self).map(WorkflowError.Code.init(rawValue:)),
+                error: row.decode("error"))
+        }
+        return WorkflowHistory(status: status, input: try run.decode("input"), events: events)
+    }
+}
+
+extension WorkflowStatus {
+    static var columns: SQLQuery {
+        "id, name, phase, generation, pending, error, parent, owner, created_at_ms, ended_at_ms"
+    }
+
+    /// A damaged run has a status too, so that it can be shown and cancelled.
+    init(_ row: SQLRow) throws {
+        try self.init(
+            id: row.decode("id"), workflow: row.decode("name"), phase: Phase(rawValue: row.decode("phase")) ?? .stuck,
+            generation: row.decode("generation"),
+            pending: row.decode("pending", as: String?.self).flatMap { try? WorkflowCoding<Pending>().decode($0) },
+            error: row.decode("error"), parent: row.decode("parent"), owner: row.decode("owner"),
+            createdAt: row.decode("created_at_ms"), endedAt: row.decode("ended_at_ms"))
+    }
+}

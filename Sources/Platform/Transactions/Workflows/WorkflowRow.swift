@@ -1,0 +1,145 @@
+import ApusSQL
+
+/// One run inside a transaction.
+///
+/// Whoever parks a run looks for what it awaits in the same transaction, and whoever brings that wakes it in the same
+/// transaction. Transactions are serializable, so no wake-up is lost.
+struct WorkflowRow {
+    typealias Event = WorkflowHistory.Event
+
+    enum Turn: Sendable {
+        /// With the answer to what the run has asked for, if the transaction has found one.
+        case goesOn(Event?)
+        case released
+    }
+
+    let id: String
+    let connection: any SQLConnection
+    let now: Int64
+
+    /// - Returns: false when there is a run with this id.
+    func insert(_ workflow: String, input: String, parent: String? = nil) throws -> Bool {
+        try WorkflowStore.check(id, as: "the id of a run")
+        try WorkflowStore.check(workflow, as: "the name of a workflow")
+        return try connection.execute(
+            """
+            INSERT INTO apus_workflows (id, name, phase, generation, input, parent, token, due_at_ms, created_at_ms)
+            VALUES (\(id), \(workflow), 'queued', 1, \(input), \(parent), 0, \(now), \(now)) ON CONFLICT DO NOTHING
+            """) == 1
+    }
+
+    func append(_ events: [Event], after position: Int) throws {
+        for (number, event) in zip((position + 1)..., events) {
+            try connection.execute(
+                """
+                INSERT INTO apus_workflow_events (run, number, kind, name, value, error_code, error)
+                VALUES (\(id), \(number), \(event.kind.rawValue), \(event.name), \(event.value),
+                    \(event.errorCode?.rawValue), \(event.error))
+                """)
+        }
+    }
+
+    func park(until due: Int64, awaiting subject: String? = nil) throws -> Turn {
+        try release(as: .waiting, until: due, awaiting: subject)
+    }
+
+    func release(
+        as phase: WorkflowStatus.Phase, until due: Int64, awaiting subject: String? = nil, error: String? = nil
+    )
+        throws -> Turn
+    {
+        try connection.execute(
+            """
+            UPDATE apus_workflows
+            SET phase = \(phase.rawValue), error = \(error), awaits = \(subject), owner = NULL, due_at_ms = \(due)
+            WHERE id = \(id)
+            """)
+        return .released
+    }
+
+    func end(as phase: WorkflowStatus.Phase, output: String? = nil, error: String? = nil) throws -> Turn {
+        let parent: String? = try connection.queryOne(
+            "UPDATE apus_workflows SET output = \(output), ended_at_ms = \(now) WHERE id = \(id) RETURNING parent"
+        )?.decode("parent", as: String?.self)
+        if let parent { try wake(parent, awaiting: "child \(id)") }
+        try disownChildren()
+        return try release(as: phase, until: WorkflowStore.never, error: error)
+    }
+
+    func startOver(input: String) throws -> Turn {
+        try connection.execute("DELETE FROM apus_workflow_events WHERE run = \(id)")
+        try connection.execute(
+            "UPDATE apus_workflows SET generation = generation + 1, input = \(input) WHERE id = \(id)")
+        try disownChildren()
+        return try release(as: .queued, until: now)
+    }
+
+    /// - Returns: false when a signal with this key was sent before.
+    func addSignal(_ name: String, payload: String, key: String?, maxWaiting: Int) throws -> Bool {
+        let status = try existingStatus()
+        let same = try key.map {
+            try connection.query(
+                "SELECT number FROM apus_workflow_signals WHERE run = \(id) AND idempotency_key = \($0)")
+        }
+        guard same?.isEmpty ?? true else { return false }
+        guard !status.phase.isFinal else {
+            throw WorkflowError(.ended, "the run \(id) has ended: it is \(status.phase)")
+        }
+        let waiting: Int? = try connection.queryValue(
+            "SELECT COUNT(*) FROM apus_workflow_signals WHERE run = \(id) AND taken_at_ms IS NULL")
+        guard waiting ?? 0 < maxWaiting else {
+            throw WorkflowError(.overloaded, "the run \(id) has \(maxWaiting) signals that it has not taken yet")
+        }
+        // Updating the run makes two senders conflict, instead of choosing the same number.
+        try connection.execute("UPDATE apus_workflows SET token = token WHERE id = \(id)")
+        let last: Int64? = try connection.queryValue(
+            "SELECT COALESCE(MAX(number), 0) FROM apus_workflow_signals WHERE run = \(id)")
+        try connection.execute(
+            """
+            INSERT INTO apus_workflow_signals (run, number, name, idempotency_key, payload, sent_at_ms)
+            VALUES (\(id), \((last ?? 0) + 1), \(name), \(key), \(payload), \(now))
+            """)
+        try wake(id, awaiting: "signal \(name)")
+        return true
+    }
+
+    /// A signal that was sent after `until` is left for a later wait, however late a worker looks.
+    func takeSignal(_ name: String, until: Int64) throws -> Turn {
+        let oldest = try connection.queryOne(
+            """
+            SELECT number, payload FROM apus_workflow_signals
+            WHERE run = \(id) AND name = \(name) AND taken_at_ms IS NULL AND sent_at_ms <= \(until) ORDER BY number LIMIT 1
+            """)
+        guard let oldest else {
+            return until <= now
+                ? .goesOn(Event(kind: .signal, name: name)) : try park(until: until, awaiting: "signal \(name)")
+        }
+        // Only its key is worth keeping.
+        let taken: SQLQuery = "run = \(id) AND number = \(oldest["number"])"
+        try connection.execute("DELETE FROM apus_workflow_signals WHERE \(taken) AND idempotency_key IS NULL")
+        try connection.execute("UPDATE apus_workflow_signals SET payload = NULL, taken_at_ms = \(now) WHERE \(taken)")
+        return .goesOn(Event(kind: .signal, name: name, value: try oldest.decode("payload", as: String.self)))
+    }
+
+    func takeResult(of child: String, label: String) throws -> Turn {
+        switch try WorkflowRow(id: child, connection: connection, now: now).result() {
+        case .success(let output): .goesOn(Event(kind: .result, name: label, value: output))
+        case .failure(let error):
+            .goesOn(Event(kind: .result, name: label, errorCode: error.code, error: error.message))
+        case nil: try park(until: WorkflowStore.never, awaiting: "child \(child)")
+        }
+    }
+
+    private func wake(_ run: String, awaiting subject: String) throws {
+        try connection.execute(
+            """
+            UPDATE apus_workflows SET phase = 'queued', awaits = NULL, due_at_ms = \(now)
+            WHERE id = \(run) AND awaits = \(subject)
+            """)
+    }
+
+    /// From then on they can be purged.
+    private func disownChildren() throws {
+        try connection.execute("UPDATE apus_workflows SET parent = NULL WHERE parent = \(id)")
+    }
+}

@@ -1,0 +1,48 @@
+/// Where a run of a workflow stands. Times are in milliseconds since 1970.
+public struct WorkflowStatus: Hashable, Sendable, Codable {
+    public enum Phase: String, Hashable, Sendable, Codable {
+        /// It waits for a worker that has its workflow.
+        case queued
+        /// A worker has claimed it.
+        case running
+        /// For a timer, a signal, a child or the next attempt of a step; no worker is occupied.
+        case waiting
+        /// It cannot go on with this code or these limits, and is tried again from time to time.
+        case stuck
+        case completed
+        /// Its body threw an error.
+        case failed
+        case cancelled
+
+        public var isFinal: Bool { self == .completed || self == .failed || self == .cancelled }
+    }
+
+    /// What has begun, and is not in the history yet.
+    public struct Pending: Hashable, Sendable, Codable {
+        public let kind: WorkflowHistory.Event.Kind
+        public let name: String
+        /// When the attempt or the wait began.
+        public var since: Int64
+        /// When a timer fires, the wait for a signal times out, or the next attempt is due.
+        public var until: Int64?
+        /// Of a step: those that have begun.
+        public var attempts = 0
+        /// Of a step's last attempt that failed.
+        public var error: String?
+    }
+
+    public let id: String
+    public let workflow: String
+    public let phase: Phase
+    /// From 1; each `WorkflowSteps.startOver` adds one.
+    public let generation: Int
+    public let pending: Pending?
+    /// Why it is stuck, has failed or was cancelled.
+    public let error: String?
+    /// The run that started this one, as long as that can ask for its result.
+    public let parent: String?
+    /// The worker that has claimed it.
+    public let owner: String?
+    public let createdAt: Int64
+    public let endedAt: Int64?
+}

@@ -1,0 +1,119 @@
+import ApusPrimitives
+public import ApusResilience
+
+extension WorkflowSteps {
+    /// Runs `body` until an attempt succeeds, and records its result; a replay returns that without running it.
+    ///
+    /// An attempt that a crash interrupts is made again, whatever `retry` says: make `body` idempotent, by
+    /// `WorkflowStepContext.idempotencyKey`.
+    ///
+    /// - Parameters:
+    ///   - name: stored in the history; several steps may have the same.
+    ///   - retry: the number of attempts, and the delays, during which no worker is occupied.
+    ///   - timeout: of each attempt; sets its `Deadline.current`.
+    /// - Returns: the result as it decodes from its JSON, also the first time.
+    /// - Throws: `WorkflowError`: `stepAborted`, `stepFailed`.
+    public func callAsFunction<Value: Codable & Sendable>(
+        _ name: String, retry: RetryPolicy = .classic, timeout: Duration = .seconds(10),
+        _ body: @Sendable (WorkflowStepContext) async throws -> Value
+    ) async throws -> Value {
+        try await step(name, retry: retry, timeout: timeout, coding: WorkflowCoding(), body)
+    }
+
+    /// A step that needs no context.
+    public func callAsFunction<Value: Codable & Sendable>(
+        _ name: String, retry: RetryPolicy = .classic, timeout: Duration = .seconds(10),
+        _ body: @Sendable () async throws -> Value
+    ) async throws -> Value {
+        try await step(name, retry: retry, timeout: timeout, coding: WorkflowCoding()) { _ in try await body() }
+    }
+
+    /// A step without a result.
+    public func callAsFunction(
+        _ name: String, retry: RetryPolicy = .classic, timeout: Duration = .seconds(10),
+        _ body: @Sendable (WorkflowStepContext) async throws -> Void
+    ) async throws {
+        try await step(name, retry: retry, timeout: timeout, coding: .nothing, body)
+    }
+
+    /// A step without a result that needs no context.
+    public func callAsFunction(
+        _ name: String, retry: RetryPolicy = .classic, timeout: Duration = .seconds(10),
+        _ body: @Sendable () async throws -> Void
+    ) async throws {
+        try await step(name, retry: retry, timeout: timeout, coding: .nothing) { _ in try await body() }
+    }
+
+    private func step<Value>(
+        _ name: String, retry: RetryPolicy, timeout: Duration, coding: WorkflowCoding<Value>,
+        _ body: @Sendable (WorkflowStepContext) async throws -> Value
+    ) async throws -> Value {
+        let key = "\(id)/\(generation)/\(label(.step, name))"
+        let event = try await answer(.step, name) { execution in
+            let (worker, earlier) = (execution.worker, progress.pending)
+            let context = try await beginAttempt(of: name, key: key, in: execution)
+            let start = worker.time.now()
+            func report(_ outcome: String) {
+                execution.attempted(name, outcome: outcome, took: worker.time.now() - start)
+            }
+            let value: Value
+            do {
+                value = try await Deadline(after: timeout, from: start).run(on: worker.time) { try await body(context) }
+            } catch let abort as WorkflowAbort {
+                report("aborted")
+                return append(
+                    Event(kind: .step, name: name, errorCode: .stepAborted, error: SagaState.message(abort.reason)))
+            } catch {
+                if Task.isCancelled { throw interrupt(.abandoned(CancellationError())) }
+                report("failed")
+                if context.attempt < retry.maxAttempts {
+                    try await postpone(after: error, earlier: earlier, retry: retry, in: execution)
+                }
+                return failure(of: name, "failed in attempt \(context.attempt): \(error)")
+            }
+            report("succeeded")
+            do {
+                return append(Event(kind: .step, name: name, value: try worker.checked(coding.encode(value))))
+            } catch {
+                return failure(of: name, "has a result that cannot be stored: \(error)")
+            }
+        }
+        return try outcome(of: event, by: coding)
+    }
+
+    /// The attempt is on disk before it is made, so that changed code cannot overlook a step that may have taken effect.
+    private func beginAttempt(of name: String, key: String, in execution: WorkflowExecution) async throws
+        -> WorkflowStepContext
+    {
+        let now = execution.worker.wallClock()
+        if let due = progress.pending?.until, due > now { try await commit(in: execution) { try $0.park(until: due) } }
+        if execution.worker.isStopping { throw interrupt(.yields) }
+        let attempt = (progress.pending?.attempts ?? 0) + 1
+        progress.pending = .init(kind: .step, name: name, since: now, attempts: attempt, error: progress.pending?.error)
+        try await commit(in: execution) { _ in .goesOn(nil) }
+        return WorkflowStepContext(
+            workflowID: id, idempotencyKey: key, attempt: attempt, fencingToken: execution.claim.fencingToken)
+    }
+
+    /// Parks the run until its next attempt, and so always throws.
+    ///
+    /// - Parameter earlier: the wait before the attempt that has failed.
+    private func postpone(
+        after error: any Error, earlier: WorkflowStatus.Pending?, retry: RetryPolicy, in execution: WorkflowExecution
+    ) async throws {
+        var random = SystemRandomNumberGenerator()
+        let previous = earlier.flatMap { wait in wait.until.map { Duration.milliseconds($0 - wait.since) } } ?? .zero
+        var delay = retry.delay(afterAttempt: progress.pending?.attempts ?? 1, previous: previous, using: &random)
+        if case .retryAfter(let wanted) = RetryDecision.standard(error) { delay = max(delay, wanted) }
+        let due = execution.worker.moment(after: delay)
+        progress.pending?.since = execution.worker.wallClock()
+        progress.pending?.until = due
+        progress.pending?.error = SagaState.message(of: error)
+        try await commit(in: execution) { try $0.park(until: due) }
+    }
+
+    private func failure(of name: String, _ text: String) -> Event {
+        let message = SagaState.message("\(Event.Kind.step.named(name)) \(text)")
+        return append(Event(kind: .step, name: name, errorCode: .stepFailed, error: message))
+    }
+}

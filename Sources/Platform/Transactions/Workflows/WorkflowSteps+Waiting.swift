@@ -1,0 +1,112 @@
+extension WorkflowSteps {
+    /// Waits for `duration` by the wall clock, from the first time that the run came here.
+    public func sleep(_ name: String, for duration: Duration) async throws {
+        _ = try await answer(.timer, name) { execution in
+            let due = beginWait(.timer, name, for: duration, in: execution) ?? WorkflowStore.never
+            if due > execution.worker.wallClock() { try await commit(in: execution) { try $0.park(until: due) } }
+            return append(Event(kind: .timer, name: name))
+        }
+    }
+
+    /// Takes the oldest such signal that was sent to this run, or waits for one.
+    public func wait<Payload>(for signal: WorkflowSignal<Payload>) async throws -> Payload {
+        try outcome(of: await take(signal.name, timeout: nil), by: WorkflowCoding())
+    }
+
+    /// As `wait(for:)`; nil when none was sent within `timeout`, from the first time that the run came here.
+    public func wait<Payload>(for signal: WorkflowSignal<Payload>, timeout: Duration) async throws -> Payload? {
+        let event = try await take(signal.name, timeout: timeout)
+        return event.value == nil ? nil : .some(try outcome(of: event, by: WorkflowCoding<Payload>()))
+    }
+
+    /// Starts a child, exactly once, and goes on. The child does not end with this run.
+    public func start<Input, Output>(_ workflow: Workflow<Input, Output>, input: Input) async throws -> WorkflowChild<
+        Output
+    > {
+        let (name, label) = (workflow.name, label(.child, workflow.name))
+        let (parent, child) = (id, "\(id)/\(generation)/\(label)")
+        _ = try await answer(.child, name) { execution in
+            let json = try stored(input, as: "the input of the child \(label)", in: execution)
+            let event = Event(kind: .child, name: name)
+            try await commit(in: execution) { row in
+                let new = WorkflowRow(id: child, connection: row.connection, now: row.now)
+                guard try new.insert(name, input: json, parent: parent) else {
+                    throw WorkflowError(.invalid, "cannot start the child \(child): a run with this id exists")
+                }
+                return .goesOn(event)
+            }
+            execution.worker.wake()
+            return event
+        }
+        return WorkflowChild(id: child, coding: workflow.coding, label: label)
+    }
+
+    /// Waits until `child` has ended.
+    ///
+    /// - Throws: `WorkflowError`: `failed`, `cancelled`.
+    public func result<Output>(of child: WorkflowChild<Output>) async throws -> Output {
+        let event = try await answer(.result, child.label) { execution in
+            beginWait(.result, child.label, for: nil, in: execution)
+            return try await commitWait(in: execution) { try $0.takeResult(of: child.id, label: child.label) }
+        }
+        return try outcome(of: event, by: child.coding)
+    }
+
+    /// `start`, then `result(of:)`.
+    public func run<Input, Output>(_ workflow: Workflow<Input, Output>, input: Input) async throws -> Output {
+        try await result(of: start(workflow, input: input))
+    }
+
+    /// Runs the workflow again from its beginning, with `input` and an empty history: for loops that never end. The id stays,
+    /// and so do the signals that were not taken.
+    ///
+    /// - Parameter input: of the workflow's input type; with another the run is stuck.
+    public func startOver<Input: Codable & Sendable>(with input: Input) async throws -> Never {
+        try await checkInterruption()
+        guard Input.self == inputType else {
+            throw interrupt(.stuck("startOver(with:) needs the workflow's input type \(inputType), not \(Input.self)"))
+        }
+        throw interrupt(verified(.startsOver(input: try stored(input, as: "the input of startOver(with:)", in: nil))))
+    }
+
+    private func take(_ name: String, timeout: Duration?) async throws -> Event {
+        try await answer(.signal, name) { execution in
+            let until = beginWait(.signal, name, for: timeout, in: execution) ?? WorkflowStore.never
+            return try await commitWait(in: execution) { try $0.takeSignal(name, until: until) }
+        }
+    }
+
+    /// - Returns: when the wait ends at the latest.
+    @discardableResult private func beginWait(
+        _ kind: Event.Kind, _ name: String, for duration: Duration?, in execution: WorkflowExecution
+    ) -> Int64? {
+        let worker = execution.worker
+        if progress.pending == nil {
+            progress.pending = .init(
+                kind: kind, name: name, since: worker.wallClock(), until: duration.map(worker.moment))
+        }
+        // Code that has no timeout any more could not handle one.
+        if duration == nil { progress.pending?.until = nil }
+        return progress.pending?.until
+    }
+
+    /// - Parameter change: parks the run, or has an event.
+    private func commitWait(
+        in execution: WorkflowExecution, _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Turn
+    ) async throws -> Event {
+        guard let event = try await commit(in: execution, change) else { throw interrupt(.parked) }
+        return event
+    }
+
+    /// - Parameter execution: nil leaves the check of the size to the worker.
+    private func stored(_ value: some Codable & Sendable, as role: String, in execution: WorkflowExecution?) throws
+        -> String
+    {
+        do {
+            let json = try WorkflowCoding().encode(value)
+            return try execution?.worker.checked(json) ?? json
+        } catch {
+            throw interrupt(.stuck("\(role) cannot be stored: \(error)"))
+        }
+    }
+}

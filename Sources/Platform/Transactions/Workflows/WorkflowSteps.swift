@@ -1,0 +1,173 @@
+/// All that a workflow can do besides computing: steps, timers, signals and children. Call it to run a step.
+///
+/// It is not `Sendable`: a workflow does one thing at a time, and uses children for what should run side by side.
+///
+/// When a run has to wait, its call throws an error of no public type, which unwinds the body; the run is replayed later.
+/// Catch only `WorkflowError`. If that other error is caught too, every further call throws it again, and what the body
+/// returns is ignored.
+public final class WorkflowSteps {
+    typealias Event = WorkflowHistory.Event
+
+    /// Calls after an interruption, before the body counts as an endless loop.
+    static let maxCallsAfterInterruption = 10_000
+
+    private struct Interruption: Error, CustomStringConvertible {
+        let description = "the workflow is interrupted, and will be replayed: let this error pass"
+    }
+
+    /// Of the run.
+    public let id: String
+    let generation: Int
+    let inputType: any Sendable.Type
+    var progress: WorkflowProgress
+    private let execution: WorkflowExecution?
+    private let end: (WorkflowDefinition.Pass) -> Void
+    private let isEnded: Bool
+    /// What is left to replay, without changes.
+    private var recorded: ArraySlice<Event>
+    private var changes: [String: Bool] = [:]
+    private var occurrences: [String: Int] = [:]
+    private var historyBytes: Int
+    private var interruption: WorkflowDefinition.Ending?
+    private var callsAfterInterruption = 0
+
+    init(
+        _ history: WorkflowHistory, inputType: any Sendable.Type, execution: WorkflowExecution?,
+        end: @escaping (WorkflowDefinition.Pass) -> Void
+    ) {
+        (id, generation) = (history.status.id, history.status.generation)
+        (self.inputType, self.execution, self.end) = (inputType, execution, end)
+        isEnded = history.status.phase.isFinal
+        progress = WorkflowProgress(position: history.events.count, pending: history.status.pending)
+        recorded = history.events.filter { $0.kind != .change }[...]
+        historyBytes = history.events.reduce(0) { $0 + $1.byteCount }
+        for event in history.events where event.kind == .change { changes[event.name] = true }
+    }
+
+    /// Whether what the body does now was done before: for logs that should not repeat themselves. Decide nothing by it.
+    public var isReplaying: Bool { !recorded.isEmpty || progress.pending != nil || execution == nil }
+
+    /// Changes a workflow that has stored runs: `if step.changed("fraud-check") { … } else { … }`.
+    ///
+    /// The call, and its old side, can be removed once no run is left that got false.
+    ///
+    /// - Returns: false for a run that had passed this point before the call was there, true for all others; the same at every
+    ///   replay, and for every call with this name.
+    public func changed(_ name: String) -> Bool {
+        let name = SagaState.message(name)
+        if let known = changes[name] { return known }
+        let isNew = recorded.isEmpty && progress.pending == nil && !isEnded && interruption == nil
+        changes[name] = isNew
+        if isNew { append(Event(kind: .change, name: name)) }
+        return isNew
+    }
+
+    /// The answer from the history, or else from `live`.
+    func answer(_ kind: Event.Kind, _ name: String, live: (WorkflowExecution) async throws -> Event) async throws
+        -> Event
+    {
+        try await checkInterruption()
+        if let next = upcoming, next != (kind, name) { throw interrupt(mismatch("asks for \(kind.named(name))", next)) }
+        if let event = recorded.popFirst() { return event }
+        guard let execution else { throw interrupt(.parked) }
+        let settings = execution.worker.settings
+        if let flaw = WorkflowStore.flaw(ofName: name) { throw interrupt(.stuck("the name of a \(kind) \(flaw)")) }
+        guard progress.position + progress.events.count < settings.maxHistoryEvents,
+            historyBytes < settings.maxHistoryBytes
+        else {
+            let size = "\(progress.position + progress.events.count) events and \(historyBytes) bytes"
+            let advice = "use startOver(with:), or raise maxHistoryEvents or maxHistoryBytes"
+            throw interrupt(.stuck("the history is full, with \(size): \(advice)"))
+        }
+        return try await live(execution)
+    }
+
+    /// `<name>/<n>` at the nth call for this kind and name.
+    func label(_ kind: Event.Kind, _ name: String) -> String {
+        occurrences[kind.named(name), default: 0] += 1
+        return "\(name)/\(occurrences[kind.named(name), default: 0])"
+    }
+
+    @discardableResult func append(_ event: Event) -> Event {
+        progress.events.append(event)
+        progress.pending = nil
+        historyBytes += event.byteCount
+        return event
+    }
+
+    /// Commits the progress and `change`. Throws unless the run goes on.
+    @discardableResult func commit(
+        in execution: WorkflowExecution, _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Turn
+    ) async throws -> Event? {
+        let turn: WorkflowRow.Turn
+        do {
+            turn = try await execution.write(progress, change)
+        } catch let error as WorkflowError {
+            throw interrupt(.stuck(error.message))
+        } catch {
+            throw interrupt(.abandoned(error))
+        }
+        guard case .goesOn(let event) = turn else { throw interrupt(.parked) }
+        if let event { append(event) }
+        progress.position += progress.events.count
+        progress.events = []
+        return event
+    }
+
+    func decoded<Value>(_ json: String, by coding: WorkflowCoding<Value>, of source: String) throws -> Value {
+        do {
+            return try coding.decode(json)
+        } catch {
+            throw interrupt(.stuck("cannot decode \(source) as \(Value.self): \(error)"))
+        }
+    }
+
+    /// The value of `event`, or its error thrown.
+    func outcome<Value>(of event: Event, by coding: WorkflowCoding<Value>) throws -> Value {
+        if let code = event.errorCode { throw WorkflowError(code, event.error ?? "") }
+        return try decoded(event.value ?? "null", by: coding, of: event.kind.named(event.name))
+    }
+
+    func checkInterruption() async throws {
+        guard interruption != nil else { return }
+        callsAfterInterruption += 1
+        if callsAfterInterruption == Self.maxCallsAfterInterruption {
+            end(WorkflowDefinition.Pass(ending: .runaway, unsaved: progress))
+            await withUnsafeContinuation { (_: UnsafeContinuation<Void, Never>) in }
+        }
+        throw Interruption()
+    }
+
+    func interrupt(_ ending: WorkflowDefinition.Ending) -> any Error {
+        interruption = interruption ?? ending
+        return Interruption()
+    }
+
+    /// `ending`, unless the history has more.
+    func verified(_ ending: WorkflowDefinition.Ending) -> WorkflowDefinition.Ending {
+        guard let next = upcoming else { return ending }
+        return switch ending {
+        case .failed(let error): mismatch("throws \"\(error)\"", next)
+        case .startsOver: mismatch("starts over", next)
+        default: mismatch("returns", next)
+        }
+    }
+
+    /// The body has returned or thrown.
+    func finish(_ ending: WorkflowDefinition.Ending) {
+        var ending = interruption ?? verified(ending)
+        // The worker's own cancellation, which the body may have noticed, is no failure of the workflow.
+        if case .failed = ending, Task.isCancelled { ending = .abandoned(CancellationError()) }
+        end(WorkflowDefinition.Pass(ending: ending, unsaved: progress))
+    }
+
+    private var upcoming: (kind: Event.Kind, name: String)? {
+        recorded.first.map { ($0.kind, $0.name) } ?? progress.pending.map { ($0.kind, $0.name) }
+    }
+
+    private func mismatch(_ action: String, _ next: (kind: Event.Kind, name: String)) -> WorkflowDefinition.Ending {
+        let place = "call \(recorded.startIndex + 1)"
+        return .stuck(
+            "not deterministic: at \(place) the history has \(next.kind.named(next.name)), but the code \(action)")
+    }
+}

@@ -1,0 +1,186 @@
+import ApusSQL
+
+/// A run that a worker has claimed.
+struct WorkflowClaim: Sendable {
+    let id: String
+    let workflow: String
+    let fencingToken: Int64
+}
+
+/// The tables of workflows. `due_at_ms` says from when on any worker may claim a run: at once, when its timer or next attempt is
+/// due, when its claim expires, or `never`.
+struct WorkflowStore: Sendable {
+    /// Another worker has claimed the run since, or it was cancelled.
+    struct ClaimLost: Error {}
+
+    static let never = Int64.max
+    /// Of an id, a name or a key, in UTF-8. PostgreSQL has to fit two of them into an index entry of 2,700 bytes.
+    static let maxNameBytes = 1_000
+
+    let database: any SQLDatabase
+    let owner: String
+
+    static let migrations = [
+        SQLMigration(
+            "1 workflows", group: "apus.workflows",
+            statements: [
+                """
+                CREATE TABLE apus_workflows (
+                    id TEXT NOT NULL PRIMARY KEY, name TEXT NOT NULL, phase TEXT NOT NULL, generation BIGINT NOT NULL,
+                    input TEXT NOT NULL, output TEXT, error TEXT, pending TEXT, awaits TEXT, parent TEXT,
+                    owner TEXT, token BIGINT NOT NULL, due_at_ms BIGINT NOT NULL,
+                    created_at_ms BIGINT NOT NULL, ended_at_ms BIGINT)
+                """,
+                "CREATE INDEX apus_workflows_due ON apus_workflows (due_at_ms)",
+                "CREATE INDEX apus_workflows_owner ON apus_workflows (owner) WHERE owner IS NOT NULL",
+                "CREATE INDEX apus_workflows_parent ON apus_workflows (parent) WHERE parent IS NOT NULL",
+                "CREATE INDEX apus_workflows_created ON apus_workflows (created_at_ms)",
+                "CREATE INDEX apus_workflows_ended ON apus_workflows (ended_at_ms) WHERE ended_at_ms IS NOT NULL",
+                "CREATE INDEX apus_workflows_stuck ON apus_workflows (name) WHERE phase = 'stuck'",
+                """
+                CREATE TABLE apus_workflow_events (
+                    run TEXT NOT NULL, number BIGINT NOT NULL, kind TEXT NOT NULL, name TEXT NOT NULL,
+                    value TEXT, error_code TEXT, error TEXT, PRIMARY KEY (run, number))
+                """,
+                """
+                CREATE TABLE apus_workflow_signals (
+                    run TEXT NOT NULL, number BIGINT NOT NULL, name TEXT NOT NULL, idempotency_key TEXT, payload TEXT,
+                    sent_at_ms BIGINT NOT NULL, taken_at_ms BIGINT, PRIMARY KEY (run, number))
+                """,
+                """
+                CREATE INDEX apus_workflow_signals_taken ON apus_workflow_signals (taken_at_ms)
+                WHERE taken_at_ms IS NOT NULL
+                """,
+            ])
+    ]
+
+    /// Why `name` cannot be an id, a name or a key.
+    static func flaw(ofName name: String) -> String? {
+        if name.isEmpty { return "is empty" }
+        if name.utf8.count > maxNameBytes { return "has \(name.utf8.count) bytes, and may have \(maxNameBytes)" }
+        return name.utf8.contains(0) ? "contains the character U+0000" : nil
+    }
+
+    /// - Throws: `WorkflowError.Code.invalid`.
+    static func check(_ name: String, as role: String) throws {
+        if let flaw = flaw(ofName: name) { throw WorkflowError(.invalid, "\(role) \(flaw)") }
+    }
+
+    /// Claims up to `limit` due runs of these workflows, oldest first.
+    ///
+    /// - Returns: them, and when the next one is due.
+    func claim(_ names: [String], limit: Int, at now: Int64, until expiry: Int64) async throws
+        -> (claims: [WorkflowClaim], nextDue: Int64?)
+    {
+        try await database.transaction { connection in
+            let rows = try connection.query(
+                """
+                UPDATE apus_workflows SET owner = \(owner), token = token + 1, due_at_ms = \(expiry), awaits = NULL,
+                    phase = CASE phase WHEN 'stuck' THEN 'stuck' ELSE 'running' END
+                WHERE id IN (
+                    SELECT id FROM apus_workflows WHERE due_at_ms <= \(now) AND name IN (\(list: names))
+                    ORDER BY due_at_ms LIMIT \(limit))
+                RETURNING id, name, token
+                """)
+            let claims = try rows.map {
+                try WorkflowClaim(id: $0.decode("id"), workflow: $0.decode("name"), fencingToken: $0.decode("token"))
+            }
+            let next: Int64? = try connection.queryValue(
+                """
+                SELECT due_at_ms FROM apus_workflows WHERE due_at_ms < \(Self.never) AND name IN (\(list: names))
+                ORDER BY due_at_ms LIMIT 1
+                """)
+            return (claims, next)
+        }
+    }
+
+    /// Writes `progress` and makes `change`, in one transaction.
+    ///
+    /// - Throws: `ClaimLost`, or what the database throws.
+    func write(
+        _ progress: WorkflowProgress, under claim: WorkflowClaim, at now: Int64,
+        _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Turn
+    ) async throws -> WorkflowRow.Turn {
+        let pending = try progress.pending.map(WorkflowCoding<WorkflowStatus.Pending>().encode)
+        return try await database.transaction { connection in
+            let count = try connection.execute(
+                "UPDATE apus_workflows SET phase = 'running', error = NULL, pending = \(pending) WHERE \(held(claim))")
+            guard count == 1 else { throw ClaimLost() }
+            let row = WorkflowRow(id: claim.id, connection: connection, now: now)
+            try row.append(progress.events, after: progress.position)
+            let turn = try change(row)
+            if case .goesOn(let event?) = turn {
+                try row.append([event], after: progress.position + progress.events.count)
+                try connection.execute("UPDATE apus_workflows SET pending = NULL WHERE id = \(claim.id)")
+            }
+            return turn
+        }
+    }
+
+    /// - Returns: false when the claim is lost.
+    func renew(_ claim: WorkflowClaim, until expiry: Int64) async throws -> Bool {
+        try await database.execute("UPDATE apus_workflows SET due_at_ms = \(expiry) WHERE \(held(claim))") == 1
+    }
+
+    /// Gives a claim up, if it still holds, and leaves the history as it is.
+    func release(_ claim: WorkflowClaim, until due: Int64, stuckBecause reason: String? = nil) async throws {
+        let phase: WorkflowStatus.Phase = reason == nil ? .queued : .stuck
+        try await database.execute(
+            """
+            UPDATE apus_workflows SET phase = \(phase.rawValue), error = \(reason), owner = NULL, due_at_ms = \(due)
+            WHERE \(held(claim))
+            """)
+    }
+
+    /// Until a worker starts, unless the run has been claimed again or has ended; also after its claim was released.
+    func markStuck(_ claim: WorkflowClaim, because reason: String) async throws {
+        try await database.execute(
+            """
+            UPDATE apus_workflows SET phase = 'stuck', error = \(reason), owner = NULL, awaits = NULL, due_at_ms = \(Self.never)
+            WHERE id = \(claim.id) AND token = \(claim.fencingToken) AND ended_at_ms IS NULL
+            """)
+    }
+
+    /// Takes away the claims of this owner's earlier life, and makes stuck runs due: the code may have changed.
+    func takeOver(_ names: [String], at now: Int64) async throws {
+        try await database.transaction { connection in
+            try connection.execute("UPDATE apus_workflows SET owner = NULL, due_at_ms = \(now) WHERE owner = \(owner)")
+            try connection.execute(
+                """
+                UPDATE apus_workflows SET due_at_ms = \(now)
+                WHERE phase = 'stuck' AND owner IS NULL AND name IN (\(list: names))
+                """)
+        }
+    }
+
+    /// Deletes up to `limit` runs that ended before `time` and that no parent can ask for, and the keys of old signals.
+    ///
+    /// - Returns: the number of runs.
+    func purge(before time: Int64, limit: Int) async throws -> Int {
+        try await database.transaction { connection in
+            try connection.execute("DELETE FROM apus_workflow_signals WHERE taken_at_ms < \(time)")
+            let rows = try connection.query(
+                "SELECT id FROM apus_workflows WHERE ended_at_ms < \(time) AND parent IS NULL LIMIT \(limit)")
+            for id in try rows.map({ try $0.decode("id", as: String.self) }) {
+                try connection.execute("DELETE FROM apus_workflow_events WHERE run = \(id)")
+                try connection.execute("DELETE FROM apus_workflow_signals WHERE run = \(id)")
+                try connection.execute("DELETE FROM apus_workflows WHERE id = \(id)")
+            }
+            return rows.count
+        }
+    }
+
+    /// The runs that are stuck, and those that no worker has claimed though they were due before `time`.
+    func countTroubles(dueBefore time: Int64) async throws -> (stuck: Int, overdue: Int) {
+        try await database.read { connection in
+            let stuck: Int? = try connection.queryValue("SELECT COUNT(*) FROM apus_workflows WHERE phase = 'stuck'")
+            let overdue: Int? = try connection.queryValue(
+                "SELECT COUNT(*) FROM apus_workflows WHERE due_at_ms < \(time)")
+            return (stuck ?? 0, overdue ?? 0)
+        }
+    }
+
+    private func held(_ claim: WorkflowClaim) -> SQLQuery {
+        "id = \(claim.id) AND token = \(claim.fencingToken) AND owner = \(owner)"
+    }
+}

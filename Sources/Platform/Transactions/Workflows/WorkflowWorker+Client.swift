@@ -1,0 +1,117 @@
+import ApusChannels
+import ApusResilience
+public import ApusSQL
+
+// These need neither `register` nor `run`: any process on the database can call them.
+extension WorkflowWorker {
+    /// The most runs that `recent` and `export` return.
+    public static let maxListed = 1_000
+
+    /// Creates a run.
+    ///
+    /// - Parameter id: 1 to 1,000 bytes.
+    /// - Returns: false when there is a run with this id, which is left as it is. So the call can be repeated.
+    /// - Throws: `WorkflowError.Code.invalid`, `SQLError`, or what encoding the input throws.
+    @discardableResult
+    public func start<Input, Output>(_ workflow: Workflow<Input, Output>, id: String, input: Input) async throws -> Bool
+    {
+        defer { wake() }
+        return try await store.database.transaction { try self.enqueue(workflow, id: id, input: input, in: $0) }
+    }
+
+    /// As `start`, in the caller's transaction: the run exists if and only if that commits. Call `wake` afterwards.
+    @discardableResult
+    public func enqueue<Input, Output>(
+        _ workflow: Workflow<Input, Output>, id: String, input: Input, in connection: any SQLConnection
+    ) throws -> Bool {
+        try row(id, connection).insert(workflow.name, input: checked(WorkflowCoding().encode(input)))
+    }
+
+    /// Sends a signal to a run. It is kept until the run waits for it.
+    ///
+    /// - Parameter key: makes the call repeatable: of the signals to one run with the same key, only the first counts.
+    /// - Returns: false when the key was known.
+    /// - Throws: `WorkflowError` (`notFound`, `ended`, `overloaded`, `invalid`), `SQLError`, or what encoding throws.
+    @discardableResult
+    public func send<Payload>(_ signal: WorkflowSignal<Payload>, _ payload: Payload, to id: String, key: String? = nil)
+        async throws -> Bool
+    {
+        try WorkflowStore.check(signal.name, as: "the name of a signal")
+        if let key { try WorkflowStore.check(key, as: "the key of a signal") }
+        let json = try checked(WorkflowCoding().encode(payload))
+        defer { wake() }
+        return try await store.database.transaction {
+            try self.row(id, $0).addSignal(
+                signal.name, payload: json, key: key, maxWaiting: self.settings.maxWaitingSignals)
+        }
+    }
+
+    /// Ends a run where it is, a stuck one too. None of its code runs any more, so nothing is undone, and its children go on. A
+    /// running step is cancelled within a third of `claimTTL`.
+    ///
+    /// - Returns: false when it had ended.
+    /// - Throws: `WorkflowError.Code.notFound`, `SQLError`.
+    @discardableResult public func cancel(_ id: String, reason: String) async throws -> Bool {
+        defer { wake() }
+        let workflow: String? = try await store.database.transaction { connection in
+            let row = self.row(id, connection)
+            let status = try row.existingStatus()
+            guard !status.phase.isFinal else { return nil }
+            _ = try row.end(as: .cancelled, error: SagaState.message(reason))
+            return status.workflow
+        }
+        if let workflow { ended(workflow, as: .cancelled) }
+        return workflow != nil
+    }
+
+    /// Waits until a run has ended, or the task is cancelled. It polls, at first often, then at `pollInterval`.
+    ///
+    /// - Throws: `WorkflowError` (`failed`, `cancelled`, `notFound`; `invalid` for a run of another workflow), `SQLError`, or
+    ///   what decoding throws.
+    public func result<Input, Output>(of workflow: Workflow<Input, Output>, id: String) async throws -> Output {
+        if let name = try await status(of: id)?.workflow, name != workflow.name {
+            throw WorkflowError(.invalid, "\(id) is a run of \(name), not of \(workflow.name)")
+        }
+        var pause = Duration.milliseconds(2)
+        while true {
+            if let result = try await store.database.read({ try self.row(id, $0).result() }) {
+                return try workflow.coding.decode(result.get())
+            }
+            try await time.sleep(for: pause)
+            pause = min(pause * 2, settings.pollInterval)
+        }
+    }
+
+    /// Nil when there is no such run, or it was purged.
+    public func status(of id: String) async throws -> WorkflowStatus? {
+        try await store.database.read { try self.row(id, $0).status() }
+    }
+
+    /// The newest runs first.
+    ///
+    /// - Parameters:
+    ///   - limit: 1 to `maxListed`; other values are clamped.
+    ///   - workflow: only runs of the one with this name.
+    ///   - phase: only runs in it.
+    public func recent(limit: Int, workflow: String? = nil, phase: WorkflowStatus.Phase? = nil) async throws
+        -> [WorkflowStatus]
+    {
+        let hasName: SQLQuery = workflow.map { "name = \($0)" } ?? "1 = 1"
+        let hasPhase: SQLQuery = phase.map { "phase = \($0.rawValue)" } ?? "1 = 1"
+        return try await store.database.query(
+            """
+            SELECT \(WorkflowStatus.columns) FROM apus_workflows WHERE \(hasName) AND \(hasPhase)
+            ORDER BY created_at_ms DESC, id LIMIT \(min(max(limit, 1), Self.maxListed))
+            """
+        ).map(WorkflowStatus.init)
+    }
+
+    /// - Throws: `WorkflowError` (`notFound`; `invalid` for a damaged one), `SQLError`.
+    public func history(of id: String) async throws -> WorkflowHistory {
+        try await store.database.read { try self.row(id, $0).history() }
+    }
+
+    private func row(_ id: String, _ connection: any SQLConnection) -> WorkflowRow {
+        WorkflowRow(id: id, connection: connection, now: wallClock())
+    }
+}

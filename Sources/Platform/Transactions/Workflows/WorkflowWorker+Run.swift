@@ -1,0 +1,102 @@
+import ApusChannels
+import ApusPrimitives
+import ApusResilience
+import Logging
+import Metrics
+import ServiceLifecycle
+
+extension WorkflowWorker {
+    /// Ended runs deleted in one transaction.
+    static let purgeBatch = 100
+
+    /// Works until a graceful shutdown, which lets running steps finish and begins no new ones, or until cancelled.
+    ///
+    /// A database that fails is tried again for ever; nothing is thrown for it.
+    public func run() async throws {
+        await withGracefulShutdownHandler {
+            await withDiscardingTaskGroup { group in
+                group.addTask { await self.keepHouse() }
+                await work(in: &group)
+                let end = time.now() + settings.shutdownTimeout
+                while !Task.isCancelled, state.withLock({ $0.active > 0 }), time.now() < end {
+                    await waitForNews(atMost: end - time.now())
+                }
+                group.cancelAll()
+            }
+        } onGracefulShutdown: {
+            self.state.withLock { $0.isStopping = true }
+            self.wake()
+        }
+    }
+
+    private func work(in group: inout DiscardingTaskGroup) async {
+        var hasTakenOver = false
+        while !isStopping, !Task.isCancelled {
+            var pause = settings.pollInterval
+            do {
+                let (definitions, room) = state.withLock {
+                    ($0.definitions, max(settings.maxConcurrent, 1) - $0.active)
+                }
+                if !hasTakenOver { try await store.takeOver(definitions.keys.sorted(), at: wallClock()) }
+                hasTakenOver = true
+                if room > 0, let due = try await startDue(definitions, limit: room, in: &group) {
+                    pause = min(pause, .milliseconds(due - wallClock()))
+                }
+            } catch {
+                if !Task.isCancelled { logger.error("cannot query due workflows", metadata: ["error": "\(error)"]) }
+            }
+            if pause > .zero { await waitForNews(atMost: pause) }
+        }
+    }
+
+    /// - Returns: when the next run is due.
+    private func startDue(_ definitions: [String: WorkflowDefinition], limit: Int, in group: inout DiscardingTaskGroup)
+        async throws -> Int64?
+    {
+        let claimed = time.now()
+        let (claims, nextDue) = try await store.claim(
+            definitions.keys.sorted(), limit: limit, at: wallClock(), until: moment(after: settings.claimTTL))
+        for claim in claims {
+            guard let definition = definitions[claim.workflow] else { continue }
+            countActive(1)
+            group.addTask {
+                await WorkflowExecution(claim, worker: self).run(definition, claimed: claimed)
+                self.countActive(-1)
+                self.wake()
+            }
+        }
+        return nextDue
+    }
+
+    private func countActive(_ difference: Int) {
+        state.withLock { state in
+            state.active += difference
+            // Under the lock, so that the last count is the one that stays.
+            Meter(label: "apus_workflow_active").set(Double(state.active))
+        }
+    }
+
+    private func waitForNews(atMost duration: Duration) async {
+        try? await select {
+            receive(from: news) { _ in }
+            timeout(duration, time: time) {}
+        }
+    }
+
+    /// Purges what ended long ago, and counts what needs an operator.
+    private func keepHouse() async {
+        while !Task.isCancelled {
+            do {
+                let now = wallClock()
+                let troubles = try await store.countTroubles(dueBefore: now - settings.claimTTL.nanoseconds / 1_000_000)
+                Meter(label: "apus_workflow_stuck").set(Double(troubles.stuck))
+                Meter(label: "apus_workflow_overdue").set(Double(troubles.overdue))
+                let limit = now - settings.retention.nanoseconds / 1_000_000
+                while try await store.purge(before: limit, limit: Self.purgeBatch) == Self.purgeBatch {}
+            } catch {
+                if !Task.isCancelled { logger.warning("workflow housekeeping failed", metadata: ["error": "\(error)"]) }
+            }
+            try? await time.sleep(for: settings.pollInterval * 10)
+        }
+    }
+}

@@ -1,0 +1,105 @@
+import ApusChannels
+import ApusPrimitives
+public import ApusResilience
+public import ApusSQL
+public import Logging
+import Metrics
+public import ServiceLifecycle
+
+/// Starts workflows and, while it runs as a `Service`, executes those that are registered.
+///
+/// Several workers, in one or several processes, can share a database. One at a time holds the claim on a run; each claim has a
+/// higher fencing token than the last, and every write is conditional on it.
+public final class WorkflowWorker: Service {
+    public struct Settings: Sendable {
+        /// Runs that are executed at the same time; at least 1. One that waits does not count.
+        public var maxConcurrent = 64
+        /// How long a claim lasts without renewal; then another worker takes the run over.
+        public var claimTTL: Duration = .seconds(10)
+        /// How often to query the database for what other processes have started, signalled or ended.
+        public var pollInterval: Duration = .seconds(1)
+        /// How long running steps have to finish at a graceful shutdown.
+        public var shutdownTimeout: Duration = .seconds(10)
+        /// How often a stuck run is replayed, in case that another worker's code can do it.
+        public var stuckRetryInterval: Duration = .seconds(60)
+        /// How long ended runs, and the keys of signals that were taken, are kept.
+        public var retention: Duration = .seconds(7 * 86_400)
+        /// A run that has this many events, or bytes in them, is stuck at its next call.
+        public var maxHistoryEvents = 10_000
+        public var maxHistoryBytes = 16 << 20
+        /// Of the JSON of an input, a result or a signal.
+        public var maxValueBytes = 256 << 10
+        /// Signals to one run that it has not taken yet.
+        public var maxWaitingSignals = 1_000
+
+        public init() {}
+    }
+
+    struct State {
+        var definitions: [String: WorkflowDefinition] = [:]
+        var active = 0
+        var isStopping = false
+    }
+
+    /// Apply them with `SQLDatabase.migrate` first; they have their own group.
+    public static let migrations: [SQLMigration] = WorkflowStore.migrations
+
+    let settings: Settings
+    let time: TimeSource
+    let wallClock: @Sendable () -> Int64
+    let logger: Logger
+    let store: WorkflowStore
+    let state = Locked(State())
+    /// That there may be something to do: said several times before it is heard, it counts once.
+    let news = Channel<Void>(capacity: 1)
+
+    /// - Parameters:
+    ///   - owner: the name of this instance, the same after each restart ("order-1"). When it starts, it takes over the claims
+    ///     of its earlier life at once.
+    ///   - wallClock: milliseconds since 1970. The clocks of all workers of a database must agree to within a fraction of
+    ///     `claimTTL`.
+    public init(
+        database: any SQLDatabase, owner: String, settings: Settings = Settings(), time: TimeSource = .continuous,
+        wallClock: @escaping @Sendable () -> Int64 = SagaCoordinator.systemMilliseconds,
+        logger: Logger = Logger(label: "apus.workflow")
+    ) {
+        (self.settings, self.time, self.wallClock, self.logger) = (settings, time, wallClock, logger)
+        store = WorkflowStore(database: database, owner: owner)
+    }
+
+    /// Lets this worker execute runs of `workflow`. Call it before `run`, once for each name; children need it too.
+    public func register<Input, Output>(_ workflow: Workflow<Input, Output>) {
+        state.withLock { state in
+            precondition(state.definitions[workflow.name] == nil, "the workflow \(workflow.name) is already registered")
+            state.definitions[workflow.name] = workflow.definition
+        }
+    }
+
+    /// Looks for due runs now instead of at the next poll.
+    public func wake() {
+        _ = news.trySend(())
+    }
+
+    var isStopping: Bool { state.withLock { $0.isStopping } }
+
+    /// By the wall clock, rounded up, so that no timer fires early.
+    func moment(after duration: Duration) -> Int64 {
+        let (milliseconds, rest) = max(duration.nanoseconds, 0).quotientAndRemainder(dividingBy: 1_000_000)
+        return wallClock() + milliseconds + rest.signum()
+    }
+
+    /// - Throws: `WorkflowError.Code.invalid` when it is too long.
+    func checked(_ json: String) throws -> String {
+        guard json.utf8.count <= settings.maxValueBytes else {
+            throw WorkflowError(
+                .invalid,
+                "the value has \(json.utf8.count) bytes as JSON, and maxValueBytes is \(settings.maxValueBytes)")
+        }
+        return json
+    }
+
+    func ended(_ workflow: String, as phase: WorkflowStatus.Phase) {
+        Counter(label: "apus_workflow_total", dimensions: [("workflow", workflow), ("outcome", phase.rawValue)])
+            .increment()
+    }
+}
