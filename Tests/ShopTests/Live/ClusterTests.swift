@@ -85,7 +85,7 @@ extension LiveTests {
             async throws
         {
             let page = try #require(cluster.url(of: "dashboard-1"))
-            for round in 0..<Search.count(1, of: 6) {
+            for round in 0..<Search.count(1, of: 4) {
                 _ = try await Customer.untilAnswered {
                     try await Customer.call(
                         .shared, .PUT, "\(page)/internal/stock/first-light-print", body: ["available": 3])

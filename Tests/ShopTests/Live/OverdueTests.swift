@@ -34,6 +34,11 @@ extension LiveTests {
             try await eventually { try await listed() == [id] }
             try await eventually { try await customer.get("/").text.contains("confirm is overdue since") }
             #expect(shop.log.contains("a saga step is overdue"))
+            let orders = try #require(shop.instances.first { $0.id == "order-1" }?.port)
+            try await eventually {
+                let metrics = try await Customer.call(.shared, .GET, "http://127.0.0.1:\(orders)/metrics").text
+                return metrics.contains(/apus_saga_alerts_total\{.*kind="confirm".*\} 1/)
+            }
             let held = try await inventory.query("SELECT state, expires_at FROM reservations").map(\.values)
             #expect(held == [[.text("held"), .null]], "a try has no lease")
             #expect(try await post("\(id)/charge/resolve").status == 409)
