@@ -10,7 +10,8 @@ extension SagaCoordinator {
 
     /// Sends a signal to a saga. It is on disk when this returns, and is kept until the saga gets to its step.
     ///
-    /// - Returns: false if the saga has had this signal already; the first payload counts.
+    /// - Returns: false if the saga has had this signal already; the first payload counts, unless the saga is stuck because
+    ///   that does not decode.
     /// - Throws: `SagaError`: `notFound`; `wrongPhase` if the saga no longer waits for it; `invalidArgument` for a payload
     ///   above `maxSignalBytes`. Or `SQLError`.
     @discardableResult

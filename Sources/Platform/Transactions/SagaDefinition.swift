@@ -29,6 +29,7 @@ struct SagaDefinition: Sendable {
                 confirmStep: step.confirm?.name)
         }
         branches = byName.compactMapValues(\.branch)
+        let merges = saga.stages.contains { $0.count > 1 } || byName.values.contains { $0.role == .try }
         attempt = { name, held, context, time throws(CancellationError) in
             let isCompensation = context.operation == .compensation || context.operation == .cancel
             guard let step = byName[name], let body = isCompensation ? step.compensation : step.action else {
@@ -44,13 +45,17 @@ struct SagaDefinition: Sendable {
                         "cannot decode the stored state of the saga \(saga.name): \(SagaState.message(of: error))")
             }
             do {
+                // A set is written in another order once it has been read, which would look like a change of this branch.
+                let before = merges && !saga.hasFixedState ? try SagaState.encode(decoded) : nil
                 let deadline = Deadline(after: step.timeout, from: time.now())
                 let changed = try await deadline.run(on: time) {
                     var state = decoded
                     try await body(&state, context)
                     return saga.hasFixedState ? nil : try SagaState.encode(state)
                 }
-                return .succeeded(state: changed ?? held.json)
+                guard let changed, let before else { return .succeeded(state: changed ?? held.json) }
+                return .succeeded(
+                    state: SagaState.merge(changed, from: before, into: held.json, overwriting: true) ?? changed)
             } catch let unreadable as SagaState.Unreadable {
                 return .unreadable(message: SagaState.message(unreadable.message))
             } catch let abort as SagaAbort {

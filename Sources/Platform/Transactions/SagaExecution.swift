@@ -146,7 +146,8 @@ struct SagaExecution: Sendable {
         }
         let start = coordinator.time.now()
         var held = SagaDefinition.Held(json: work.state, value: fixedState)
-        let outcome = try await definition.attempt(step.name, &held, context, coordinator.time)
+        var outcome = try await definition.attempt(step.name, &held, context, coordinator.time)
+        if step.role == .signal, context.waiting.signal == nil { outcome = try await close(step.name, after: outcome) }
         fixedState = held.value
         let end = coordinator.time.now()
         coordinator.metrics.attempted(name, step: step.name, operation: operation, outcome: outcome, took: end - start)
@@ -162,6 +163,22 @@ struct SagaExecution: Sendable {
                 ])
         }
         return outcome
+    }
+
+    /// An outcome without the signal counts only if none has come since the step looked, and none can come afterwards.
+    private func close(_ signal: String, after outcome: SagaMachine.Outcome) async throws(CancellationError)
+        -> SagaMachine.Outcome
+    {
+        if case .waits = outcome { return outcome }
+        if case .unreadable = outcome { return outcome }
+        if case .failed(_, .retry) = outcome { return outcome }
+        do {
+            let isClosed = try await coordinator.store.close(signal: signal, for: saga.record.id)
+            return isClosed ? outcome : .waits(reason: "the signal has just come", pause: .zero)
+        } catch {
+            if Task.isCancelled { throw CancellationError() }
+            return .failed(message: SagaState.message(of: error), decision: .retry)
+        }
     }
 
     private func alert(_ index: Int, of record: SagaRecord) {

@@ -183,9 +183,6 @@ struct SagaMachine: Sendable {
             let reason = record.steps[index].error ?? "the retry budget allowed no further attempt"
             schedule(index, for: now + wait.wholeMilliseconds + spread, because: reason, at: now)
         }
-        for index in record.openSteps where record.steps[index].role == .try && !isRunning(index) {
-            if isTooLate(now, for: index) { fail(index, because: "the try did not succeed in time", at: now) }
-        }
         return advance(retrying: due.filter { postponed[$0] == nil }, at: now)
     }
 
@@ -201,6 +198,11 @@ struct SagaMachine: Sendable {
 
     /// Saves what comes next, then does it.
     private mutating func advance(retrying: [Int] = [], at now: Int64) -> [Action] {
+        for index in record.steps.indices where record.steps[index].role == .try && !isRunning(index) {
+            if record.phase == .running, isTooLate(now, for: index) {
+                fail(index, because: "the try did not succeed in time", at: now)
+            }
+        }
         let isCompensation = record.phase == .compensating
         if isCompensation {
             for index in record.steps.indices where record.steps[index].phase == .running && !isRunning(index) {

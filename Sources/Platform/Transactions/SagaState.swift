@@ -20,6 +20,9 @@ enum SagaState {
         try JSONDecoder().decode(State.self, from: Data(state))
     }
 
+    /// How the error of a saga begins that is stuck on this signal.
+    static func unreadableSignal(_ name: String) -> String { "cannot decode the signal \(name):" }
+
     static func message(of error: any Error) -> String {
         message(String(describing: error))
     }
@@ -31,14 +34,17 @@ enum SagaState {
 
     /// Applies to `current` what a step changed in `base`, member by member. All three are as `encode` writes them.
     ///
-    /// - Returns: nil if both changed the same member, even to the same value: each may have added one to it.
-    static func merge(_ changed: [UInt8], from base: [UInt8], into current: [UInt8]) -> [UInt8]? {
+    /// - Returns: nil if both changed the same member, even to the same value: each may have added one to it. With
+    ///   `overwriting`, only if they are not objects.
+    static func merge(_ changed: [UInt8], from base: [UInt8], into current: [UInt8], overwriting: Bool = false)
+        -> [UInt8]?
+    {
         if current == base { return changed }
         if changed == base { return current }
         guard let base = members(of: base), let changed = members(of: changed), var merged = members(of: current)
         else { return nil }
         for key in Set(base.keys).union(changed.keys) where changed[key] != base[key] {
-            guard merged[key] == base[key] else { return nil }
+            guard overwriting || merged[key] == base[key] else { return nil }
             merged[key] = changed[key]
         }
         let sorted = merged.sorted { $0.key.lexicographicallyPrecedes($1.key) }.map { $0.key + $0.value }

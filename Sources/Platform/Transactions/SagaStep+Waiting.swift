@@ -39,17 +39,18 @@ extension SagaStep {
         onTimeout: (@Sendable (inout State) throws -> Void)? = nil
     ) -> SagaStep {
         waiting(signal.name, as: .signal) { state, waiting in
-            if let json = waiting.signal {
+            if let json = waiting.signal, !json.isEmpty {
                 let payload: Payload
                 do {
                     payload = try SagaState.decode(json)
                 } catch {
-                    throw SagaState.Unreadable(message: "cannot decode the signal \(signal.name): \(error)")
+                    throw SagaState.Unreadable(message: "\(SagaState.unreadableSignal(signal.name)) \(error)")
                 }
                 return try receive(&state, payload)
             }
             let end = timeout.map { waiting.since + $0.wholeMilliseconds } ?? .max
-            guard waiting.now >= end else { throw pause("waiting for the signal", until: end, waiting) }
+            // An empty signal says that an earlier attempt has found the time over.
+            if waiting.signal == nil, waiting.now < end { throw pause("waiting for the signal", until: end, waiting) }
             guard let onTimeout else { throw SagaAbort("the signal did not come in time") }
             try onTimeout(&state)
         }

@@ -21,7 +21,7 @@ extension SagaStore {
 
     /// Stores a signal, and makes the saga due if it waits for it. A saga that is claimed learns of it in `save`.
     ///
-    /// - Returns: false if it was there already.
+    /// - Returns: false if it was there already. One on which the saga is stuck is replaced.
     func insert(signal name: String, _ payload: [UInt8], for id: String, at now: Int64) async throws -> Bool {
         try await database.transaction { connection in
             let record = try Self.record(id, in: connection)
@@ -33,9 +33,16 @@ extension SagaStore {
                 INSERT INTO apus_saga_signals (saga_id, name, payload) VALUES (\(id), \(name), \(Self.text(payload)))
                 ON CONFLICT DO NOTHING
                 """)
-            guard inserted == 1 else { return false }
+            let tooLate = SagaError(.wrongPhase, "the saga \(id) no longer waits for the signal \(name)")
+            guard inserted == 1 else {
+                if try Self.signal(name, for: id, in: connection)?.isEmpty == true { throw tooLate }
+                guard record.stuckPhase == .running, record.error?.hasPrefix(SagaState.unreadableSignal(name)) == true
+                else { return false }
+                try Self.replace(signal: name, payload, for: id, at: now, in: connection)
+                return true
+            }
             guard record.stuckPhase ?? record.phase == .running, step.phase == .pending || step.phase == .running else {
-                throw SagaError(.wrongPhase, "the saga \(id) no longer waits for the signal \(name)")
+                throw tooLate
             }
             if record.phase == .running, step.awaitsSignal {
                 try connection.execute("UPDATE apus_sagas SET due_at_ms = \(now) WHERE id = \(id) AND owner IS NULL")
@@ -44,8 +51,37 @@ extension SagaStore {
         }
     }
 
+    /// Empty once the wait for it has timed out.
     func signal(_ name: String, for id: String) async throws -> [UInt8]? {
-        try await database.query("SELECT payload FROM apus_saga_signals WHERE saga_id = \(id) AND name = \(name)")
-            .first.map { Array(try $0.decode("payload", as: String.self).utf8) }
+        try await database.read { try Self.signal(name, for: id, in: $0) }
+    }
+
+    /// Ends the wait for a signal, so that no sender is told that it has arrived.
+    ///
+    /// - Returns: false if it has arrived meanwhile.
+    func close(signal name: String, for id: String) async throws -> Bool {
+        try await database.transaction { connection in
+            try connection.execute(
+                "INSERT INTO apus_saga_signals (saga_id, name, payload) VALUES (\(id), \(name), '') ON CONFLICT DO NOTHING"
+            )
+            return try Self.signal(name, for: id, in: connection)?.isEmpty == true
+        }
+    }
+
+    private static func signal(_ name: String, for id: String, in connection: any SQLConnection) throws -> [UInt8]? {
+        try connection.queryOne("SELECT payload FROM apus_saga_signals WHERE saga_id = \(id) AND name = \(name)")
+            .map { Array(try $0.decode("payload", as: String.self).utf8) }
+    }
+
+    private static func replace(
+        signal name: String, _ payload: [UInt8], for id: String, at now: Int64, in connection: any SQLConnection
+    ) throws {
+        try connection.execute(
+            "UPDATE apus_saga_signals SET payload = \(text(payload)) WHERE saga_id = \(id) AND name = \(name)")
+        try connection.execute(
+            """
+            UPDATE apus_sagas SET phase = stuck_phase, stuck_phase = NULL, error = NULL, due_at_ms = \(now)
+            WHERE id = \(id) AND phase = 'stuck'
+            """)
     }
 }

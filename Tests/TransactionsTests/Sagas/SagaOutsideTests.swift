@@ -121,7 +121,27 @@ struct SagaOutsideTests {
         try await coordinator.send(text, longest, to: "s")
         try await whileRunning(coordinator) {
             try await wait(coordinator) { $0.phase == .stuck && $0.error?.contains("the signal approval") == true }
+            #expect(try await coordinator.send(approval, 7, to: "s"))
+            try await wait(coordinator) { $0.phase == .succeeded }
         }
+        #expect(seen.withLock { $0 } == [7])
+    }
+
+    @Test func `a signal that comes as its time runs out is taken or refused, never lost`() async throws {
+        let coordinator = try await Bench().coordinator()
+        let saga = saga(.wait(for: approval, timeout: .zero, receive: { $0 = $1 }, onTimeout: { $0 = -1 }))
+        coordinator.register(saga)
+        var expected: [Int] = []
+        try await whileRunning(coordinator) {
+            for number in 0..<50 {
+                try await coordinator.start(saga, id: "s\(number)", state: 0)
+                for _ in 0..<number % 10 { _ = try await coordinator.status(of: "s\(number)") }
+                let hasArrived = try? await coordinator.send(approval, number, to: "s\(number)")
+                expected.append(hasArrived == true ? number : -1)
+            }
+            try await eventually { seen.withLock { $0.count } == 50 }
+        }
+        #expect(seen.withLock { $0.sorted() } == expected.sorted())
     }
 
     @Test(arguments: Engine.allCases)

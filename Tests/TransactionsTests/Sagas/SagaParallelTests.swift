@@ -10,6 +10,8 @@ struct SagaParallelTests {
         var flight: Int64?
         var hotel: String?
         var total = 0
+        /// Written in another order each time.
+        var seats = Set(0..<50)
     }
 
     private let events = Locked([String]())
