@@ -49,15 +49,17 @@ extension LiveTests {
             #expect(
                 try await post("\(id)/confirm/retry").decode(RecentOrder.self).notes?.first?.byHand?.kind == "retried")
 
-            #expect(try await post("\(id)/confirm/resolve").decode(RecentOrder.self).status == "confirmed")
+            let resolved = try await post("\(id)/confirm/resolve").decode(RecentOrder.self)
+            #expect(resolved.status == "confirmed")
             #expect(try await listed() == [])
-            try await eventually { try await customer.get("/").text.contains("by Bo: sold by hand") }
+            try await eventually { try await customer.get("/").text.contains("confirm was resolved by hand") }
+            #expect(try await !customer.get("/").text.contains("sold by hand"))
             #expect(try await !customer.get("/orders/\(id)").text.contains("by hand"))
             try await inventory.execute("DROP TRIGGER broken")
             let port = try #require(shop.instances.first { $0.id == "inventory-1" }?.port)
             let sale = try await Customer.call(
                 .shared, .POST, "http://127.0.0.1:\(port)/internal/reservations/\(id)/commit",
-                headers: [ClaimToken.headerName: "1000"])
+                headers: [ClaimToken.headerName: "\(try #require(resolved.notes?.first?.fencingToken))"])
             #expect(sale.status == 200, "\(sale.text)")
             #expect(try await shop.stop() == 0, "\(shop.log)")
             let audit = try await shop.audit()

@@ -1,6 +1,7 @@
 import ApusPrimitives
 import ApusSQL
 import ApusSecurity
+import ApusTransactions
 import Testing
 
 @testable import shop
@@ -37,14 +38,16 @@ struct OrderStepsTests {
     private typealias Body = @Sendable (OrderSagaState, OrderPeers.Call) async throws -> Void
 
     /// Tries as a saga does: up to four times, then back; `confirm` and every undo until they succeed.
-    private func drive(_ run: Run) async throws {
+    private func drive(_ run: Run, isTCC: Bool = true) async throws {
         let steps: [(forward: Body, undo: Body?, attempts: Int)] = [
             (run.steps.takeCart, run.steps.returnCart, 4), (run.steps.reserve, run.steps.unreserve, 4),
             (run.steps.charge, run.steps.uncharge, 4), (run.steps.confirm, nil, 10_000),
         ]
-        let call = OrderPeers.Call(fencingToken: 1)
+        // The reservation of a try has no lease.
+        if isTCC { run.peers.state.withLock { $0.expires = false } }
         var undone: [Body] = []
-        for step in steps {
+        for (step, operation) in zip(steps, [SagaOperation.action, .try, .action, .confirm]) {
+            let call = OrderPeers.Call(fencingToken: 1, operation: isTCC ? operation : .action)
             var isDone = false
             var isUncertain = false
             attempts: for _ in 1...step.attempts {
@@ -82,7 +85,7 @@ struct OrderStepsTests {
         var ends: Set<Order.Status> = []
         for seed in 0..<400 {
             let run = try await begin(seed: UInt64(seed), faultsInTen: faultsInTen)
-            try await drive(run)
+            try await drive(run, isTCC: seed.isMultiple(of: 2))
             run.peers.deliverLateCalls()
             let status = try #require(try await run.store.order("A", of: "ada")).status
             ends.insert(status)

@@ -4,8 +4,6 @@ import ApusRPC
 struct Fenced<Request: Codable & Sendable>: Codable, Sendable {
     let request: Request
     let fencingToken: Int64
-    /// True for the try of a TCC: what it sets aside stays so until its confirm or cancel.
-    var isTry: Bool?
 
     /// - Throws: `Problem` 422 for a negative one.
     var token: ClaimToken {

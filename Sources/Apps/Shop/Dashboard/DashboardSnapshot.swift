@@ -56,11 +56,14 @@ struct RecentOrder: Codable, Sendable {
         /// What its last attempt said.
         let error: String?
         let byHand: ByHand?
+        /// For doing the step by hand.
+        let fencingToken: Int64?
 
         enum CodingKeys: String, CodingKey {
             case step, error
             case overdueSince = "overdue_since"
             case byHand = "by_hand"
+            case fencingToken = "fencing_token"
         }
     }
 

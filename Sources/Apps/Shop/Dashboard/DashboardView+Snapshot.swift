@@ -55,7 +55,8 @@ extension DashboardView.Order {
         steps = order.steps.map(DashboardView.Step.init)
         notes = (order.notes ?? []).flatMap { note in
             let overdue = note.overdueSince.map { "\(note.step) is overdue since \($0), and needs an operator" }
-            let byHand = note.byHand.map { "\(note.step) was \($0.kind) by hand at \($0.at) by \($0.by): \($0.reason)" }
+            // The page is public: who and why are not shown.
+            let byHand = note.byHand.map { "\(note.step) was \($0.kind) by hand at \($0.at)" }
             return [overdue, byHand].compactMap(\.self)
         }
     }

@@ -6,6 +6,9 @@ enum InventoryRPC {
     static let products = RPCMethod<[String], InventoryAPI.ProductList>("shop.Inventory.Products", .safe)
     static let reserve = RPCMethod<Fenced<InventoryAPI.ReserveRequest>, Reservation.State>(
         "shop.Inventory.Reserve", .idempotent)
+    /// The try of a TCC: a reservation without a lease. A method of its own, so that an older inventory refuses it.
+    static let hold = RPCMethod<Fenced<InventoryAPI.ReserveRequest>, Reservation.State>(
+        "shop.Inventory.Hold", .idempotent)
     static let commit = RPCMethod<Fenced<String>, Reservation.State>("shop.Inventory.Commit", .idempotent)
     static let release = RPCMethod<Fenced<String>, Reservation.State>("shop.Inventory.Release", .idempotent)
     static let stock = RPCMethod<NoContent, [InventoryAPI.Stock]>("shop.Inventory.Stock", .safe)
@@ -23,8 +26,9 @@ enum InventoryRPC {
             service.on(audit) { try await auditor.findings(settledBefore: $0) }
             service.on(reservations) { try await Books.reservations(of: $0, in: database) }
             service.on(products) { InventoryAPI.ProductList(products: try await inventory.products(ids: $0)) }
-            service.on(reserve) {
-                try await inventory.reserve($0.request, token: $0.token, waits: true, isTry: $0.isTry == true).state
+            service.on(reserve) { try await inventory.reserve($0.request, token: $0.token, waits: true).state }
+            service.on(hold) {
+                try await inventory.reserve($0.request, token: $0.token, waits: true, isTry: true).state
             }
             service.on(commit) { try await inventory.commit(orderID: $0.request, token: $0.token).state }
             service.on(release) { try await inventory.release(orderID: $0.request, token: $0.token).state }

@@ -20,7 +20,8 @@ extension OrderPeers {
             reserve: { state, call in
                 let lines = state.lines.map { Reservation.Line(productID: $0.productID, quantity: $0.quantity) }
                 let request = InventoryAPI.ReserveRequest(orderID: state.orderID, lines: lines)
-                try await client.step(InventoryRPC.reserve, call.fenced(request), of: .inventory)
+                let method = call.operation == .try ? InventoryRPC.hold : InventoryRPC.reserve
+                try await client.step(method, call.fenced(request), of: .inventory)
             },
             release: { try await client.step(InventoryRPC.release, $1.fenced($0.orderID), of: .inventory) },
             charge: { state, call in
@@ -36,7 +37,7 @@ extension OrderPeers {
 
 extension OrderPeers.Call {
     fileprivate func fenced<Request>(_ request: Request) -> Fenced<Request> {
-        Fenced(request: request, fencingToken: fencingToken, isTry: operation == .try ? true : nil)
+        Fenced(request: request, fencingToken: fencingToken)
     }
 }
 

@@ -62,7 +62,7 @@ extension RecentOrder {
                 step: step.name, overdueSince: step.overdueSince.map(OrderStep.text), error: step.error,
                 byHand: step.intervention.map {
                     .init(kind: $0.kind.rawValue, by: $0.by, reason: $0.reason, at: OrderStep.text($0.at))
-                })
+                }, fencingToken: saga?.fencingToken)
         }
         self.init(
             id: order.id, status: order.status.rawValue, reason: order.reason, total: order.total,
