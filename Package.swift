@@ -167,6 +167,7 @@ house.core("Placement", on: ["Primitives", "Resilience"])
 house.core("Traffic", on: ["Primitives", "Resilience", "Placement"])
 house.core("KV", on: ["Primitives"], using: [.deque])
 house.core("Raft", on: ["Primitives"], using: [.deque])
+house.core("Agreement", on: ["Primitives"])
 house.core("Bcrypt", on: ["Primitives"])
 
 house.platform("Text", on: [])
@@ -228,6 +229,9 @@ house.platform(
 house.platform(
     "Transactions", on: ["Primitives", "Channels", "Resilience", "SQL"], using: [.lifecycle, .logging, .metrics])
 house.platform(
+    "Participants", on: ["Primitives", "Channels", "Resilience", "Observability", "GRPC", "RPC", "Transactions"],
+    using: [.asyncHTTPClient, .httpTypes, .hummingbird, .nioCore, .nioHTTP1, .protobuf])
+house.platform(
     "Config", on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Coordination"],
     using: [.crypto, .lifecycle, .logging, .yams])
 house.platform(
@@ -282,7 +286,7 @@ house.app(
     on: [
         "Primitives", "Channels", "GRPC", "EtcdAPI", "Text", "Observability", "ControlPlane", "Etcd", "Resilience",
         "KV", "Coordination", "Messaging", "Hosting", "Config", "Dialects", "Console", "RabbitMQ", "ConfigBus", "HTTP",
-        "Traffic", "Gateway", "GatewayConfig",
+        "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,
@@ -313,6 +317,7 @@ house.program("Simulate", product: "simulate", on: ["Primitives", "RaftSimulatio
 house.tests(
     "RaftSimulation", on: ["simulate", "Primitives", "Raft"], support: ["RaftSimulation", "TestSupport"],
     except: ["Mutations"])
+house.tests("Agreement", on: ["Primitives", "Agreement"], support: ["TestSupport"], except: ["Mutations"])
 house.tests(
     "Observability", on: ["Primitives", "Resilience", "Observability"], support: ["TestSupport"],
     using: [.logging, .metrics])
@@ -377,8 +382,20 @@ house.tests(
     support: ["TestSupport"],
     using: [.lifecycle, .logging, .nioCore, .nioPosix])
 house.tests(
-    "Transactions", on: ["Primitives", "Resilience", "SQL", "Transactions"], support: ["TestSupport"],
+    "Transactions", on: ["Primitives", "Resilience", "SQL", "Transactions", "Postgres"], support: ["TestSupport"],
     using: [.lifecycle, .logging])
+house.tests("Barrier", on: ["Primitives", "SQL", "Transactions", "Postgres"], support: ["TestSupport"])
+house.tests(
+    "TwoPhase", on: ["Primitives", "Channels", "Resilience", "Observability", "SQL", "Transactions", "Postgres"],
+    support: ["TestSupport"],
+    using: [.logging, .metrics])
+house.tests(
+    "Participants",
+    on: ["Primitives", "Resilience", "SQL", "Coordination", "GRPC", "RPC", "Hosting", "Transactions", "Participants"],
+    support: ["TestSupport"], using: [.httpTypes, .hummingbird, .logging, .nioCore, .protobuf])
+house.tests(
+    "Workflow", on: ["Primitives", "Resilience", "SQL", "Transactions", "Postgres", "Observability"],
+    support: ["TestSupport"], using: [.lifecycle, .logging, .metrics], except: ["Histories"])
 house.tests(
     "Shop",
     on: [

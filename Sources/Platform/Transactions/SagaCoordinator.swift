@@ -33,6 +33,9 @@ public final class SagaCoordinator: Service {
         /// calls: while a service is down, its steps are tried at the rate of the floor, however many sagas wait, and
         /// the rate doubles with each success once it is up. nil: unlimited.
         public var retryBudget: RetryBudget.Configuration? = RetryBudget.Configuration(share: 2, floorPerSecond: 10)
+        /// A compensation, cancel or confirm that is still being retried this long after its first attempt is overdue: it is
+        /// reported, and listed for an operator. The retries go on.
+        public var overdueAfter: Duration = .seconds(60)
 
         public init() {}
     }
@@ -53,9 +56,11 @@ public final class SagaCoordinator: Service {
     let observers = Locked<[Observer]>([])
     let active: Locked<ActiveSagas>
     let budgets: SagaBudgets
+    private let overdueAfter: Locked<Duration>
 
     struct Observer {
-        let ended: @Sendable (SagaStatus) -> Void
+        var ended: (@Sendable (SagaStatus) -> Void)?
+        var overdue: (@Sendable (SagaStatus, SagaStepStatus) -> Void)?
     }
 
     /// - Parameters:
@@ -74,6 +79,7 @@ public final class SagaCoordinator: Service {
         self.settings = settings
         active = Locked(ActiveSagas(limit: settings.maxConcurrent))
         budgets = SagaBudgets(settings.retryBudget)
+        overdueAfter = Locked(settings.overdueAfter)
         self.time = time
         self.wallClock = wallClock
         self.logger = logger
@@ -111,6 +117,15 @@ public final class SagaCoordinator: Service {
     public func update(maxConcurrent: Int) {
         active.withLock { $0.limit = maxConcurrent }
         wake()
+    }
+
+    /// Replaces `Settings.overdueAfter` at run time.
+    public func update(overdueAfter: Duration) {
+        self.overdueAfter.withLock { $0 = overdueAfter }
+    }
+
+    func machine(for record: SagaRecord, plans: [String: SagaMachine.Plan]) -> SagaMachine {
+        SagaMachine(record: record, plans: plans, overdueAfter: overdueAfter.withLock { $0 })
     }
 
     /// Whether a new saga would have to queue here.
