@@ -36,7 +36,7 @@ help:
 	@echo 'make attack   attack three members of the control plane, as root;  ATTACK_SECONDS=300 SEED=1'
 	@echo 'make resilience-figures  simulate overload and faults with the policies and without'
 	@echo 'make tsan     run channels and their like under the thread sanitizer;  TSAN_SECONDS=20'
-	@echo 'make bench    compare with the peers (Go, go-resiliency, grpc-go, hashicorp/raft, the disk), side by side on this machine; make bench-cache, bench-channels, bench-gateway, bench-grpc, bench-kv, bench-log, bench-messages, bench-orders, bench-raft, bench-resilience, bench-rpc, bench-sql  only one table'
+	@echo 'make bench    compare with the peers (Go, go-resiliency, grpc-go, hashicorp/raft, the disk), side by side on this machine; make bench-cache, bench-channels, bench-gateway, bench-grpc, bench-kv, bench-log, bench-messages, bench-orders, bench-raft, bench-resilience, bench-rpc, bench-sql, bench-transactions  only one table'
 	@echo 'make soak     a long, steady load on the control plane and on etcd, one after the other;  SOAK_SECONDS=240'
 	@echo 'make smoke    place orders with curl, as docs/shop.md does'
 	@echo 'make format   format the sources;  make lint  only check them;  make tidy  check the rules of the house'
@@ -190,10 +190,10 @@ smoke:
 	scripts/smoke "$$(swift build --show-bin-path)/shop"
 
 format:
-	swift format format --in-place --parallel --recursive Package.swift Sources Tests Examples Benchmarks/Package.swift Benchmarks/Cache Benchmarks/Channels Benchmarks/Gateway Benchmarks/GRPC Benchmarks/Log Benchmarks/Messages Benchmarks/Raft Benchmarks/Resilience Benchmarks/RPC Benchmarks/SQL
+	swift format format --in-place --parallel --recursive Package.swift Sources Tests Examples Benchmarks/Package.swift Benchmarks/Cache Benchmarks/Channels Benchmarks/Gateway Benchmarks/GRPC Benchmarks/Log Benchmarks/Messages Benchmarks/Raft Benchmarks/Resilience Benchmarks/RPC Benchmarks/SQL Benchmarks/Transactions
 
 lint:
-	swift format lint --strict --parallel --recursive Package.swift Sources Tests Examples Benchmarks/Package.swift Benchmarks/Cache Benchmarks/Channels Benchmarks/Gateway Benchmarks/GRPC Benchmarks/Log Benchmarks/Messages Benchmarks/Raft Benchmarks/Resilience Benchmarks/RPC Benchmarks/SQL
+	swift format lint --strict --parallel --recursive Package.swift Sources Tests Examples Benchmarks/Package.swift Benchmarks/Cache Benchmarks/Channels Benchmarks/Gateway Benchmarks/GRPC Benchmarks/Log Benchmarks/Messages Benchmarks/Raft Benchmarks/Resilience Benchmarks/RPC Benchmarks/SQL Benchmarks/Transactions
 
 tidy:
 	scripts/tidy

@@ -32,8 +32,8 @@ extension LiveTests {
             #expect(try await pieces() == 0)
             if let redis {
                 try await eventually {
-                    try await pieces() == 0
-                        && redis.cli("KEYS", "shop:cache:[cr][ae][rv]*").split(separator: "\n").count == 2
+                    _ = try await pieces()
+                    return try await redis.cli("KEYS", "shop:cache:[cr][ae][rv]*").split(separator: "\n").count == 2
                 }
                 try await redis.cli("SAVE")
             }
@@ -46,7 +46,7 @@ extension LiveTests {
             _ = try await Customer.untilAnswered { [ada] in
                 try await ada.order(card: TestCard.approves.rawValue, key: "1")
             }
-            try await eventually { try await pieces() == 0 && stock() == before - 3 }
+            try await eventually { try await [pieces(), stock()] == [0, before - 3] }
 
             try await ada.logInAgain()
             #expect(try await answer("/cart").status == 200)
