@@ -3,12 +3,13 @@ import ApusPostgres
 import ApusPrimitives
 import ApusResilience
 import ApusSQL
-import ApusTransactions
 import Logging
 import Metrics
 import ServiceLifecycle
 import TestSupport
 import Testing
+
+@testable import ApusTransactions
 
 @Suite(.timeLimit(.minutes(5))) struct WorkflowWorkersTests {
     /// Its first step ends when `gate` is true of its fencing token.
@@ -79,8 +80,9 @@ import Testing
 
     @Test func `a graceful shutdown records the running step, begins no other, and lets go`() async throws {
         let bench = try await WorkflowBench()
-        let flow = gated(bench) { _ in Task.isShuttingDownGracefully }
-        let worker = bench.worker { $0.shutdownTimeout = .seconds(600) }.with(flow)
+        let worker = bench.worker { $0.shutdownTimeout = .seconds(600) }
+        let flow = gated(bench) { _ in worker.isStopping }
+        worker.register(flow)
         let group = ServiceGroup(services: [worker], logger: Logger(label: "test"))
         async let running: Void = group.run()
         try await worker.start(flow, id: "r", input: 0)
