@@ -17,10 +17,10 @@ struct CommitTests {
     }
 
     @Test func `a vote and a decision are written in the step that sends them`() {
-        var participant = TwoPhaseParticipant(coordinator: "c", others: [], canCommit: true)
+        var participant = TwoPhaseParticipantNode(coordinator: "c", others: [], canCommit: true)
         let vote = participant.receive(.prepare, from: "c")
         #expect(vote.records == [.prepared] && vote.messages.map(\.message) == [.yes])
-        var coordinator = TwoPhaseCoordinator(participants: ["p1"])
+        var coordinator = TwoPhaseCoordinatorNode(participants: ["p1"])
         #expect(coordinator.start().records == [.begun])
         #expect(coordinator.receive(.yes, from: "stranger").records.isEmpty)
         let decision = coordinator.receive(.yes, from: "p1")

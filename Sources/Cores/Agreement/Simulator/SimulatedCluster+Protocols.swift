@@ -6,8 +6,8 @@ extension SimulatedCluster {
     /// - Parameter refusing: those that vote no.
     public static func twoPhaseCommit(participants count: Int, refusing: [Peer] = []) -> SimulatedCluster {
         commit(participants: count) { id, participants, records in
-            if id == "c" { return TwoPhaseCoordinator(participants: participants, records: records) }
-            return TwoPhaseParticipant(
+            if id == "c" { return TwoPhaseCoordinatorNode(participants: participants, records: records) }
+            return TwoPhaseParticipantNode(
                 coordinator: "c", others: participants.filter { $0 != id }, canCommit: !refusing.contains(id),
                 records: records)
         }

@@ -2,7 +2,7 @@
 ///
 /// From its yes until it hears the outcome it is uncertain, and may neither commit nor abort. It then asks everybody (the
 /// cooperative termination protocol: Bernstein, Hadzilacos and Goodman, section 7.4), and is blocked while nobody knows.
-public struct TwoPhaseParticipant: AgreementNode {
+public struct TwoPhaseParticipantNode: AgreementNode {
     /// Nil until it is known here.
     public private(set) var outcome: CommitOutcome?
     private let coordinator: Peer

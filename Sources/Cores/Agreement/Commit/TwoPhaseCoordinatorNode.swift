@@ -1,7 +1,7 @@
 /// The coordinator of one transaction in two-phase commit: it collects the votes, decides, and tells everybody.
 ///
 /// Bernstein, Hadzilacos and Goodman, "Concurrency Control and Recovery in Database Systems" (1987), section 7.4.
-public struct TwoPhaseCoordinator: AgreementNode {
+public struct TwoPhaseCoordinatorNode: AgreementNode {
     /// Nil until it is decided.
     public private(set) var outcome: CommitOutcome?
     private let participants: [Peer]
