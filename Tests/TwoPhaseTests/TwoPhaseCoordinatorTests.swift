@@ -153,19 +153,47 @@ import Testing
         let error = try await failure { try await hasty.transfer(1) { try await eventually { false } } }
         #expect([.interrupted, .unavailable].contains(error?.code))
         let coordinator = try bank.coordinator()
-        try await coordinator.running {
-            let isPrepared = Locked(false)
-            let task = Task {
-                try await coordinator.transfer(2) {
-                    isPrepared.withLock { $0 = true }
-                    try await eventually { false }
-                }
+        try await eventually { await coordinator.recover().allSatisfy { $0.failure == nil } }
+        let isPrepared = Locked(false)
+        let task = Task {
+            try await coordinator.transfer(2, account: 1) {
+                isPrepared.withLock { $0 = true }
+                try await eventually { false }
             }
-            try await eventually { isPrepared.withLock { $0 } }
-            task.cancel()
-            await #expect(throws: CancellationError.self) { try await task.value }
-            try await eventually { try await bank.prepared() == 0 }
         }
+        try await eventually { isPrepared.withLock { $0 } }
+        task.cancel()
+        await #expect(throws: CancellationError.self) { try await task.value }
+        // No recovery runs, as at a shutdown.
+        #expect(try await bank.prepared() == 0)
         #expect(try await bank.transfers() == [[], []])
+    }
+
+    @Test func `a body that ignores the timeout is shown, and then rolled back`() async throws {
+        let (bank, time) = (try await Bank(), ManualTime())
+        let coordinator = try TwoPhaseCoordinator(
+            databases: ["east": bank.east, "west": bank.west], log: bank.log, owner: "bank-1", time: time.source,
+            logger: .silent)
+        let error = try await failure {
+            try await coordinator.transfer(1) {
+                await Task {
+                    #expect(await coordinator.recover().flatMap(\.waiting).isEmpty)
+                    time.advance(by: .seconds(11))
+                    #expect(await coordinator.recover().flatMap(\.waiting).map(\.fate) == [.undecided, .undecided])
+                }.value
+            }
+        }
+        #expect(error?.code == .interrupted)
+        #expect(try await bank.transfers() == [[], []])
+        #expect(try await bank.prepared() == 0)
+    }
+
+    @Test func `a branch whose failed statement was caught does not pass for prepared`() async throws {
+        let bank = try await Bank()
+        let error = try await failure {
+            try await bank.east.prepare(as: "caught") { _ = try? $0.execute("DELETE FROM nothing") }
+        }
+        #expect(error != nil)
+        #expect(try await bank.east.preparedTransactions(prefix: "caught").isEmpty)
     }
 }

@@ -178,7 +178,45 @@ import Testing
             _ = try await coordinator.log.commit([.init(branch: branch, database: "east", identity: identity)], in: run)
         }
         try await coordinator.running {
-            try await eventually { try await coordinator.log.decisions(in: "east").isEmpty }
+            try await eventually { try await coordinator.log.decisions(in: "east", identity: identity).isEmpty }
         }
+    }
+
+    @Test func `decisions under an earlier identity keep their age, and do not keep others from being forgotten`()
+        async throws
+    {
+        let (bank, time) = (try await Bank(), ManualTime())
+        let coordinator = try TwoPhaseCoordinator(
+            databases: ["east": bank.east, "west": bank.west], log: bank.log, owner: "bank-1", time: time.source,
+            logger: .silent)
+        let run = try await coordinator.currentRun()
+        for sequence in 1...10 {
+            let id = TwoPhaseID(run: run, sequence: Int64(-sequence))
+            let old = (0..<TwoPhaseLog.batch / 10).map {
+                TwoPhaseLog.Decision(branch: id.branch($0), database: "east", identity: "old")
+            }
+            #expect(try await coordinator.log.commit(old, in: run))
+        }
+        try await coordinator.transfer(1)
+        await coordinator.recover()
+        time.advance(by: .seconds(5))
+        let east = await coordinator.recover()[0]
+        #expect(east.failure != nil && Set(east.waiting.map(\.age)) == [.seconds(5)])
+        #expect(try await bank.log.execute("DELETE FROM apus_two_phase_decisions WHERE database_identity = 'old'") > 0)
+        #expect(try await bank.log.query("SELECT branch FROM apus_two_phase_decisions").isEmpty)
+        #expect(await coordinator.recover().allSatisfy { $0.failure == nil && $0.waiting.isEmpty })
+    }
+
+    @Test func `a branch that was ended by hand is counted`() async throws {
+        let (bank, registry) = (try await Bank(), PrometheusRegistry(includesProcess: false))
+        let coordinator = try bank.coordinator()
+        let prefix = try await coordinator.currentRun().prefix
+        try await withMetricsFactory(registry) {
+            try await coordinator.transfer(1) {
+                try await bank.west.rollBackPrepared(bank.west.preparedTransactions(prefix: prefix)[0])
+            }
+        }
+        let lines = registry.exposition().split(separator: "\n").filter { $0.hasPrefix("apus_two_phase_vanished") }
+        #expect(lines == [#"apus_two_phase_vanished_total{database="west",outcome="commit"} 1"#])
     }
 }

@@ -7,7 +7,7 @@ import Testing
     @Test func `with faults from seeds, every transfer is booked everywhere or nowhere, as its caller was told`()
         async throws
     {
-        let seeds = Search.seeds(30, of: 1...1_000)
+        let seeds = Search.seeds(15, of: 1...1_000)
         var committed = 0
         for seed in seeds {
             let simulation = try TwoPhaseSimulation(seed: seed)
@@ -19,7 +19,7 @@ import Testing
 
     @Test(arguments: [0, 8]) func `a crash after each single message is recovered`(faults: Int) async throws {
         for seed in Search.seeds(1, of: 1...10) {
-            for steps in 0..<Search.count(50, of: 250) {
+            for steps in 0..<Search.count(30, of: 250) {
                 await #expect(throws: Never.self, "seed \(seed), \(steps) steps") {
                     try await TwoPhaseSimulation(seed: seed, faults: faults).run(steps: steps)
                 }

@@ -26,7 +26,10 @@ extension PostgresDatabase: PreparingDatabase {
             _ = try session.beginWriting(inTurn: false)
             let value = try PostgresConnection.lend(session, to: body)
             do {
-                try session.end(with: command)
+                // A transaction that has failed is rolled back, and only the tag says so.
+                guard try session.end(with: command).tag == "PREPARE TRANSACTION" else {
+                    throw SQLError(.transactionFailed, "the server rolled the transaction back")
+                }
             } catch let error as SQLError {
                 // Run again, it might wait for its own locks.
                 if session.isBroken {
@@ -63,7 +66,7 @@ extension PostgresDatabase: PreparingDatabase {
 
     private func end(with command: String) async throws -> Bool {
         do {
-            try await endings.run { try $0.end(with: command) }
+            try await endings.run { _ = try $0.end(with: command) }
             return true
         } catch let error as SQLError {
             switch (error.cause as? PostgresError)?.sqlState {
@@ -95,13 +98,14 @@ extension PostgresDatabase: PreparingDatabase {
 
 extension PostgresSession {
     /// Runs a command that ends a transaction, and is as little to be cancelled as a commit.
-    fileprivate func end(with command: String) throws {
+    fileprivate func end(with command: String) throws -> PostgresReply {
         // COMMIT PREPARED must be the first command of its pipeline, and an error here is not one of the command.
         try roundTrip()
         isCommitting = true
         defer { isCommitting = false }
-        try queue(command: command)
+        let reply = try queue(command: command)
         try roundTrip()
         isInTransaction = false
+        return reply
     }
 }

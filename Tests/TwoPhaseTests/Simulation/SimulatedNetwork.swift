@@ -11,6 +11,7 @@ final class SimulatedNetwork: TaskExecutor {
         let target: Int?
         /// False for a prepare, which belongs to its session and so cannot come twice.
         let isRepeatable: Bool
+        let sender = SimulatedNetwork.process
         let effect: @Sendable () async throws -> any Sendable
         /// Nil when nobody waits for it any more.
         var caller: CheckedContinuation<any Sendable, any Error>?
@@ -20,7 +21,11 @@ final class SimulatedNetwork: TaskExecutor {
 
     static let unknown = SQLError(.outcomeUnknown, "no answer")
 
+    /// The number of the process that the current task belongs to.
+    @TaskLocal static var process: Int?
+
     let calls = Locked<[Call]>([])
+    private let crashed = Locked<Int?>(nil)
     private let lastID = Locked(0)
     private let jobs = Locked<[UnownedJob]>([])
     private let thread = DispatchQueue(label: "simulation")
@@ -48,6 +53,7 @@ final class SimulatedNetwork: TaskExecutor {
         _ label: String, to target: Int?, isRepeatable: Bool = true, _ effect: @escaping @Sendable () async throws -> T
     ) async throws -> T {
         try Task.checkCancellation()
+        if let crashed = crashed.withLock({ $0 }), crashed == Self.process { throw CancellationError() }
         let id = nextID()
         let answer = try await withTaskCancellationHandler {
             try await withCheckedThrowingContinuation { caller in
@@ -66,6 +72,18 @@ final class SimulatedNetwork: TaskExecutor {
     func post(_ label: String, to target: Int?, _ effect: @escaping @Sendable () async throws -> any Sendable) {
         let call = Call(id: nextID(), label: label, target: target, isRepeatable: false, effect: effect)
         calls.withLock { $0.append(call) }
+    }
+
+    /// Ends the tasks of a process, also those that outlive a cancellation: they send nothing more, and what they have sent
+    /// may still arrive.
+    func crash(_ process: Int, _ task: Task<Void, Never>) async {
+        await runTasks()
+        crashed.withLock { $0 = process }
+        task.cancel()
+        for call in calls.withLock({ $0 }) where call.sender == process { abandon(call.id) }
+        await runTasks()
+        await task.value
+        crashed.withLock { $0 = nil }
     }
 
     func abandon(_ id: Int) {

@@ -1,9 +1,10 @@
 import ApusChannels
 import ApusPrimitives
 import ApusSQL
-import ApusTransactions
 import Logging
 import TestSupport
+
+@testable import ApusTransactions
 
 /// Two real coordinators, a log and three servers, with every call, fault and clock decided by a seed. After the faults one
 /// coordinator is left, and must end everything.
@@ -87,13 +88,17 @@ final class TwoPhaseSimulation {
             databases: Dictionary(uniqueKeysWithValues: servers.enumerated().map { ("\($0)", $1) }),
             log: SimulatedLog(log, on: network, bug: bug), owner: "owner \(number)", time: time.source, logger: .silent)
         let (seeds, transfers) = ((0..<clients).map { _ in random.split() }, transfers)
-        let task = Task(executorPreference: network) { @Sendable in
+        coordinator.state.withLock { [network] in $0.executor = network }
+        let life: @Sendable () async -> Void = {
             await withDiscardingTaskGroup { group in
                 for seed in seeds {
                     group.addTask { await TwoPhaseSimulation.client(of: coordinator, seed, transfers) }
                 }
                 repeat { await coordinator.recover() } while (try? await time.source.sleep(for: .seconds(1))) != nil
             }
+        }
+        let task = SimulatedNetwork.$process.withValue(number) {
+            Task(executorPreference: network) { @Sendable in await life() }
         }
         return Process(coordinator: coordinator, time: time, task: task)
     }
@@ -130,12 +135,8 @@ final class TwoPhaseSimulation {
         }
     }
 
-    /// A cancelled task sends nothing more, and what it has sent may still arrive.
     private func crash(_ number: Int) async {
-        await network.runTasks()
-        processes[number].task.cancel()
-        await network.runTasks()
-        await processes[number].task.value
+        await network.crash(number, processes[number].task)
         trace.append("crash \(number)")
     }
 

@@ -18,7 +18,7 @@ extension TwoPhaseCoordinator {
     /// Runs `body`, and commits all that it has prepared, or nothing.
     ///
     /// It returns when the decision is on disk and each database has committed. One that does not answer within `callTimeout`
-    /// is left to the recovery, and so are all if the task is cancelled then.
+    /// is left to the recovery. Cancelling the task does not cut this second phase short, nor a rollback.
     ///
     /// - Parameter body: runs again after a rollback, as `Settings.retry` says, so it must have no other effects.
     /// - Throws: what `body` throws, `CancellationError` or `SQLError`: `interrupted` after `Settings.timeout`, `cannotPrepare`.
@@ -43,11 +43,11 @@ extension TwoPhaseCoordinator {
     }
 
     private func begin() async throws -> TwoPhaseID {
-        let run = try await currentRun()
+        let (run, now) = (try await currentRun(), time.now())
         return state.withLock { state in
             state.lastSequence += 1
             let id = TwoPhaseID(run: run, sequence: state.lastSequence)
-            state.active.insert(id)
+            state.active[id] = now
             return id
         }
     }
@@ -58,7 +58,12 @@ extension TwoPhaseCoordinator {
         let (transaction, start) = (TwoPhaseTransaction(id, over: participants), time.now())
         var result: Result<T, any Error>
         do {
-            result = .success(try await within(settings.timeout, "the transaction") { try await body(transaction) })
+            let value = try await within(settings.timeout, "the transaction") { try await body(transaction) }
+            // The body may have ignored its cancellation.
+            guard time.now() - start <= settings.timeout else {
+                throw SQLError(.interrupted, "the transaction took more than \(settings.timeout)")
+            }
+            result = .success(value)
         } catch {
             result = .failure(error)
         }
@@ -74,7 +79,10 @@ extension TwoPhaseCoordinator {
                 result = .failure(error)
             }
         }
-        await finish(branches, of: id, fate)
+        // Not cancelled with this task: at a shutdown the recovery stops too, and the branches would keep their locks.
+        await Task(executorPreference: state.withLock { $0.executor }) { [fate] in
+            await self.finish(branches, of: id, fate)
+        }.value
         Timer(label: "apus_two_phase_duration_seconds", dimensions: [("outcome", fate.rawValue)])
             .recordNanoseconds((time.now() - start).nanoseconds)
         return try result.get()
@@ -135,7 +143,7 @@ extension TwoPhaseCoordinator {
             for await case let branch? in group { left.append(branch) }
             return left
         }
-        state.withLock { _ = $0.active.remove(id) }
+        state.withLock { $0.active[id] = nil }
         let now = time.now()
         for branch in left {
             branch.participant.doubts.withLock { $0.suspect(branch.name, fate, at: now) }
@@ -149,8 +157,23 @@ extension TwoPhaseCoordinator {
         case .working, .unknown: return false
         case .prepared:
             guard fate != .undecided else { return false }
-            return (try? await end(branch.name, in: branch.participant, commits: fate == .commit)) != nil
+            guard let wasPrepared = try? await end(branch.name, in: branch.participant, commits: fate == .commit) else {
+                return false
+            }
+            if !wasPrepared { reportVanished(branch, fate) }
+            return true
         }
+    }
+
+    /// Harmless if another coordinator's recovery was faster, but the only trace of a branch that was ended by hand or lost.
+    private func reportVanished(_ branch: TwoPhaseTransaction.Branch, _ fate: TwoPhaseStatus.Fate) {
+        let database = branch.participant.name
+        Counter(
+            label: "apus_two_phase_vanished_total", dimensions: [("database", database), ("outcome", fate.rawValue)]
+        ).increment()
+        logger.warning(
+            "a branch was no longer prepared when it was to be ended",
+            metadata: ["database": "\(database)", "branch": "\(branch.name)", "outcome": "\(fate.rawValue)"])
     }
 
     /// - Returns: false if it had ended before.

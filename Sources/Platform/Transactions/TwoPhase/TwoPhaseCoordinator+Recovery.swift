@@ -79,7 +79,8 @@ extension TwoPhaseCoordinator {
         // Read before the search: a branch is prepared before it is decided, so one that the search misses has been committed.
         var decided: Result<[TwoPhaseLog.Decision], any Error>
         do {
-            decided = .success(try await askLog { try await $0.decisions(in: participant.name) })
+            let identity = participant.lastIdentity
+            decided = .success(try await askLog { try await $0.decisions(in: participant.name, identity: identity) })
         } catch {
             decided = .failure(error)
         }
@@ -97,11 +98,19 @@ extension TwoPhaseCoordinator {
         }
         // After the search: a transaction that has a branch in it and is not active now has ended here.
         let (own, active) = state.withLock { ($0.run, $0.active) }
-        let doubtful = found.branches.compactMap { name in
-            TwoPhaseID(branch: name, besides: run).flatMap { active.contains($0) ? nil : (name: name, run: $0.run) }
-        }
         let now = time.now()
-        participant.doubts.withLock { $0.found(doubtful.map(\.name), at: now) }
+        var doubtful: [(name: String, run: TwoPhaseRun)] = []
+        // What is not for the recovery to end, but is shown with its age.
+        var watched = ((try? decided.get()) ?? []).filter { $0.identity != found.identity }.map(\.branch)
+        for name in found.branches {
+            guard let id = TwoPhaseID(branch: name, besides: run) else { continue }
+            if let began = active[id] {
+                if now - began > settings.timeout { watched.append(name) }
+            } else {
+                doubtful.append((name, id.run))
+            }
+        }
+        participant.doubts.withLock { $0.found(doubtful.map(\.name) + watched, at: now) }
         let decisions = try decided.get()
         let failure = try await end(Array(doubtful.prefix(TwoPhaseLog.batch)), in: participant, own: own)
         try await forget(decisions, missingFrom: found, in: participant)
@@ -151,14 +160,15 @@ extension TwoPhaseCoordinator {
         let prepared = Set(found.branches)
         let ended = decisions.filter { $0.identity == found.identity && !prepared.contains($0.branch) }.map(\.branch)
         if !ended.isEmpty { try await askLog { try await $0.forget(ended) } }
-        if decisions.count == TwoPhaseLog.batch, !ended.isEmpty { _ = participant.news.trySend(()) }
+        if decisions.count >= TwoPhaseLog.batch, !ended.isEmpty { _ = participant.news.trySend(()) }
         let strays = decisions.filter { $0.identity != found.identity }
         guard let stray = strays.first else { return }
         suspect(strays, in: participant)
         throw SQLError(
             .misuse,
             "\(participant.name) is the database \(found.identity) here, but \(stray.branch) was prepared under that name in "
-                + "\(stray.identity): all coordinators of a log must mean the same by a name")
+                + "\(stray.identity): all coordinators of a log must mean the same by a name; "
+                + "after an upgrade or a restore, see Recovery in docs/two-phase-commit.md")
     }
 
     private func suspect(_ decisions: [TwoPhaseLog.Decision], in participant: TwoPhaseParticipant) {

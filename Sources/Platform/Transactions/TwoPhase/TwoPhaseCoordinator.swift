@@ -38,8 +38,10 @@ public final class TwoPhaseCoordinator: Service {
         /// Nil before the first one, and when the last was given up.
         var run: TwoPhaseRun?
         var lastSequence: Int64 = 0
-        /// Those that a call of `transaction` still looks after.
-        var active: Set<TwoPhaseID> = []
+        /// Those that a call of `transaction` still looks after, and when each began.
+        var active: [TwoPhaseID: MonotonicTime] = [:]
+        /// For the task of the second phase, which does not inherit its caller's. A simulation sets it.
+        var executor: (any TaskExecutor)?
     }
 
     public let owner: String

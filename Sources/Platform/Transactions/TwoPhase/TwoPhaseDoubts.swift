@@ -22,7 +22,7 @@ struct TwoPhaseDoubts {
     var failure: String?
     private var doubts: [String: Doubt] = [:]
 
-    /// These, and no others, are prepared.
+    /// These, and no others, wait.
     mutating func found(_ branches: [String], at now: MonotonicTime) {
         let before = doubts
         doubts = [:]

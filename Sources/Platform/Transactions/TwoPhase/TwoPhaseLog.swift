@@ -90,22 +90,29 @@ struct TwoPhaseLog: Sendable {
         }
     }
 
-    /// Up to `batch`.
-    func decisions(in name: String) async throws -> [Decision] {
-        try await decisions(where: "database_name = \(name)")
+    /// Up to `batch` with this identity, and up to `batch` others. Those are never forgotten, so they must not crowd these out.
+    func decisions(in name: String, identity: String?) async throws -> [Decision] {
+        try await database.read { connection in
+            let (named, identity): (SQLQuery, String) = (
+                "database_name = \(name) AND database_identity", identity ?? ""
+            )
+            // In order, so that the same ones are shown each time.
+            let others = try Self.decisions(where: "\(named) <> \(identity) ORDER BY branch", in: connection)
+            return try Self.decisions(where: "\(named) = \(identity)", in: connection) + others
+        }
     }
 
     /// Up to `batch`.
     func decisions(outside names: [String]) async throws -> [Decision] {
-        try await decisions(where: "database_name NOT IN (\(list: names))")
+        try await database.read { try Self.decisions(where: "database_name NOT IN (\(list: names))", in: $0) }
     }
 
     func forget(_ branches: [String]) async throws {
         try await database.execute("DELETE FROM apus_two_phase_decisions WHERE branch IN (\(list: branches))")
     }
 
-    private func decisions(where condition: SQLQuery) async throws -> [Decision] {
-        try await database.query(
+    private static func decisions(where condition: SQLQuery, in connection: any SQLConnection) throws -> [Decision] {
+        try connection.query(
             """
             SELECT branch, database_name, database_identity FROM apus_two_phase_decisions WHERE \(condition)
             LIMIT \(Self.batch)

@@ -15,8 +15,11 @@ final class TwoPhaseParticipant: Sendable {
         (self.name, self.database) = (name, database)
     }
 
+    /// Nil until the database has answered once.
+    var lastIdentity: String? { knownIdentity.withLock { $0 } }
+
     func identity() async throws -> String {
-        if let known = knownIdentity.withLock({ $0 }) { return known }
+        if let lastIdentity { return lastIdentity }
         return try await askIdentity()
     }
 

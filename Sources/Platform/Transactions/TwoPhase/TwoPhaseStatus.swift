@@ -19,6 +19,6 @@ public struct TwoPhaseStatus: Hashable, Sendable {
     public let database: String
     /// Why the recovery did not finish: the database or the log is away, for example. Nil if it did.
     public let failure: String?
-    /// The oldest first; without the transactions that this coordinator is still running.
+    /// The oldest first; without the transactions that this coordinator has been running for less than its `timeout`.
     public let waiting: [Branch]
 }
