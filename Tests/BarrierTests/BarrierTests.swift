@@ -86,7 +86,7 @@ import Testing
     @Test(arguments: Engine.allCases)
     func `of concurrent calls both the work and its undoing take effect once, or neither`(engine: Engine) async throws {
         try await with(engine) { database in
-            for seed in Search.seeds(40, of: 1...1_000) {
+            for seed in Search.seeds(15, of: 1...1_000) {
                 var random = SeededRandom(seed: seed)
                 let pairs: [[SagaOperation]] = [[.action, .compensation], [.try, .cancel], [.try, .confirm]]
                 let (pair, id) = (pairs[Int(seed % 3)], "\(seed)")

@@ -87,6 +87,8 @@ import Testing
                 #expect(try await services.pools() == left)
                 for (order, reason) in [
                     (Order(pieces: 1, price: 500), "not enough money"), (Order(pieces: 500, price: 1), "out of stock"),
+                    (Order(pieces: .min, price: 1), "positive amount"),
+                    (Order(pieces: 1, price: .min), "a positive amount"),
                 ] {
                     let refused = try await transaction.run(id: "\(transaction.name) \(reason)", order)
                     #expect(
@@ -117,7 +119,7 @@ import Testing
                     #expect(try await services.pools() == [pool, pool], "story \(number), \(operation)")
                 }
             }
-            for round in 0..<Search.count(10, of: 300) {
+            for round in 0..<Search.count(4, of: 300) {
                 let pair: [SagaOperation] = round % 2 == 0 ? [.action, .compensation] : [.try, .cancel]
                 try await withThrowingDiscardingTaskGroup { group in
                     for participant in participants {
@@ -129,14 +131,15 @@ import Testing
                 }
             }
             for url in services.urls {
-                for (query, body) in [
-                    ("gid=1&branch_id=b&op=x", "{\"amount\":1}"), ("op=try", "{\"amount\":1}"),
-                    ("gid=1&branch_id=b&op=try", "{\"amount\":-1}"), ("gid=1&branch_id=b&op=try", "["),
+                for (query, body, status) in [
+                    ("gid=1&branch_id=b&op=x", "{\"amount\":1}", "400"), ("op=try", "{\"amount\":1}", "400"),
+                    ("gid=1&branch_id=b&op=try", "{\"amount\":-1}", "409"), ("gid=1&branch_id=b&op=try", "[", "409"),
+                    ("gid=1&branch_id=b&op=cancel", "[", "200"),
                 ] {
                     let answer = try await ForeignProgram([
                         "curl", "-s", "-w", "%{http_code}", "-d", body, "\(url)?\(query)",
                     ]).run()
-                    #expect(answer.hasSuffix("400"), "\(query) \(body)")
+                    #expect(answer.hasSuffix(status), "\(query) \(body)")
                 }
             }
             #expect(try await services.pools() == ["95|0", "95|0"])

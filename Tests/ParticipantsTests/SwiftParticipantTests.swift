@@ -127,18 +127,26 @@ import Testing
     @Test func `the sample of the page has a barrier, and names what is wrong with a request`() async throws {
         let database = try SQLiteDatabase.inMemory()
         let pool = SQLMigration(
-            "pool", statements: ["CREATE TABLE pool (free BIGINT)", "INSERT INTO pool VALUES (10)"])
+            "pool", statements: ["CREATE TABLE pool (free BIGINT, held BIGINT)", "INSERT INTO pool VALUES (10, 0)"])
         try await database.migrate(Barrier.migrations + [pool])
         try await hosting { router in
             // sample
             router.post("/stock") { request, context in
-                let amount = try await request.decode(as: Amount.self, context: context).amount
+                let amount = try? await request.decode(as: Amount.self, context: context).amount
                 try await BranchCall.serve(request) { call in
                     try await database.transaction { connection in
                         guard try connection.barrier(call) else { return }
-                        let change = call.operation == .action ? -amount : amount
+                        guard let amount, amount > 0 else { throw SagaAbort("needs a positive amount") }
+                        let (free, held) =
+                            switch call.operation {
+                            case .action: (-amount, 0)
+                            case .compensation: (amount, 0)
+                            case .try: (-amount, amount)
+                            case .confirm: (0, -amount)
+                            case .cancel: (amount, -amount)
+                            }
                         let changed = try connection.execute(
-                            "UPDATE pool SET free = free + \(change) WHERE free + \(change) >= 0")
+                            "UPDATE pool SET free = free + \(free), held = held + \(held) WHERE free + \(free) >= 0")
                         if changed == 0 { throw SagaAbort("out of stock") }
                     }
                 }
@@ -159,8 +167,28 @@ import Testing
                 let answer = try await ForeignProgram(words).run()
                 #expect(answer.contains(expected), "\(query)")
             }
+            let stock = try Participant<Amount>.http(url + "/stock")
+            let stories: [(calls: [SagaOperation], pools: [String])] = [
+                ([.action, .compensation], ["1|0", "3|0"]), ([.try, .cancel], ["1|2", "3|0"]),
+                ([.try, .confirm], ["1|2", "1|0"]),
+            ]
+            for (number, story) in stories.enumerated() {
+                for (operation, expected) in zip(story.calls, story.pools) {
+                    try await stock.call(
+                        Amount(amount: 2), SagaContext(sagaID: "story \(number)", step: "s", operation: operation))
+                    let found: String = try await database.query("SELECT free || '|' || held FROM pool")[0].decode(
+                        at: 0)
+                    #expect(found == expected)
+                }
+            }
+            let step = SagaStep<Int>("s", at: stock) { Amount(amount: $0) }
+            #expect(step.deadline == .seconds(3_600))
+            for amount in [0, Int.min] {
+                let status = try await Saga("s", steps: [step]).run(id: "bad \(amount)", amount)
+                #expect(status?.phase == .compensated && status?.error?.hasSuffix("positive amount") == true)
+            }
         }
-        #expect(try await database.query("SELECT free FROM pool")[0].decode(at: 0) == 3)
+        #expect(try await database.query("SELECT free FROM pool")[0].decode(at: 0) == 1)
     }
 
     @Test func `statuses mean what the contract says`() async throws {

@@ -7,13 +7,16 @@ extension SagaStep {
 
     /// A step whose action and compensation are calls of `participant`. The compensation is called after a refusal too.
     ///
-    /// - Parameter request: makes what is sent, for each call anew; it must give the compensation all that it gave the action.
+    /// - Parameters:
+    ///   - deadline: an hour by default, because "still running" costs no attempt. With nil it is asked again for ever.
+    ///   - request: makes what is sent, for each call anew; it must give the compensation all that it gave the action.
     ///
     /// The other parameters are those of `init(_:retry:timeout:deadline:compensationRetry:classify:action:compensation:)`.
     public init<Request>(
         _ name: String, at participant: Participant<Request>, retry: RetryPolicy = .classic,
-        timeout: Duration = .seconds(10), deadline: Duration? = nil, compensationRetry: RetryPolicy = .untilCompensated,
-        request: @escaping @Sendable (State) -> Request, reply: ReplyHandler? = nil
+        timeout: Duration = .seconds(10), deadline: Duration? = .seconds(3_600),
+        compensationRetry: RetryPolicy = .untilCompensated, request: @escaping @Sendable (State) -> Request,
+        reply: ReplyHandler? = nil
     ) {
         self.init(
             name, retry: retry, timeout: timeout, deadline: deadline, compensationRetry: compensationRetry,

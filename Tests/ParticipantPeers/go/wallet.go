@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"encoding/json"
 	"github.com/lib/pq"
-	"log"
 	"net/http"
 	"os"
 )
@@ -20,19 +19,20 @@ var moves = map[string][]int{"action": {-1, 0}, "compensate": {1, 0}, "try": {-1
 func main() {
 	db, err := sql.Open("postgres", os.Args[2])
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
-	log.Fatal(http.ListenAndServe(os.Args[1], http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	panic(http.ListenAndServe(os.Args[1], http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var body struct{ Amount int }
 		gid, branch, op := r.URL.Query().Get("gid"), r.URL.Query().Get("branch_id"), r.URL.Query().Get("op")
-		if json.NewDecoder(r.Body).Decode(&body) != nil || body.Amount <= 0 || gid == "" || branch == "" || moves[op] == nil {
-			http.Error(w, "needs gid, branch_id, op and a positive amount", 400)
-			return
-		}
-		_, err := db.ExecContext(r.Context(), pay, gid, branch, op, moves[op][0]*body.Amount, moves[op][1]*body.Amount)
-		if refusal, ok := err.(*pq.Error); ok && refusal.Code.Name() == "check_violation" {
+		if gid == "" || branch == "" || moves[op] == nil {
+			http.Error(w, "needs gid, branch_id and op", 400)
+		} else if (json.NewDecoder(r.Body).Decode(&body) != nil || body.Amount <= 0) && (op == "action" || op == "try") {
+			http.Error(w, "needs a positive amount", 409)
+		} else if _, err := db.Exec(pay, gid, branch, op, moves[op][0]*body.Amount, moves[op][1]*body.Amount); err == nil {
+			w.WriteHeader(200)
+		} else if refusal, ok := err.(*pq.Error); ok && refusal.Code.Name() == "check_violation" {
 			http.Error(w, "not enough money", 409)
-		} else if err != nil {
+		} else {
 			http.Error(w, err.Error(), 500)
 		}
 	})))

@@ -13,18 +13,20 @@ class Stock(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         call = dict(urllib.parse.parse_qsl(urllib.parse.urlsplit(self.path).query), now=int(time.time() * 1000))
         try:
-            amount = json.loads(self.rfile.read(int(self.headers["Content-Length"])))["amount"]
-            if type(amount) is not int or amount <= 0:
-                raise ValueError(amount)
-            move = [amount * sign for sign in MOVES[call["op"]]]
+            body, signs = self.rfile.read(int(self.headers.get("Content-Length", 0))), MOVES[call["op"]]
             with contextlib.closing(sqlite3.connect(sys.argv[2], timeout=30)) as database, database:
                 if database.execute(BARRIER, call).fetchall() == [(1,)]:
-                    database.execute("UPDATE pool SET free = free + ?, held = held + ?", move)
+                    amount = json.loads(body).get("amount")
+                    if type(amount) is not int or amount <= 0:
+                        raise ValueError(amount)
+                    database.execute("UPDATE pool SET free = free + ?, held = held + ?", [amount * s for s in signs])
             status, text = 200, b""
         except sqlite3.IntegrityError:
             status, text = 409, b"out of stock"
-        except (KeyError, OverflowError, TypeError, ValueError, sqlite3.ProgrammingError):
-            status, text = 400, b"needs gid, branch_id, op and a positive amount"
+        except (AttributeError, OverflowError, ValueError):
+            status, text = 409, b"needs a positive amount"
+        except (KeyError, sqlite3.ProgrammingError):
+            status, text = 400, b"needs gid, branch_id and op"
         self.send_response(status)
         self.send_header("Content-Length", len(text))
         self.end_headers()
