@@ -37,11 +37,11 @@ final class WorkflowBench: Sendable {
     func worker(
         _ owner: String = "one", on database: (any SQLDatabase)? = nil,
         _ configure: (inout WorkflowWorker.Settings) -> Void = { _ in }
-    ) -> WorkflowWorker {
+    ) throws -> WorkflowWorker {
         var settings = WorkflowWorker.Settings()
         (settings.pollInterval, settings.claimTTL) = (.milliseconds(10), .seconds(600))
         configure(&settings)
-        return WorkflowWorker(
+        return try WorkflowWorker(
             database: database ?? self.database, owner: owner, settings: settings,
             wallClock: { self.clock.withLock { $0 } }, logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
     }

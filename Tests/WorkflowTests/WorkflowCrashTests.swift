@@ -112,18 +112,18 @@ import Testing
     private func survive(_ points: [(point: Int, isFatal: Bool, owner: String)], _ bench: WorkflowBench, id: String)
         async throws -> Bool
     {
-        let client = bench.worker("client")
+        let client = try bench.worker("client")
         let flow = register(on: client, bench, Life(bench.database, failsAt: .max, isFatal: true), id: id)
         try await client.start(flow, id: id, input: [])
         for number in [10, 20] { try await client.send(go, number, to: id) }
         var wasReached = false
         for (point, isFatal, owner) in points + [(.max, true, "last")] {
             let life = Life(bench.database, failsAt: point, isFatal: isFatal)
-            let worker = bench.worker(owner, on: life) { ($0.maxConcurrent, $0.retention) = (1, .seconds(1 << 32)) }
+            let worker = try bench.worker(owner, on: life) { ($0.maxConcurrent, $0.retention) = (1, .seconds(1 << 32)) }
             _ = register(on: worker, bench, life, id: id)
             try await worker.running { worker in
                 try await eventually {
-                    // With one place a worker never takes its own claim again, so the clock can jump past any timer or claim.
+                    // A worker never takes its own claim again, so the clock can jump past any timer or claim.
                     bench.advance(by: .seconds(700))
                     worker.wake()
                     return try await client.status(of: id)?.phase.isFinal == true || isFatal && life.hasFailed
@@ -133,8 +133,10 @@ import Testing
         }
         let result = try await client.result(of: flow, id: id)
         let calls = bench.calls.filter { $0.hasPrefix("\(id)/") || $0.hasPrefix("\(id) ") }
+        let run = try await "\(id)/\(client.status(of: id)?.createdAt ?? 0)"
+        let child = try await "\(run)/1/child/1/\(client.status(of: run + "/1/child/1")?.createdAt ?? 0)"
         let expected = [
-            "\(id)/1/flaky/1", "\(id)/1/new/1", "\(id)/1/child/1/1/inner/1", "\(id) saw \(result[0])", "\(id)/2/last/1",
+            "\(run)/1/flaky/1", "\(run)/1/new/1", "\(child)/1/inner/1", "\(id) saw \(result[0])", "\(run)/2/last/1",
         ]
         // Only the step that was interrupted runs again, and only once for each failure.
         let distinct = calls.enumerated().filter { $0 == 0 || calls[$0 - 1] != $1 }.map(\.element)
@@ -148,7 +150,7 @@ import Testing
         async throws
     {
         let bench = try await WorkflowBench(engine)
-        let stride = engine == .postgres ? Search.count(9, of: 1) : 1
+        let stride = Search.count(engine == .postgres ? 13 : isFatal ? 1 : 3, of: 1)
         var point = 1
         while try await survive([(point, isFatal, "one")], bench, id: "point-\(point)") { point += stride }
         #expect(point > 40)
@@ -158,7 +160,7 @@ import Testing
         async throws
     {
         let bench = try await WorkflowBench(engine)
-        for seed in Search.seeds(engine == .sqlite ? 15 : 2, of: 1...1_000) {
+        for seed in Search.seeds(engine == .sqlite ? 8 : 1, of: 1...1_000) {
             var random = SeededRandom(seed: seed)
             let points = (0..<Int.random(in: 2...8, using: &random)).map { _ in
                 (

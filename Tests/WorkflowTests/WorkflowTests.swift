@@ -25,10 +25,11 @@ import Testing
             #expect(try await worker.result(of: checkout.workflow, id: "o1") == "parcel-o1")
             #expect(
                 try await worker.recent(limit: 9, workflow: "shipment", phase: .completed).map(\.id) == [
-                    "o1/1/shipment/1"
+                    "o1/1000000/1/shipment/1"
                 ])
         }
-        #expect(bench.calls == ["check", "charge o1/1/charge/1", "label o1/1/shipment/1/1/label/1"])
+        #expect(
+            bench.calls == ["check", "charge o1/1000000/1/charge/1", "label o1/1000000/1/shipment/1/2800000/1/label/1"])
     }
 
     @Test func `a step is retried after its delays, and its failure is the same at every replay`() async throws {
@@ -60,7 +61,7 @@ import Testing
                 try await worker.result(of: flow, id: "r")
                     == #"stepFailed: step "flaky" failed in attempt 3: Unavailable()"#)
         }
-        #expect(bench.calls == ["r/1/flaky/1 1", "r/1/flaky/1 2", "r/1/flaky/1 3"])
+        #expect(bench.calls == ["r/1000000/1/flaky/1 1", "r/1000000/1/flaky/1 2", "r/1000000/1/flaky/1 3"])
     }
 
     @Test func `an abort, a timeout and a result that is too large fail a run, and the metrics count it`() async throws
@@ -108,7 +109,7 @@ import Testing
             while let next = try await step.wait(for: number, timeout: .seconds(1)) { taken.append(next) }
             return try await taken + [-1, step.wait(for: number)]
         }
-        let client = bench.worker("client") { $0.maxWaitingSignals = 3 }
+        let client = try bench.worker("client") { $0.maxWaitingSignals = 3 }
         #expect(try await code { try await client.send(number, 1, to: "r") } == .notFound)
         try await client.start(flow, id: "r", input: 0)
         for (value, key) in [(1, "a"), (7, "a"), (nil, nil), (3, nil)] {
@@ -148,8 +149,10 @@ import Testing
         }
         try await bench.worker { $0.maxConcurrent = 1 }.with(parent).with(child).running { worker in
             try await worker.start(parent, id: "p", input: 3)
-            for number in 1...3 { #expect(try await worker.reach("p/1/child/\(number)", .waiting)?.parent == "p") }
-            #expect(try await worker.cancel("p/1/child/1", reason: "by hand"))
+            for number in 1...3 {
+                #expect(try await worker.reach("p/1000000/1/child/\(number)", .waiting)?.parent == "p")
+            }
+            #expect(try await worker.cancel("p/1000000/1/child/1", reason: "by hand"))
             try await worker.reach("p", .waiting, at: "child/2")
             bench.advance(by: .seconds(1))
             #expect(try await worker.result(of: parent, id: "p") == ["cancelled by hand", "failed two", "30"])
@@ -174,7 +177,10 @@ import Testing
             try await worker.cancel("bytes", reason: "enough")
         }
         try await bench.worker().with(flow).running { try await $0.result(of: flow, id: "r") }
-        let keys = ["r/1/tick/1", "r/1/tick/2", "r/2/tick/1", "r/3/tick/1", "r/3/tick/2", "r/3/tick/3"]
+        let keys = [
+            "r/1000000/1/tick/1", "r/1000000/1/tick/2", "r/1000000/2/tick/1", "r/1000000/3/tick/1",
+            "r/1000000/3/tick/2", "r/1000000/3/tick/3",
+        ]
         #expect(bench.calls.filter { $0.hasPrefix("r/") } == keys)
     }
 
@@ -208,7 +214,7 @@ import Testing
     ) async throws {
         let bench = try await WorkflowBench(engine)
         let flow = Workflow("flow") { (name: String, step) in try await step(name) {} }
-        let worker = bench.worker().with(flow)
+        let worker = try bench.worker().with(flow)
         await #expect(throws: Unavailable.self) {
             try await bench.database.transaction { connection -> Void in
                 try worker.enqueue(flow, id: "r", input: "a", in: connection)
@@ -244,7 +250,7 @@ import Testing
         try await bench.worker { $0.retention = .seconds(1) }.with(parent).with(child).running { worker in
             try await worker.start(parent, id: "p", input: 4)
             try await worker.start(child, id: "alone", input: 1)
-            for id in ["alone", "p/1/child/1"] { try await worker.reach(id, .completed) }
+            for id in ["alone", "p/1000000/1/child/1"] { try await worker.reach(id, .completed) }
             bench.advance(by: .seconds(2))
             try await eventually { try await worker.status(of: "alone") == nil }
             try await worker.send(go, true, to: "p", key: "once")
@@ -256,5 +262,57 @@ import Testing
             try await bench.database.query(
                 "SELECT run FROM apus_workflow_events UNION SELECT run FROM apus_workflow_signals"
             ).isEmpty)
+    }
+
+    @Test func `an id that is used again, or as long as can be, gets keys and children of its own`() async throws {
+        let bench = try await WorkflowBench()
+        let child = Workflow("child") { (_: Int, step) in try await step.sleep("long", for: .seconds(86_400)) }
+        let parent = Workflow("parent") { (_: Int, step) in
+            try await step("work") { bench.call($0.idempotencyKey) }
+            for number in 0..<2 { _ = try await step.start(child, input: number) }
+        }
+        let ids = ["p"] + ["a", "b"].map { String(repeating: "€", count: 333) + $0 }
+        try await bench.worker { $0.retention = .seconds(1) }.with(parent).with(child).running { worker in
+            for _ in 0..<2 {
+                for id in ids { try await worker.start(parent, id: id, input: 0) }
+                for id in ids { try await worker.reach(id, .completed) }
+                bench.advance(by: .seconds(2))
+                try await eventually { try await worker.recent(limit: 9, workflow: "parent").isEmpty }
+            }
+            #expect(try await worker.recent(limit: 99, workflow: "child").count == 12)
+        }
+        #expect(Set(bench.calls).count == 6)
+    }
+
+    @Test func `signals that a run never takes are counted when it ends`() async throws {
+        let (bench, registry) = (try await WorkflowBench(), PrometheusRegistry(includesProcess: false))
+        let go = WorkflowSignal<Int>("go")
+        let flow = Workflow("flow") { (_: Int, step) in try await step.wait(for: go) }
+        let worker = try bench.worker().with(flow)
+        for id in ["completed", "cancelled"] {
+            try await worker.start(flow, id: id, input: 0)
+            for number in 0..<3 { try await worker.send(go, number, to: id, key: "\(number)") }
+        }
+        try await withMetricsFactory(registry) {
+            try await worker.cancel("cancelled", reason: "by hand")
+            try await worker.running { _ in
+                try await eventually {
+                    registry.exposition().contains(#"apus_workflow_dropped_signals_total{workflow="flow"} 5"#)
+                }
+            }
+        }
+    }
+
+    @Test func `a setting that is out of range is named`() async throws {
+        let bench = try await WorkflowBench()
+        let errors = [
+            #expect(throws: WorkflowError.self) { try bench.worker { $0.pollInterval = .zero } },
+            #expect(throws: WorkflowError.self) { try bench.worker { $0.claimTTL = .seconds(-1) } },
+            #expect(throws: WorkflowError.self) { try bench.worker { $0.retention = .seconds(-1) } },
+        ]
+        let expected = [
+            "pollInterval: must be positive", "claimTTL: must be positive", "retention: must not be negative",
+        ]
+        #expect(errors.map { $0?.message } == expected)
     }
 }

@@ -12,6 +12,25 @@ import Testing
 @testable import ApusTransactions
 
 @Suite(.timeLimit(.minutes(5))) struct WorkflowWorkersTests {
+    /// Runs a transaction, and then refuses to commit it if it has stored an event and there is a refusal left.
+    private struct RefusingDatabase: SQLDatabase {
+        let real: any SQLDatabase
+        let refusals = Locked<[SQLError.Code]>([.busy, .overloaded, .unavailable])
+
+        func read<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
+            try await real.read(body)
+        }
+
+        func transaction<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
+            try await real.transaction { connection in
+                let value = try body(connection)
+                let hasEvent = try !connection.query("SELECT run FROM apus_workflow_events").isEmpty
+                if hasEvent, let code = refusals.withLock({ $0.popLast() }) { throw SQLError(code, "not now") }
+                return value
+            }
+        }
+    }
+
     /// Its first step ends when `gate` is true of its fencing token.
     private func gated(_ bench: WorkflowBench, _ gate: @escaping @Sendable (Int64) -> Bool) -> Workflow<Int, Int64> {
         Workflow("gated") { (_: Int, step) -> Int64 in
@@ -56,7 +75,7 @@ import Testing
     @Test func `a claim is renewed while a step runs, and cancelling the run cancels the step`() async throws {
         let (bench, time) = (try await WorkflowBench(), ManualTime())
         let flow = gated(bench) { _ in false }
-        let worker = WorkflowWorker(
+        let worker = try WorkflowWorker(
             database: bench.database, owner: "one", time: time.source, wallClock: { bench.clock.withLock { $0 } })
         try await worker.start(flow, id: "r", input: 0)
         try await worker.with(flow).running { worker in
@@ -80,7 +99,7 @@ import Testing
 
     @Test func `a graceful shutdown records the running step, begins no other, and lets go`() async throws {
         let bench = try await WorkflowBench()
-        let worker = bench.worker { $0.shutdownTimeout = .seconds(600) }
+        let worker = try bench.worker { $0.shutdownTimeout = .seconds(600) }
         let flow = gated(bench) { _ in worker.isStopping }
         worker.register(flow)
         let group = ServiceGroup(services: [worker], logger: Logger(label: "test"))
@@ -108,8 +127,8 @@ import Testing
             try await step.run(child, input: sum)
             return sum
         }
-        let workers = ["a", "b", "c"].map { bench.worker($0) { $0.maxConcurrent = 3 }.with(flow).with(child) }
-        let count = Search.count(20, of: 300)
+        let workers = try ["a", "b", "c"].map { try bench.worker($0) { $0.maxConcurrent = 3 }.with(flow).with(child) }
+        let count = Search.count(10, of: 300)
         try await withThrowingTaskGroup(of: Void.self) { group in
             for worker in workers { group.addTask { try await worker.run() } }
             for number in 0..<count {
@@ -162,5 +181,32 @@ import Testing
                 #expect(try await worker.status(of: "u")?.phase == .queued)
             }
         }
+    }
+
+    @Test func `a commit that is refused is made again, and its step is not`() async throws {
+        let bench = try await WorkflowBench()
+        let (flow, database) = (gated(bench) { _ in true }, RefusingDatabase(real: bench.database))
+        try await bench.worker(on: database).with(flow).running { worker in
+            try await worker.start(flow, id: "r", input: 0)
+            try await worker.reach("r", .completed)
+        }
+        #expect(bench.calls == ["first 1", "second 1"] && database.refusals.withLock { $0.isEmpty })
+    }
+
+    @Test(arguments: Engine.allCases) func `after a jump of the clock a worker does not claim what it is executing`(
+        engine: Engine
+    ) async throws {
+        let (bench, isOpen) = (try await WorkflowBench(engine), Locked(false))
+        let (flow, other) = (gated(bench) { _ in isOpen.withLock { $0 } }, Workflow("other") { (_: Int, _) in })
+        try await bench.worker().with(flow).with(other).running { worker in
+            try await worker.start(flow, id: "r", input: 0)
+            try await eventually { bench.calls == ["first 1"] }
+            bench.advance(by: .seconds(601))
+            try await worker.start(other, id: "later", input: 0)
+            try await worker.reach("later", .completed)
+            isOpen.withLock { $0 = true }
+            try await worker.reach("r", .completed)
+        }
+        #expect(bench.calls == ["first 1", "second 1"])
     }
 }

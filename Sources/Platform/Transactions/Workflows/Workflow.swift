@@ -45,7 +45,8 @@ public struct WorkflowSignal<Payload: Codable & Sendable>: Sendable {
 
 /// A workflow that another has started.
 public struct WorkflowChild<Output: Sendable>: Sendable {
-    /// `<parent>/<generation>/<workflow>/<n>` for the parent's nth child of this workflow.
+    /// `<parent>/<createdAt>/<generation>/<workflow>/<n>` for the parent's nth child of this workflow; if that has more than
+    /// 1,000 bytes, its beginning and a hash.
     public let id: String
     let coding: WorkflowCoding<Output>
     /// What the parent's history calls it.
@@ -55,7 +56,7 @@ public struct WorkflowChild<Output: Sendable>: Sendable {
 /// Passed to each attempt of a step.
 public struct WorkflowStepContext: Hashable, Sendable {
     public let workflowID: String
-    /// `<workflowID>/<generation>/<step>/<n>` for the nth step of this name; the same for each attempt.
+    /// `<workflowID>/<createdAt>/<generation>/<step>/<n>` for the nth step of this name; the same for each attempt.
     public let idempotencyKey: String
     /// From 1. It also counts attempts that a crash interrupted.
     public let attempt: Int

@@ -21,7 +21,7 @@ public struct WorkflowError: Error, Hashable, Sendable, CustomStringConvertible 
         public static let ended = Code(rawValue: "ended")
         /// Too many signals wait for the run: send this one again later.
         public static let overloaded = Code(rawValue: "overloaded")
-        /// An identifier, a name, a value or a file is not acceptable; trying again does not help.
+        /// An identifier, a name, a value, a setting or a file is not acceptable; trying again does not help.
         public static let invalid = Code(rawValue: "invalid")
         /// The code does not do what a history says that it did.
         public static let cannotReplay = Code(rawValue: "cannotReplay")

@@ -1,10 +1,18 @@
 import ApusPrimitives
 import ApusResilience
+import ApusSQL
 import Logging
 import Metrics
 
 /// One claimed run on its way: it is replayed, and goes on until it waits, ends or is lost.
 struct WorkflowExecution: Sendable {
+    /// Errors that can pass, and after which `SQLDatabase` has certainly committed nothing.
+    private static let passing: Set<SQLError.Code> = [
+        .busy, .overloaded, .conflict, .unavailable, .interrupted, .full, .readOnly,
+    ]
+    /// After the first of them; it doubles up to `pollInterval`.
+    private static let firstPause = Duration.milliseconds(10)
+
     let claim: WorkflowClaim
     let worker: WorkflowWorker
     private let logger: Logger
@@ -27,10 +35,21 @@ struct WorkflowExecution: Sendable {
         }
     }
 
+    /// Tries again for as long as the claim is kept: `progress` may have the result of a step that would otherwise run again.
     @discardableResult func write(
         _ progress: WorkflowProgress, _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Turn
     ) async throws -> WorkflowRow.Turn {
-        try await worker.store.write(progress, under: claim, at: worker.wallClock(), change)
+        var pause = Self.firstPause
+        while true {
+            do {
+                return try await worker.store.write(progress, under: claim, at: worker.wallClock(), change)
+            } catch let error as SQLError where Self.passing.contains(error.code) {
+                try Task.checkCancellation()
+                logger.warning("cannot save the workflow; trying again", metadata: ["error": "\(error)"])
+                try await worker.time.sleep(for: pause)
+                pause = min(pause * 2, worker.settings.pollInterval)
+            }
+        }
     }
 
     func attempted(_ step: String, outcome: String, took: Duration) {
@@ -89,12 +108,12 @@ struct WorkflowExecution: Sendable {
             if case .startsOver = pass.ending {
                 try await write(pass.unsaved) { try $0.startOver(input: json) }
             } else {
-                try await write(pass.unsaved) { try $0.end(as: .completed, output: json) }
-                worker.ended(claim.workflow, as: .completed)
+                let turn = try await write(pass.unsaved) { try $0.end(as: .completed, output: json) }
+                worker.ended(claim.id, of: claim.workflow, as: .completed, in: turn)
             }
         case .failed(let error):
-            try await write(pass.unsaved) { try $0.end(as: .failed, error: error) }
-            worker.ended(claim.workflow, as: .failed)
+            let turn = try await write(pass.unsaved) { try $0.end(as: .failed, error: error) }
+            worker.ended(claim.id, of: claim.workflow, as: .failed, in: turn)
             logger.notice("the workflow failed", metadata: ["error": "\(error)"])
         case .yields:
             try await write(pass.unsaved) { try $0.release(as: .queued, until: $0.now) }

@@ -11,6 +11,8 @@ struct WorkflowRow {
         /// With the answer to what the run has asked for, if the transaction has found one.
         case goesOn(Event?)
         case released
+        /// With the number of signals that it has accepted and never taken.
+        case ended(droppedSignals: Int)
     }
 
     let id: String
@@ -63,7 +65,8 @@ struct WorkflowRow {
         )?.decode("parent", as: String?.self)
         if let parent { try wake(parent, awaiting: "child \(id)") }
         try disownChildren()
-        return try release(as: phase, until: WorkflowStore.never, error: error)
+        _ = try release(as: phase, until: WorkflowStore.never, error: error)
+        return .ended(droppedSignals: try waitingSignals())
     }
 
     func startOver(input: String) throws -> Turn {
@@ -85,9 +88,7 @@ struct WorkflowRow {
         guard !status.phase.isFinal else {
             throw WorkflowError(.ended, "the run \(id) has ended: it is \(status.phase)")
         }
-        let waiting: Int? = try connection.queryValue(
-            "SELECT COUNT(*) FROM apus_workflow_signals WHERE run = \(id) AND taken_at_ms IS NULL")
-        guard waiting ?? 0 < maxWaiting else {
+        guard try waitingSignals() < maxWaiting else {
             throw WorkflowError(.overloaded, "the run \(id) has \(maxWaiting) signals that it has not taken yet")
         }
         // Updating the run makes two senders conflict, instead of choosing the same number.
@@ -128,6 +129,12 @@ struct WorkflowRow {
             .goesOn(Event(kind: .result, name: label, errorCode: error.code, error: error.message))
         case nil: try park(until: WorkflowStore.never, awaiting: "child \(child)")
         }
+    }
+
+    private func waitingSignals() throws -> Int {
+        let count: Int? = try connection.queryValue(
+            "SELECT COUNT(*) FROM apus_workflow_signals WHERE run = \(id) AND taken_at_ms IS NULL")
+        return count ?? 0
     }
 
     private func wake(_ run: String, awaiting subject: String) throws {

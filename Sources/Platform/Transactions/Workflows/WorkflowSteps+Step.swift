@@ -48,7 +48,7 @@ extension WorkflowSteps {
         _ name: String, retry: RetryPolicy, timeout: Duration, coding: WorkflowCoding<Value>,
         _ body: @Sendable (WorkflowStepContext) async throws -> Value
     ) async throws -> Value {
-        let key = "\(id)/\(generation)/\(label(.step, name))"
+        let key = "\(prefix)/\(label(.step, name))"
         let event = try await answer(.step, name) { execution in
             let (worker, earlier) = (execution.worker, progress.pending)
             let context = try await beginAttempt(of: name, key: key, in: execution)

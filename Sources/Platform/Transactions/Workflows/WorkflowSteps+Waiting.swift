@@ -1,4 +1,9 @@
+import ApusPrimitives
+
 extension WorkflowSteps {
+    /// Of a child's id that is too long, before the hash of the whole.
+    private static let keptIDBytes = 200
+
     /// Waits for `duration` by the wall clock, from the first time that the run came here.
     public func sleep(_ name: String, for duration: Duration) async throws {
         _ = try await answer(.timer, name) { execution in
@@ -24,7 +29,7 @@ extension WorkflowSteps {
         Output
     > {
         let (name, label) = (workflow.name, label(.child, workflow.name))
-        let (parent, child) = (id, "\(id)/\(generation)/\(label)")
+        let (parent, child) = (id, Self.fitted("\(prefix)/\(label)"))
         _ = try await answer(.child, name) { execution in
             let json = try stored(input, as: "the input of the child \(label)", in: execution)
             let event = Event(kind: .child, name: name)
@@ -67,6 +72,16 @@ extension WorkflowSteps {
             throw interrupt(.stuck("startOver(with:) needs the workflow's input type \(inputType), not \(Input.self)"))
         }
         throw interrupt(verified(.startsOver(input: try stored(input, as: "the input of startOver(with:)", in: nil))))
+    }
+
+    /// The same in every process and version: a replay must find its children.
+    private static func fitted(_ id: String) -> String {
+        guard id.utf8.count > WorkflowStore.maxNameBytes else { return id }
+        let hash = id.utf8.reduce(UInt64(0)) { hash, byte in
+            var mixer = SeededRandom(seed: hash ^ UInt64(byte))
+            return mixer.next()
+        }
+        return "\(String(decoding: id.utf8.prefix(keptIDBytes), as: UTF8.self))#\(String(hash, radix: 16))"
     }
 
     private func take(_ name: String, timeout: Duration?) async throws -> Event {

@@ -17,7 +17,8 @@ public final class WorkflowSteps {
 
     /// Of the run.
     public let id: String
-    let generation: Int
+    /// What its keys and the ids of its children begin with. The time tells it from a purged run that had the same id.
+    let prefix: String
     let inputType: any Sendable.Type
     var progress: WorkflowProgress
     private let execution: WorkflowExecution?
@@ -35,7 +36,8 @@ public final class WorkflowSteps {
         _ history: WorkflowHistory, inputType: any Sendable.Type, execution: WorkflowExecution?,
         end: @escaping (WorkflowDefinition.Pass) -> Void
     ) {
-        (id, generation) = (history.status.id, history.status.generation)
+        id = history.status.id
+        prefix = "\(id)/\(history.status.createdAt)/\(history.status.generation)"
         (self.inputType, self.execution, self.end) = (inputType, execution, end)
         isEnded = history.status.phase.isFinal
         progress = WorkflowProgress(position: history.events.count, pending: history.status.pending)

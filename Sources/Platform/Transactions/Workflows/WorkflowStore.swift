@@ -51,6 +51,14 @@ struct WorkflowStore: Sendable {
                 CREATE INDEX apus_workflow_signals_taken ON apus_workflow_signals (taken_at_ms)
                 WHERE taken_at_ms IS NOT NULL
                 """,
+                """
+                CREATE INDEX apus_workflow_signals_key ON apus_workflow_signals (run, idempotency_key)
+                WHERE idempotency_key IS NOT NULL
+                """,
+                """
+                CREATE INDEX apus_workflow_signals_waiting ON apus_workflow_signals (run, name, number)
+                WHERE taken_at_ms IS NULL
+                """,
             ])
     ]
 
@@ -68,17 +76,20 @@ struct WorkflowStore: Sendable {
 
     /// Claims up to `limit` due runs of these workflows, oldest first.
     ///
+    /// - Parameter active: runs that this worker is still executing; a jump of the clock can make them due.
     /// - Returns: them, and when the next one is due.
-    func claim(_ names: [String], limit: Int, at now: Int64, until expiry: Int64) async throws
+    func claim(_ names: [String], except active: Set<String>, limit: Int, at now: Int64, until expiry: Int64)
+        async throws
         -> (claims: [WorkflowClaim], nextDue: Int64?)
     {
-        try await database.transaction { connection in
+        let isWanted: SQLQuery = "name IN (\(list: names)) AND id NOT IN (\(list: active))"
+        return try await database.transaction { connection in
             let rows = try connection.query(
                 """
                 UPDATE apus_workflows SET owner = \(owner), token = token + 1, due_at_ms = \(expiry), awaits = NULL,
                     phase = CASE phase WHEN 'stuck' THEN 'stuck' ELSE 'running' END
                 WHERE id IN (
-                    SELECT id FROM apus_workflows WHERE due_at_ms <= \(now) AND name IN (\(list: names))
+                    SELECT id FROM apus_workflows WHERE due_at_ms <= \(now) AND \(isWanted)
                     ORDER BY due_at_ms LIMIT \(limit))
                 RETURNING id, name, token
                 """)
@@ -87,7 +98,7 @@ struct WorkflowStore: Sendable {
             }
             let next: Int64? = try connection.queryValue(
                 """
-                SELECT due_at_ms FROM apus_workflows WHERE due_at_ms < \(Self.never) AND name IN (\(list: names))
+                SELECT due_at_ms FROM apus_workflows WHERE due_at_ms < \(Self.never) AND \(isWanted)
                 ORDER BY due_at_ms LIMIT 1
                 """)
             return (claims, next)

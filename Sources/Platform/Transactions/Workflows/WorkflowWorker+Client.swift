@@ -27,7 +27,7 @@ extension WorkflowWorker {
         try row(id, connection).insert(workflow.name, input: checked(WorkflowCoding().encode(input)))
     }
 
-    /// Sends a signal to a run. It is kept until the run waits for it.
+    /// Sends a signal to a run. It is kept until the run waits for it, and dropped if the run ends first.
     ///
     /// - Parameter key: makes the call repeatable: of the signals to one run with the same key, only the first counts.
     /// - Returns: false when the key was known.
@@ -53,15 +53,14 @@ extension WorkflowWorker {
     /// - Throws: `WorkflowError.Code.notFound`, `SQLError`.
     @discardableResult public func cancel(_ id: String, reason: String) async throws -> Bool {
         defer { wake() }
-        let workflow: String? = try await store.database.transaction { connection in
+        let end: (workflow: String, turn: WorkflowRow.Turn)? = try await store.database.transaction { connection in
             let row = self.row(id, connection)
             let status = try row.existingStatus()
             guard !status.phase.isFinal else { return nil }
-            _ = try row.end(as: .cancelled, error: SagaState.message(reason))
-            return status.workflow
+            return (status.workflow, try row.end(as: .cancelled, error: SagaState.message(reason)))
         }
-        if let workflow { ended(workflow, as: .cancelled) }
-        return workflow != nil
+        if let end { ended(id, of: end.workflow, as: .cancelled, in: end.turn) }
+        return end != nil
     }
 
     /// Waits until a run has ended, or the task is cancelled. It polls, at first often, then at `pollInterval`.

@@ -18,7 +18,7 @@ extension WorkflowWorker {
                 group.addTask { await self.keepHouse() }
                 await work(in: &group)
                 let end = time.now() + settings.shutdownTimeout
-                while !Task.isCancelled, state.withLock({ $0.active > 0 }), time.now() < end {
+                while !Task.isCancelled, state.withLock({ !$0.active.isEmpty }), time.now() < end {
                     await waitForNews(atMost: end - time.now())
                 }
                 group.cancelAll()
@@ -35,7 +35,7 @@ extension WorkflowWorker {
             var pause = settings.pollInterval
             do {
                 let (definitions, room) = state.withLock {
-                    ($0.definitions, max(settings.maxConcurrent, 1) - $0.active)
+                    ($0.definitions, settings.maxConcurrent - $0.active.count)
                 }
                 if !hasTakenOver { try await store.takeOver(definitions.keys.sorted(), at: wallClock()) }
                 hasTakenOver = true
@@ -55,24 +55,25 @@ extension WorkflowWorker {
     {
         let claimed = time.now()
         let (claims, nextDue) = try await store.claim(
-            definitions.keys.sorted(), limit: limit, at: wallClock(), until: moment(after: settings.claimTTL))
+            definitions.keys.sorted(), except: state.withLock { $0.active }, limit: limit, at: wallClock(),
+            until: moment(after: settings.claimTTL))
         for claim in claims {
             guard let definition = definitions[claim.workflow] else { continue }
-            countActive(1)
+            changeActive { $0.insert(claim.id) }
             group.addTask {
                 await WorkflowExecution(claim, worker: self).run(definition, claimed: claimed)
-                self.countActive(-1)
+                self.changeActive { $0.remove(claim.id) }
                 self.wake()
             }
         }
         return nextDue
     }
 
-    private func countActive(_ difference: Int) {
+    private func changeActive(_ change: (inout Set<String>) -> Void) {
         state.withLock { state in
-            state.active += difference
+            change(&state.active)
             // Under the lock, so that the last count is the one that stays.
-            Meter(label: "apus_workflow_active").set(Double(state.active))
+            Meter(label: "apus_workflow_active").set(Double(state.active.count))
         }
     }
 

@@ -33,11 +33,27 @@ public final class WorkflowWorker: Service {
         public var maxWaitingSignals = 1_000
 
         public init() {}
+
+        fileprivate func check() throws {
+            let positive: KeyValuePairs = [
+                "maxConcurrent": maxConcurrent > 0, "claimTTL": claimTTL > .zero, "pollInterval": pollInterval > .zero,
+                "stuckRetryInterval": stuckRetryInterval > .zero, "maxHistoryEvents": maxHistoryEvents > 0,
+                "maxHistoryBytes": maxHistoryBytes > 0, "maxValueBytes": maxValueBytes > 0,
+                "maxWaitingSignals": maxWaitingSignals > 0,
+            ]
+            if let bad = positive.first(where: { !$0.value }) {
+                throw WorkflowError(.invalid, "\(bad.key): must be positive")
+            }
+            for (name, value) in [("shutdownTimeout", shutdownTimeout), ("retention", retention)] where value < .zero {
+                throw WorkflowError(.invalid, "\(name): must not be negative")
+            }
+        }
     }
 
     struct State {
         var definitions: [String: WorkflowDefinition] = [:]
-        var active = 0
+        /// The ids of the runs that it is executing.
+        var active: Set<String> = []
         var isStopping = false
     }
 
@@ -58,11 +74,13 @@ public final class WorkflowWorker: Service {
     ///     of its earlier life at once.
     ///   - wallClock: milliseconds since 1970. The clocks of all workers of a database must agree to within a fraction of
     ///     `claimTTL`.
+    /// - Throws: `WorkflowError.Code.invalid` for a setting that is not positive; `shutdownTimeout` and `retention` may be 0.
     public init(
         database: any SQLDatabase, owner: String, settings: Settings = Settings(), time: TimeSource = .continuous,
         wallClock: @escaping @Sendable () -> Int64 = SagaCoordinator.systemMilliseconds,
         logger: Logger = Logger(label: "apus.workflow")
-    ) {
+    ) throws {
+        try settings.check()
         (self.settings, self.time, self.wallClock, self.logger) = (settings, time, wallClock, logger)
         store = WorkflowStore(database: database, owner: owner)
     }
@@ -98,8 +116,13 @@ public final class WorkflowWorker: Service {
         return json
     }
 
-    func ended(_ workflow: String, as phase: WorkflowStatus.Phase) {
+    func ended(_ id: String, of workflow: String, as phase: WorkflowStatus.Phase, in turn: WorkflowRow.Turn) {
         Counter(label: "apus_workflow_total", dimensions: [("workflow", workflow), ("outcome", phase.rawValue)])
             .increment()
+        guard case .ended(let count) = turn, count > 0 else { return }
+        Counter(label: "apus_workflow_dropped_signals_total", dimensions: [("workflow", workflow)]).increment(by: count)
+        logger.warning(
+            "the workflow ended without taking all its signals",
+            metadata: ["workflow": "\(workflow)", "workflow_id": "\(id)", "signals": "\(count)"])
     }
 }
