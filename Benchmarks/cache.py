@@ -10,7 +10,7 @@ import subprocess
 import sys
 import tempfile
 
-from programs import build_go, build_swift, free_port, medians, run, serving
+from programs import build_go, build_swift, free_port, run, serving
 
 sys.path.insert(0, os.path.join(os.environ.get("XDG_CACHE_HOME", os.path.expanduser("~/.cache")), "apus/python/libcachesim"))
 import libcachesim  # noqa: E402
@@ -26,18 +26,26 @@ PUBLIC = {
 MAX_ACCESSES = 600_000
 
 
+def best(sides, rounds):
+    """Alternating. Neighbours of a virtual machine only ever slow a short round down, by up to two thirds."""
+    return [max(column) for column in zip(*([side() for side in sides] for _ in range(rounds)))]
+
+
 def client(ours, rounds):
     print("| command | connections | pipeline | Apus | redis-benchmark | ratio |\n| --- | --- | --- | --- | --- | --- |")
     port = free_port()
+    # A core each: where the scheduler puts the two would otherwise decide the result.
+    cores = sorted(os.sched_getaffinity(0))
+    server, caller = (["taskset", "--cpu-list", str(core)] for core in (cores[0], cores[-1]))
     with tempfile.TemporaryDirectory() as folder, \
-            serving(["redis-server", "--bind", "127.0.0.1", "--port", port, "--dir", folder, "--save", ""], port):
+            serving([*server, "redis-server", "--bind", "127.0.0.1", "--port", port, "--dir", folder, "--save", ""], port):
         for name, connections, tasks, pipeline, count in [
-                ("GET", 1, 1, 1, 30_000), ("GET", 50, 50, 1, 100_000), ("SET", 50, 50, 1, 100_000), ("GET", 50, 50, 16, 1_000_000),
-                ("SET", 50, 50, 16, 800_000), ("GET", 1, 50, 1, 500_000)]:
+                ("GET", 1, 1, 1, 10_000), ("GET", 50, 50, 1, 50_000), ("SET", 50, 50, 1, 50_000), ("GET", 50, 50, 16, 600_000),
+                ("SET", 50, 50, 16, 600_000), ("GET", 1, 50, 1, 200_000)]:
             depth = pipeline * tasks // connections
-            load = f"redis-benchmark --csv -p {port} -t {name} -c {connections} -P {depth} -n {count}".split()
-            own, peer = medians([
-                lambda: run([ours, "client", port, name, connections, tasks, pipeline, count])[0]["rate"],
+            load = caller + f"redis-benchmark --csv -p {port} -t {name} -c {connections} -P {depth} -n {count}".split()
+            own, peer = best([
+                lambda: run([*caller, ours, "client", port, name, connections, tasks, pipeline, count])[0]["rate"],
                 lambda: float(subprocess.check_output(load, text=True).splitlines()[-1].split('"')[3])], rounds)
             how = depth if tasks == connections else f"{depth}, ours by {tasks} tasks that each send one"
             print(f"| {name} | {connections} | {how} | {own:,.0f} | {peer:,.0f} | {own / peer:.2f} |", flush=True)
@@ -48,7 +56,7 @@ def hits(ours, rounds):
     ristretto = build_go("ristretto")
     for title, kind, threads in [("hits", "plain", 1), ("hits", "plain", 2), ("hits of entries that expire", "expiring", 2),
                                  ("with a write in 100", "mixed", 2), ("`Cache.value(for:)`, keys as text", "tiered", 2)]:
-        own, peer = medians([
+        own, peer = best([
             lambda: run([ours, "hits", kind, threads, 4_000_000 if kind == "tiered" else 20_000_000])[0]["rate"],
             lambda: run([ristretto, kind.replace("tiered", "expiring"), threads, 6_000_000])[0]["rate"]], rounds)
         print(f"| {title} | {threads} | {own / 1e6:.1f} | {peer / 1e6:.1f} | {own / peer:.1f} |", flush=True)
@@ -91,12 +99,12 @@ def rates(ours, traces):
                 peers = [100 - 100 * getattr(libcachesim, name)(cache_size=size, hashpower=16).process_trace(
                     libcachesim.TraceReader(file.name, libcachesim.TraceType.ORACLE_GENERAL_TRACE))[0] for name in ALGORITHMS]
                 cells = " | ".join(f"{rate:.1f}" for rate in [own, *peers])
-                print(f"| {title} | {size:,} | {cells} | {own - max(peers):+.1f} |", flush=True)
+                print(f"| {title} | {size:,} | {cells} | {round(own - max(peers), 1) + 0:+.1f} |", flush=True)
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--rounds", type=int, default=7)
     parser.add_argument("--only", choices=["client", "hits", "rates"])
     parser.add_argument("--traces", type=pathlib.Path, help="a clone of github.com/ben-manes/caffeine, for its public traces")
     arguments = parser.parse_args()
