@@ -67,12 +67,10 @@ extension Cache {
                 return (entry.reading(from: .process), fetch.began)
             }
             // The flight serves all its readers, not just the first.
-            return try await Deadline.$current.withValue(nil) {
-                (
-                    try await fly(key, fetch, mayUseStore: mayUseStore, freshness: refreshing ? refreshWindow : .zero),
-                    fetch.began
-                )
+            let reading = try await Deadline.$current.withValue(nil) {
+                try await fly(key, fetch, mayUseStore: mayUseStore, freshness: refreshing ? refreshWindow : .zero)
             }
+            return (reading, fetch.began)
         }
     }
 

@@ -79,19 +79,25 @@ extension Cache {
 
     /// From the process alone.
     private func drop(_ keys: [String]?) {
-        let affected = state.withLock { state in
-            let affected = keys?.map(ExactKey.init) ?? Array(state.fetches.keys)
-            for key in affected {
-                for fetch in state.fetches[key] ?? [] { fetch.isVoid.store(true, ordering: .releasing) }
-                state.filter.insert(key.text)
-            }
+        let exact = keys?.map(ExactKey.init)
+        state.withLock { state in
+            for key in keys ?? [] { state.filter.insert(key) }
             if keys == nil { state.filter.discard() }
+        }
+        // Before the removal, so that no fetch stores behind it; and after, for one that has found the entry meanwhile.
+        voidFetches(of: exact)
+        if let exact { exact.forEach(local.remove) } else { local.removeAll() }
+        voidFetches(of: exact)
+    }
+
+    private func voidFetches(of keys: [ExactKey]?) {
+        let affected = state.withLock { state in
+            let affected = keys ?? Array(state.fetches.keys)
+            for fetch in affected.flatMap({ state.fetches[$0] ?? [] }) {
+                fetch.isVoid.store(true, ordering: .releasing)
+            }
             return affected
         }
-        for key in affected {
-            flights.forget(key)
-            local.remove(key)
-        }
-        if keys == nil { local.removeAll() }
+        for key in affected { flights.forget(key) }
     }
 }
