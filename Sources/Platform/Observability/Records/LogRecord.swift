@@ -1,0 +1,23 @@
+public import Logging
+
+/// A log line as a value.
+public struct LogRecord: Hashable, Sendable {
+    public var origin: TelemetryOrigin
+    public var unixNanoseconds: Int64
+    public var level: Logger.Level
+    /// The label of the logger.
+    public var logger: String
+    public var message: String
+    /// Of the span that the line was written in.
+    public var traceID: TraceContext.TraceID?
+    public var spanID: TraceContext.SpanID?
+    public var attributes: [TelemetryAttribute]
+
+    public init(
+        origin: TelemetryOrigin, unixNanoseconds: Int64, level: Logger.Level, logger: String = "", message: String,
+        traceID: TraceContext.TraceID? = nil, spanID: TraceContext.SpanID? = nil, attributes: [TelemetryAttribute] = []
+    ) {
+        (self.origin, self.unixNanoseconds, self.level, self.logger) = (origin, unixNanoseconds, level, logger)
+        (self.message, self.traceID, self.spanID, self.attributes) = (message, traceID, spanID, attributes)
+    }
+}
