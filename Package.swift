@@ -49,6 +49,7 @@ struct Library {
     static let nioTLS = Library("NIOTLS", "swift-nio")
     static let protobuf = Library("SwiftProtobuf", "swift-protobuf")
     static let swiftASN1 = Library("SwiftASN1", "swift-asn1")
+    static let tracing = Library("Tracing", "swift-distributed-tracing")
     static let x509 = Library("X509", "swift-certificates")
     static let yams = Library("Yams", "Yams")
 }
@@ -171,7 +172,8 @@ house.core("Agreement", on: ["Primitives"])
 house.core("Bcrypt", on: ["Primitives"])
 
 house.platform("Text", on: [])
-house.platform("Observability", on: ["Primitives", "Channels", "Resilience"], using: [.logging, .metrics])
+house.platform(
+    "Observability", on: ["Primitives", "Channels", "Resilience"], using: [.deque, .logging, .metrics, .tracing])
 house.system("CZlib", folder: "Platform")
 house.system("CEpoll", folder: "Platform")
 house.platform(
@@ -184,7 +186,7 @@ house.platform(
     "GRPC", on: ["Primitives", "Resilience", "Placement", "Observability", "HTTP", "CZlib"],
     using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL, .nioTLS, .protobuf])
 house.platform("EtcdAPI", on: ["Primitives", "KV", "GRPC"], using: [.protobuf])
-house.platform("SQL", on: ["Primitives", "Resilience"], using: [.deque, .grdb, .sqlite])
+house.platform("SQL", on: ["Primitives", "Resilience", "Observability"], using: [.deque, .grdb, .sqlite])
 house.platform("Storage", on: ["Primitives"])
 house.platform("Bolt", on: ["Primitives"])
 house.platform(
@@ -208,13 +210,18 @@ house.platform(
     on: ["Primitives", "Channels", "Resilience", "Placement", "Text", "Observability", "GRPC", "Coordination", "HTTP"],
     using: [.asyncHTTPClient, .deque, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .protobuf])
 house.platform(
-    "Messaging", on: ["Primitives", "Channels", "Resilience", "KV", "SQL", "Storage", "Coordination", "RPC"],
+    "OTLP", on: ["Primitives", "Resilience", "Observability", "GRPC", "RPC"],
+    using: [.asyncHTTPClient, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .protobuf])
+house.platform(
+    "Messaging",
+    on: ["Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Storage", "Coordination", "RPC"],
     using: [.deque, .heap, .lifecycle, .logging, .metrics, .nioCore])
 house.platform(
     "Cache", on: ["Primitives", "Channels", "Resilience", "Placement", "KV", "Coordination"],
     using: [.deque, .lifecycle, .logging, .metrics])
 house.platform(
-    "Hosting", on: ["Primitives", "Channels", "Resilience", "Observability", "HTTP", "GRPC", "Coordination", "RPC"],
+    "Hosting",
+    on: ["Primitives", "Channels", "Resilience", "Observability", "HTTP", "GRPC", "Coordination", "RPC", "OTLP"],
     using: [
         .configuration, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioHTTPTypes,
         .nioPosix, .nioSSL,
@@ -227,7 +234,8 @@ house.platform(
     ],
     using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .nioTLS])
 house.platform(
-    "Transactions", on: ["Primitives", "Channels", "Resilience", "SQL"], using: [.lifecycle, .logging, .metrics])
+    "Transactions", on: ["Primitives", "Channels", "Resilience", "Observability", "SQL"],
+    using: [.lifecycle, .logging, .metrics])
 house.platform(
     "Participants", on: ["Primitives", "Channels", "Resilience", "Observability", "GRPC", "RPC", "Transactions"],
     using: [.asyncHTTPClient, .httpTypes, .hummingbird, .nioCore, .nioHTTP1, .protobuf])
@@ -274,7 +282,7 @@ house.app(
     on: [
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
         "Gateway", "Transactions", "Storage", "Etcd", "Postgres", "Messaging", "RabbitMQ", "Security", "HTTP", "Cache",
-        "Redis",
+        "Redis", "OTLP",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .configuration, .crypto, .cryptoExtras, .httpTypes, .hummingbird,
@@ -286,7 +294,7 @@ house.app(
     on: [
         "Primitives", "Channels", "GRPC", "EtcdAPI", "Text", "Observability", "ControlPlane", "Etcd", "Resilience",
         "KV", "Coordination", "Messaging", "Hosting", "Config", "Dialects", "Console", "RabbitMQ", "ConfigBus", "HTTP",
-        "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement",
+        "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement", "OTLP",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,
@@ -465,6 +473,7 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
         .package(url: "https://github.com/apple/swift-configuration", from: "1.4.0"),
         .package(url: "https://github.com/apple/swift-crypto", from: "4.5.2"),
+        .package(url: "https://github.com/apple/swift-distributed-tracing", from: "1.7.3"),
         .package(url: "https://github.com/apple/swift-http-types", from: "1.8.0"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
         .package(url: "https://github.com/apple/swift-metrics", from: "2.13.0"),

@@ -64,26 +64,34 @@ public final class PostgresDatabase: SQLDatabase {
     }
 
     public func read<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
-        if let value = try await replicas.read(body) { return value }
-        return try await pool.run { try $0.reading(body) }
+        try await SQLSpan("read", on: "postgresql").around(body) { body in
+            if let value = try await replicas.read(body) { return value }
+            return try await pool.run { try $0.reading(body) }
+        }
     }
 
     public func transaction<T: Sendable>(
         _ body: @escaping @Sendable (any SQLConnection) throws -> T
     ) async throws -> T {
         let inTurn = pool.target.settings.writesTakeTurns
-        return try await pool.run(.init(lane: inTurn ? .turn : .open, writes: true, shares: inTurn)) {
-            try PostgresConnection.lend($0, to: body)
+        return try await SQLSpan("transaction", on: "postgresql").around(body) { body in
+            try await pool.run(.init(lane: inTurn ? .turn : .open, writes: true, shares: inTurn)) {
+                try PostgresConnection.lend($0, to: body)
+            }
         }
     }
 
     public func query(_ query: SQLQuery) async throws -> [SQLRow] {
-        try await pool.run(query, .init(lane: .queries, shares: true)) { $0.rows }
+        try await SQLSpan("query", on: "postgresql").around(query) {
+            try await pool.run(query, .init(lane: .queries, shares: true)) { $0.rows }
+        }
     }
 
     @discardableResult public func execute(_ query: SQLQuery) async throws -> Int {
         let lane: PostgresLane = pool.target.settings.writesTakeTurns ? .turn : .statements
-        return try await pool.run(query, .init(lane: lane, writes: true, shares: true)) { $0.changedRows }
+        return try await SQLSpan("statement", on: "postgresql").around(query) {
+            try await pool.run(query, .init(lane: lane, writes: true, shares: true)) { $0.changedRows }
+        }
     }
 
     public func migrate(_ migrations: [SQLMigration]) async throws {

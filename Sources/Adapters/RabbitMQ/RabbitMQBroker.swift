@@ -41,6 +41,11 @@ public struct RabbitMQBroker: MessageBroker, Service {
     @discardableResult
     public func publish(_ messages: [Message], to topic: String, options: PublishOptions) async throws -> PublishReceipt
     {
+        try await messages.tracingPublish(to: topic) { try await send($0, to: topic, options) }
+    }
+
+    private func send(_ messages: [Message], to topic: String, _ options: PublishOptions) async throws -> PublishReceipt
+    {
         try MessageLimits.check(messages)
         guard options.fencingToken == nil else {
             throw MessagingError(

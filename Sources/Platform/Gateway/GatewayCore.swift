@@ -19,6 +19,7 @@ final class GatewayCore: Sendable {
     let health: HealthRegistry
     let logger: Logger
     let accessLog: AccessLogWriter
+    let origin = SharedOrigin(service: "gateway", instance: TelemetryRecorder.origin.instance)
     /// The connections that the limit on open files allows: each may need two.
     let possibleConnections = (openFileLimit() - reservedFiles) / 2
     private let connections = Locked(0)

@@ -236,8 +236,11 @@ final class Worker {
 
     func ended(_ request: Request) {
         let took = NIODeadline.now() - request.started
-        request.forwarding?.metrics.ended(
-            status: request.status, method: request.head.method, nanoseconds: took.nanoseconds)
+        func count() {
+            request.forwarding?.metrics.ended(
+                status: request.status, method: request.head.method, nanoseconds: took.nanoseconds)
+        }
+        if let span = request.endSpan(took: took) { span.asExemplar(if: true, count) } else { count() }
         if let log = settings.accessLog {
             scratchLines.clear()
             request.writeLogLine(to: &scratchLines, took: took)

@@ -38,13 +38,11 @@ final class CallResponder: RPCMiddleware {
     ) async throws -> Answer {
         let start = TimeSource.continuous.now()
         // A wire that passes a trace on has begun the call's span; a function call is still in that of its caller.
-        let span = wire == Self.inProcess ? TraceContext.current?.child() : TraceContext.current
-        return try await TraceContext.$current.withValue(span ?? .root()) {
-            var status = 200
-            defer {
-                let took = TimeSource.continuous.now() - start
-                timer(of: method, status: status).recordNanoseconds(took.nanoseconds)
-            }
+        var span = (wire == Self.inProcess ? TraceContext.active?.child() : TraceContext.current) ?? .root()
+        span.origin = metrics.origin
+        return try await TraceContext.$current.withValue(span) {
+            var (status, detail) = (200, String?.none)
+            defer { ended(method, in: span, status: status, detail, after: TimeSource.continuous.now() - start) }
             do {
                 return try await admitted(method, at: start, call)
             } catch {
@@ -53,7 +51,7 @@ final class CallResponder: RPCMiddleware {
                     throw error
                 }
                 let problem = problem(of: error, thrownBy: method)
-                status = problem.status
+                (status, detail) = (problem.status, problem.detail)
                 logger.debug(
                     "refused",
                     metadata: [
@@ -64,6 +62,20 @@ final class CallResponder: RPCMiddleware {
                 throw error is GRPCError && !problem.isBeforeWork ? error : problem
             }
         }
+    }
+
+    private func ended(
+        _ method: RPCSignature, in span: TraceContext, status: Int, _ detail: String?, after took: Duration
+    ) {
+        // A stream is not slow for being long.
+        let isKept =
+            (method.streaming == .none || span.isSampled || status >= 500)
+            && span.end(after: took, hasFailed: status >= 500) {
+                SpanFacts(
+                    method.name, .server, error: status >= 500 ? "\(status) \(detail ?? "")" : nil,
+                    [.init("rpc.system", wire), .init("apus.status", status)])
+            }
+        span.asExemplar(if: isKept) { timer(of: method, status: status).recordNanoseconds(took.nanoseconds) }
     }
 
     /// Ends the admission of a stream: of an error, the policy does not learn how long calls take.

@@ -11,6 +11,8 @@ struct RequestMetrics: Sendable {
     }
 
     let inFlight: Meter
+    /// Of its spans.
+    let origin: SharedOrigin
     private let service: String
     private let registry: PrometheusRegistry
     /// Finding a series by its labels costs more than the rest of a small request.
@@ -20,8 +22,8 @@ struct RequestMetrics: Sendable {
     private static let duration = "http_server_request_duration_seconds"
     private static let callDuration = "rpc_server_call_duration_seconds"
 
-    init(service: String, registry: PrometheusRegistry) {
-        self.service = service
+    init(origin: SharedOrigin, registry: PrometheusRegistry) {
+        (self.origin, service) = (origin, origin.value.service)
         self.registry = registry
         inFlight = Meter(
             label: "http_server_requests_in_flight", dimensions: [("service", service)], factory: registry)

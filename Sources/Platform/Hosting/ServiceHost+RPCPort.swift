@@ -12,7 +12,7 @@ import ServiceLifecycle
 extension ServiceHost {
     /// The port for RPC: gRPC with health and reflection for who begins with HTTP/2, else what the first bytes say.
     func rpcServer(metrics: PrometheusRegistry, logger: Logger) throws -> RPCPort {
-        let requestMetrics = RequestMetrics(service: name, registry: metrics)
+        let requestMetrics = RequestMetrics(origin: origin, registry: metrics)
         func services(by wire: String) -> [RPCService] {
             rpc.map { service in
                 service.withinEach {
@@ -48,7 +48,8 @@ extension ServiceHost {
 
         return RPCPort(
             server: GRPCServer(
-                services: try grpcServices(services(by: "grpc"), logger), settings: server, middleware: [GRPCTracing()],
+                services: try grpcServices(services(by: "grpc"), logger), settings: server,
+                middleware: [GRPCTracing.carrying],
                 otherwise: { [live] channel in
                     let settings = live.current
                     let chooser = PlainWireChooser(maxBytes: settings.maxBodyBytes) { wire, channel in

@@ -1,6 +1,7 @@
 import ApusChannels
 import ApusCoordination
 import ApusHTTP
+import ApusOTLP
 import ApusObservability
 import ApusPrimitives
 import ApusRPC
@@ -37,7 +38,7 @@ extension ServiceHost {
         var all: [any Service] = []
         if let ownStore { all.append(ownStore) }
         all += [registry, config, SettingsFollower(host: self)]
-        all += services
+        all += services.map { OwnedService(service: $0, origin: origin) }
         if let rpcPort {
             // Both drain at the same time.
             all.append(ServicePair(first: server, second: rpcPort))
@@ -54,6 +55,8 @@ extension ServiceHost {
         }
     }
 
+    var origin: SharedOrigin { SharedOrigin(service: name, instance: id) }
+
     /// Nobody waits for what has ended before it was ready.
     private func neverReady(_ error: any Error) {
         address.fail(error)
@@ -61,13 +64,15 @@ extension ServiceHost {
         registered.fail(error)
     }
 
-    /// For a process with just this service: sets up logging and metrics, then serves until SIGTERM or SIGINT.
+    /// For a process with just this service: sets up logging, metrics and the export of telemetry that the `OTEL_…`
+    /// variables ask for, then serves until SIGTERM or SIGINT.
     ///
     /// - Throws: as `run`.
     public func runService(gracefulShutdownSignals: [UnixSignal] = [.sigterm, .sigint]) async throws {
         ApusObservability.bootstrap(service: name, instance: id, logLevel: settings.logLevel)
         var configuration = ServiceGroupConfiguration(
-            services: [self], gracefulShutdownSignals: gracefulShutdownSignals, logger: Logger(label: "apus.host"))
+            services: TelemetryExporter.fromEnvironment() + [self], gracefulShutdownSignals: gracefulShutdownSignals,
+            logger: Logger(label: "apus.host"))
         // The drain has its own bound; this one is for a service that does not stop at all.
         configuration.maximumGracefulShutdownDuration =
             settings.deregistrationDelay + settings.drainTimeout + .seconds(10)
@@ -75,7 +80,7 @@ extension ServiceHost {
     }
 
     private func server(metrics: PrometheusRegistry, logger: Logger) throws -> DrainingServer {
-        let requestMetrics = RequestMetrics(service: name, registry: metrics)
+        let requestMetrics = RequestMetrics(origin: origin, registry: metrics)
         recorder.begin(PolicyMetrics(policy.name, logger: logger, factory: metrics))
         let responder = ServiceResponder(self, metrics: requestMetrics)
         let tls = try tlsFront(logger: logger)
@@ -106,11 +111,23 @@ extension ServiceHost {
     static func addStandardRoutes(to router: Router<ServiceContext>, health: HealthRegistry, metrics: MetricsSource) {
         router.get("/livez") { _, _ in await health.report(.liveness).response }
         router.get("/readyz") { _, _ in await health.report(.readiness).response }
-        router.get("/metrics") { _, _ in
-            Response(
-                status: .ok, headers: [.contentType: PrometheusRegistry.contentType],
-                body: ResponseBody(byteBuffer: ByteBuffer(string: metrics.registry.exposition())))
+        router.get("/metrics") { request, _ in
+            let (type, text) = metrics.registry.exposition(accepting: request.headers[.accept])
+            return Response(
+                status: .ok, headers: [.contentType: type], body: ResponseBody(byteBuffer: ByteBuffer(string: text)))
         }
+    }
+}
+
+/// Runs a service of the host so that its spans, log lines and calls count as the host's.
+private struct OwnedService: Service, CustomStringConvertible {
+    let service: any Service
+    let origin: SharedOrigin
+
+    var description: String { "\(service)" }
+
+    func run() async throws {
+        try await SharedOrigin.$current.withValue(origin) { try await service.run() }
     }
 }
 

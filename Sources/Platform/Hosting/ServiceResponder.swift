@@ -50,7 +50,8 @@ final class ServiceResponder: Sendable {
         let timeout = settings.requestTimeout
         let own = Deadline(after: timeout, from: start)
         let deadline = said.timeout.flatMap { Deadline(headerValue: $0, at: start) }.map { min($0, own) } ?? own
-        let trace = TraceContext.received(traceparent: said.traceparent, tracestate: said.tracestate)
+        var trace = TraceContext.received(traceparent: said.traceparent, tracestate: said.tracestate)
+        trace.origin = metrics.origin
         let priority = said.priority.flatMap { RequestPriority(headerValue: $0.lowercased()) } ?? .normal
         let context = ServiceContext(
             source: source, trace: trace, deadline: deadline, maxUploadSize: control.maxBodyBytes)
@@ -62,11 +63,23 @@ final class ServiceResponder: Sendable {
             guard priority != RequestPriority.current else { return await self.answer(request, context, terms) }
             return await RequestPriority.$current.withValue(priority) { await self.answer(request, context, terms) }
         }
-        metrics.record(
-            route: context.endpointPath.flatMap { $0 == Self.unmatched ? nil : $0 }, method: request.method.rawValue,
-            status: answer.status.code,
-            took: time.now() - start)
+        ended(request, context, status: answer.status, after: time.now() - start)
         return answer
+    }
+
+    private func ended(_ request: Request, _ context: ServiceContext, status: HTTPResponse.Status, after took: Duration)
+    {
+        let (route, method) = (
+            context.endpointPath.flatMap { $0 == Self.unmatched ? nil : $0 }, request.method.rawValue
+        )
+        let isKept =
+            TelemetryRecorder.isOn && !Self.unlimitedPaths.contains(route ?? "")
+            && context.trace.end(after: took, hasFailed: status.code >= 500) {
+                .request(method, route: route, path: request.uri.path, status: status.code)
+            }
+        context.trace.asExemplar(if: isKept) {
+            metrics.record(route: route, method: method, status: status.code, took: took)
+        }
     }
 
     private func answer(_ request: Request, _ context: ServiceContext, _ terms: Terms) async -> Response {
@@ -148,7 +161,9 @@ final class ServiceResponder: Sendable {
     private func response(_ problem: Problem, to request: Request, context: ServiceContext) -> Response {
         var problem = problem
         if problem.instance == nil { problem.instance = "urn:trace:\(context.trace.traceID)" }
-        context.logger.debug(
+        // The span of a failure says no more than its status.
+        context.logger.log(
+            level: problem.status >= 500 && context.trace.isSampled && TelemetryRecorder.isOn ? .notice : .debug,
             "refused",
             metadata: [
                 "method": "\(request.method)", "route": "\(context.endpointPath ?? "-")",

@@ -56,7 +56,7 @@ public struct Subscriber: Service {
                         try await places.acquire()
                         handlers.addTask {
                             defer { places.release() }
-                            try await consumer.settle([delivery], verdict(on: delivery, by: deadline))
+                            try await consumer.settle([delivery], tracedVerdict(on: delivery, by: deadline))
                         }
                     }
                 } catch is CancellationError {
@@ -66,6 +66,17 @@ public struct Subscriber: Service {
             }
         }
         try Task.checkCancellation()
+    }
+
+    private func tracedVerdict(on delivery: Delivery, by deadline: Deadline) async throws -> Verdict {
+        try await delivery.tracing(by: group) {
+            try await verdict(on: delivery, by: deadline)
+        } failure: { verdict in
+            switch verdict {
+            case .nack(_, let reason), .reject(let reason): reason
+            default: nil
+            }
+        }
     }
 
     private func verdict(on delivery: Delivery, by deadline: Deadline) async throws -> Verdict {

@@ -29,6 +29,7 @@ public enum ApusObservability {
                         metadataProvider: provider, output: output)
                 }, metadataProvider: nil)
             MetricsSystem.bootstrap(new)
+            TelemetryRecorder.origin = TelemetryOrigin(service: service, instance: instance ?? "")
             registry = new
             return new
         }

@@ -41,16 +41,18 @@ public struct JSONLogHandler: LogHandler {
         if let own = event.metadata { all.merge(own) { _, new in new } }
         let service = all.removeValue(forKey: "service").map(\.description) ?? self.service
         let instance = all.removeValue(forKey: "instance").map(\.description) ?? self.instance
+        let (now, trace) = (Timestamp.unixNanoseconds, TraceContext.active)
+        if TelemetryRecorder.isOn { TelemetryRecorder.add(line: { record(of: event, all, in: trace, at: now) }) }
 
         var line = JSONText()
         line.object { line in
-            line.member("timestamp", Timestamp.now())
+            line.member("timestamp", Timestamp.text(unixMilliseconds: now / 1_000_000))
             line.member("level", event.level.rawValue)
             line.member("logger", label)
             line.member("message", event.message.description)
             line.member("service", service)
             if let instance { line.member("instance", instance) }
-            if let trace = TraceContext.current {
+            if let trace {
                 line.member("trace_id", trace.traceID.description)
                 line.member("span_id", trace.spanID.description)
             }
@@ -62,6 +64,23 @@ public struct JSONLogHandler: LogHandler {
         }
         line.newline()
         output(line.bytes)
+    }
+
+    /// Its origin is who wrote it: the `service` of a single event names whom it is about, such as a peer.
+    private func record(of event: LogEvent, _ rest: Logger.Metadata, in trace: TraceContext?, at now: Int64)
+        -> LogRecord
+    {
+        var origin = (trace?.origin ?? SharedOrigin.current)?.value ?? TelemetryRecorder.origin
+        if let service = metadata["service"] {
+            origin = TelemetryOrigin(service: "\(service)", instance: metadata["instance"].map { "\($0)" } ?? "")
+        }
+        var all = rest
+        (all["service"], all["instance"]) = (event.metadata?["service"], event.metadata?["instance"])
+        if let error = event.error { all["error"] = "\(error)" }
+        return LogRecord(
+            origin: origin, unixNanoseconds: now, level: event.level, logger: label, message: event.message.description,
+            traceID: trace?.traceID, spanID: trace?.spanID,
+            attributes: all.sorted { $0.key < $1.key }.map { TelemetryAttribute($0.key, $0.value.description) })
     }
 
     public static let standardError: @Sendable ([UInt8]) -> Void = { write($0, to: STDERR_FILENO) }

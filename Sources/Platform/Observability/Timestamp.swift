@@ -1,12 +1,12 @@
 import ApusPrimitives
 import Foundation
 
-/// The wall clock as RFC 3339 text.
+/// The wall clock, and its RFC 3339 text.
 package enum Timestamp {
-    static func now() -> String {
+    package static var unixNanoseconds: Int64 {
         var time = timespec()
         clock_gettime(CLOCK_REALTIME, &time)
-        return text(unixMilliseconds: Int64(time.tv_sec) * 1000 + Int64(time.tv_nsec) / 1_000_000)
+        return Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec)
     }
 
     /// UTC, three decimals, for the years 1970 to 9999.

@@ -1,5 +1,4 @@
 import ApusChannels
-import ApusObservability
 import ApusPrimitives
 public import ApusRPC
 import ApusResilience
@@ -116,8 +115,7 @@ struct HTTPCall {
     func post(to target: Target, by client: HTTPClient) async throws -> ParticipantReply {
         var message = HTTPClientRequest(url: addingQuery(to: target.url))
         (message.method, message.headers, message.body) = (.POST, HTTPHeaders(headers), .bytes(ByteBuffer(bytes: body)))
-        message.headers.add(
-            name: TraceContext.parentHeader, value: (TraceContext.current?.child() ?? .root()).traceparent)
+        client.passTraceOn(in: &message)
         let now = TimeSource.continuous.now()
         let deadline = Deadline.current ?? Deadline(after: Self.longestWait, from: now)
         message.headers.add(name: Deadline.headerName, value: deadline.headerValue(at: now))

@@ -6,6 +6,12 @@ import Logging
 
 /// A service as a client knows it: the one policy that its calls pass, and their metrics.
 final class Callee: Sendable {
+    /// Of the service graph.
+    private struct Edge: Hashable {
+        let caller: String
+        let hasFailed: Bool
+    }
+
     let policy: ResiliencePolicy
     /// Whether it has settings of its own, not those of all services.
     let isDedicated: Bool
@@ -13,6 +19,8 @@ final class Callee: Sendable {
     /// The client's own doing, because a request may bring another.
     private let deadline: Locked<Duration?>
     private let answered: Timer
+    /// Two for each service of this process that calls.
+    private let edges = Locked<[Edge: Timer]>([:])
 
     init(
         _ service: String, policy name: String, _ configuration: ResiliencePolicy.Configuration, isDedicated: Bool,
@@ -33,8 +41,19 @@ final class Callee: Sendable {
     }
 
     /// - Parameter status: the HTTP status, "deadline" or "error".
-    func record(status: String, took: Duration) {
+    func record(status: String, hasFailed: Bool, took: Duration) {
         (status == "200" ? answered : Self.timer(service, status)).recordNanoseconds(took.nanoseconds)
+        let edge = Edge(caller: TraceContext.activeService, hasFailed: hasFailed)
+        let timer = edges.withLock { $0[edge] } ?? timer(of: edge)
+        timer.recordNanoseconds(took.nanoseconds)
+    }
+
+    private func timer(of edge: Edge) -> Timer {
+        let timer = Timer(
+            label: "apus_client_call_duration_seconds",
+            dimensions: [("service", edge.caller), ("peer", service), ("outcome", edge.hasFailed ? "error" : "ok")])
+        edges.withLock { $0[edge] = timer }
+        return timer
     }
 
     /// The policy rejected a call, and nothing was sent.

@@ -1,5 +1,4 @@
 import ApusCoordination
-import ApusObservability
 import ApusPlacement
 import ApusPrimitives
 import ApusResilience
@@ -101,11 +100,7 @@ extension ServiceClient {
         for (name, value) in request.headers { message.headers.add(name: name, value: value) }
         if let key = request.idempotencyKey { message.headers.replaceOrAdd(name: "idempotency-key", value: key) }
         let now = time.now()
-        let span = TraceContext.current?.child() ?? .root()
-        message.headers.replaceOrAdd(name: TraceContext.parentHeader, value: span.traceparent)
-        if let state = span.traceState {
-            message.headers.replaceOrAdd(name: TraceContext.stateHeader, value: state.description)
-        }
+        http.passTraceOn(in: &message)
         var left = Self.longestExchange
         if let deadline = Deadline.current {
             left = deadline.remaining(at: now)

@@ -27,7 +27,7 @@ extension ServiceClient {
             ) { _ in
                 let lease = try self.lease(of: service, for: request, tries)
                 tries.withLock { $0.tried.append(lease.endpoint.id) }
-                switch try await self.attempt(request, on: lease) {
+                switch try await self.tracedAttempt(request, on: lease) {
                 case .answer(let response): return response
                 case .failure(let failure):
                     tries.withLock { ($0.failure, $0.failures) = (failure, $0.failures + 1) }

@@ -56,7 +56,7 @@ extension ServiceClient {
                 }
             }
         }
-        request.effect = signature.effect
+        (request.effect, request.name) = (signature.effect, signature.name)
         return request
     }
 }

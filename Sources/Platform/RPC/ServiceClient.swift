@@ -47,6 +47,8 @@ public final class ServiceClient: Sendable {
         var configuration = HTTPClient.Configuration()
         configuration.redirectConfiguration = .disallow
         configuration.httpVersion = .http1Only
+        // Each attempt has a span already.
+        configuration.tracing.tracer = nil
         configuration.timeout.connect = .seconds(1)
         // Shorter than what servers allow, or a request would be sent into a connection that is just being closed.
         configuration.connectionPool.idleTimeout = .seconds(20)
@@ -77,14 +79,14 @@ public final class ServiceClient: Sendable {
             } else {
                 response = try await attempts(request, service, callee)
             }
-            callee.record(status: String(response.status), took: time.now() - start)
+            callee.record(status: String(response.status), hasFailed: response.status >= 500, took: time.now() - start)
             return response
         } catch let error as ResilienceError where error.code == .deadlineExceeded {
             try Task.checkCancellation()
-            callee.record(status: "deadline", took: time.now() - start)
+            callee.record(status: "deadline", hasFailed: true, took: time.now() - start)
             throw Problem.timeout("\(service) did not respond before the deadline.")
         } catch {
-            callee.record(status: "error", took: time.now() - start)
+            callee.record(status: "error", hasFailed: !Task.isCancelled, took: time.now() - start)
             throw error
         }
     }

@@ -20,6 +20,8 @@ public struct ServiceRequest: Sendable {
     var isForOwner = false
     /// What a declared method says of itself; it knows better than HTTP's methods.
     var effect: RPCSignature.Effect?
+    /// That of a declared method.
+    var name: String?
     /// Brings the request to an instance by another protocol than HTTP.
     var exchange: (@Sendable (ClientEndpoints.Lease) async throws -> ServiceResponse)?
 

@@ -46,6 +46,7 @@ extension SQLQuery {
             throw SQLError(.transactionFailed, "an earlier statement of this transaction failed", sql: sql)
         }
         try validate()
+        SQLSpan.note(self)
         let word = FirstWord(of: sql)
         guard !word.isTransactionControl else {
             throw SQLError(.misuse, "transaction control statements are not allowed; use transaction(_:)", sql: sql)

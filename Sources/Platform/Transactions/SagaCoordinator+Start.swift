@@ -9,6 +9,7 @@ extension SagaCoordinator {
         _ saga: Saga<State>, id: String, state: State, in connection: any SQLConnection
     ) throws {
         try SagaStore.insert(record(of: saga, id: id, state: state), in: connection)
+        traces.remember(id)
     }
 
     /// Checks for new sagas now instead of at the next poll.
@@ -44,7 +45,9 @@ extension SagaCoordinator {
         let session = begun == nil ? nil : active.withLock { $0.admit(id) }
         let claimed = session == nil ? nil : begun
         var isCreated = false
+        traces.remember(id)
         defer {
+            if !isCreated { traces.forget(id) }
             if let session {
                 active.withLock { $0.hand(over: isCreated ? claimed : nil, id, of: session) }
                 announceNews()

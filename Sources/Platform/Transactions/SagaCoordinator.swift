@@ -50,6 +50,7 @@ public final class SagaCoordinator: Service {
     let logger: Logger
     let store: SagaStore
     let metrics = SagaMetrics()
+    let traces = SagaTraces()
     /// That there may be something to do: said several times before it is heard, it counts once.
     let news = Channel<Void>(capacity: 1)
     let definitions = Locked<[String: SagaDefinition]>([:])

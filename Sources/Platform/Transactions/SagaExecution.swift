@@ -1,3 +1,4 @@
+import ApusObservability
 import ApusPrimitives
 import ApusResilience
 import Logging
@@ -31,6 +32,21 @@ struct SagaExecution: Sendable {
     ///
     /// - Returns: whether the saga ended.
     func run() async -> Bool {
+        guard TelemetryRecorder.isOn else { return await supervise() }
+        let hasEnded = await coordinator.traces.span(of: saga.record.id).run {
+            await supervise()
+        } facts: {
+            SpanFacts("saga \(saga.record.name)", .internal, attributes)
+        }
+        if hasEnded { coordinator.traces.forget(saga.record.id) }
+        return hasEnded
+    }
+
+    private var attributes: [TelemetryAttribute] {
+        [.init("saga.name", saga.record.name), .init("saga.id", saga.record.id)]
+    }
+
+    private func supervise() async -> Bool {
         await withThrowingTaskGroup(of: Report.self) { group in
             defer { group.cancelAll() }
             do {
@@ -57,12 +73,12 @@ struct SagaExecution: Sendable {
                     next = try await save(machine.record, claim) ? .saved(revision: revision) : .claimLost
                 case .run(let work) where actions.count == 1 && group.isEmpty:
                     // Alone, it needs no task of its own.
-                    let outcome = try await attempt(work, at: machine.record.steps[work.index], &fixedState)
+                    let outcome = try await tracedAttempt(work, at: machine.record.steps[work.index], &fixedState)
                     next = .finished(ticket: work.ticket, outcome)
                 case .run(let work):
                     group.addTask { [step = machine.record.steps[work.index], known = fixedState] in
                         var fixedState = known
-                        return .finished(ticket: work.ticket, try await attempt(work, at: step, &fixedState))
+                        return .finished(ticket: work.ticket, try await tracedAttempt(work, at: step, &fixedState))
                     }
                 case .wake(let due):
                     guard wakes.insert(due).inserted else { continue }
@@ -120,6 +136,24 @@ struct SagaExecution: Sendable {
                 try await coordinator.time.sleep(for: .milliseconds(min(10 << min(attempt, 7), 1_000)))
                 attempt += 1
             }
+        }
+    }
+
+    private func tracedAttempt(
+        _ work: SagaMachine.Work, at step: SagaStepRecord, _ fixedState: inout (any Sendable)?
+    ) async throws -> SagaMachine.Outcome {
+        guard TelemetryRecorder.isOn else { return try await attempt(work, at: step, &fixedState) }
+        return try await TraceContext.next().run {
+            try await attempt(work, at: step, &fixedState)
+        } failure: { outcome in
+            switch outcome {
+            case .failed(let message, _), .unreadable(let message): message
+            case .succeeded, .aborted, .waits: nil
+            }
+        } facts: {
+            SpanFacts(
+                "\(step.operation(isCompensation: work.isCompensation).rawValue) \(step.name)", .internal,
+                attributes + [.init("saga.step", step.name), .init("apus.attempt", work.attempt)])
         }
     }
 

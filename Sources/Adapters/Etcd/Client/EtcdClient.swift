@@ -40,7 +40,8 @@ public final class EtcdClient: Sendable {
         let connections = try endpoints.map { endpoint in
             do {
                 return try GRPCClient(
-                    [endpoint.address], settings: settings.connection(usesTLS: endpoint.usesTLS), logger: logger)
+                    [endpoint.address], settings: settings.connection(usesTLS: endpoint.usesTLS),
+                    interceptors: [GRPCTracing.etcd], logger: logger)
             } catch {
                 throw GRPCError(notSent: "TLS cannot be set up", cause: error)
             }

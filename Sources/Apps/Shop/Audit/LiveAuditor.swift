@@ -1,3 +1,4 @@
+import ApusObservability
 import ApusPrimitives
 import ApusSQL
 import ApusSecurity
@@ -103,6 +104,8 @@ final class LiveAuditor: Sendable {
     }
 
     private func report(_ breaches: [Discrepancy], after earlier: [Discrepancy]) {
+        ApusObservability.current?.describe("shop_audit_breaches", as: .gauge, "Breaches that the last audit found.")
+        ApusObservability.current?.describe("shop_audit_rounds_total", as: .counter, "Rounds of the live auditor.")
         Meter(label: "shop_audit_breaches").set(Double(breaches.count))
         Counter(label: "shop_audit_rounds_total").increment()
         let known = Set(earlier.map(\.subject))

@@ -1,3 +1,4 @@
+import ApusObservability
 import ArgumentParser
 
 extension RunSettings {
@@ -15,6 +16,13 @@ extension RunSettings {
 
     /// All instances of this process.
     var names: [String] { ShopPart.allCases.flatMap { names(of: $0) } }
+
+    /// Of the metrics of this process: its service if it has only one, and its first instance.
+    var origin: TelemetryOrigin {
+        let part = parts.count == 1 ? parts.first?.rawValue : nil
+        let isWhole = parts.count == ShopPart.allCases.count
+        return TelemetryOrigin(service: part ?? "shop", instance: isWhole ? name ?? "" : names.first ?? "")
+    }
 
     /// For HTTP, RPC and an `EventLog`.
     var internalPorts: ClosedRange<Int> { internalPort == 0 ? 0...0 : internalPort...internalPort + furtherPorts }

@@ -1,6 +1,7 @@
 import ApusCoordination
 import ApusGateway
 import ApusHosting
+import ApusOTLP
 import ApusObservability
 import ApusSQL
 import Foundation
@@ -18,6 +19,7 @@ enum ShopProcess {
     /// - Throws: `StartFailure`, with a line for the operator.
     static func run(_ settings: RunSettings) async throws {
         ApusObservability.bootstrap(service: "shop", logLevel: settings.logLevel)
+        TelemetryRecorder.origin = settings.origin
         let logger = Logger(label: "shop")
         if settings.parts.contains(.gateway) { try await checkAddress(settings.host, settings.port) }
         for port in settings.internalPorts {
@@ -26,7 +28,9 @@ enum ShopProcess {
         do {
             let shop = try await ShopApplication(settings, logger: logger)
             var configuration = ServiceGroupConfiguration(
-                services: shop.services + [Announcer(shop: shop, settings: settings, logger: logger)],
+                services: TelemetryExporter.fromEnvironment() + shop.services + [
+                    Announcer(shop: shop, settings: settings, logger: logger)
+                ],
                 gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
             configuration.maximumGracefulShutdownDuration = shutdownLimit
             configuration.maximumCancellationDuration = .seconds(10)

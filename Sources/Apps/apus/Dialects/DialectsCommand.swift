@@ -1,3 +1,4 @@
+import ApusOTLP
 import ApusObservability
 import ArgumentParser
 import Foundation
@@ -39,7 +40,8 @@ struct DialectsCommand: AsyncParsableCommand {
         let logger = Logger(label: "apus.dialects")
         FileLimit.raise()
         var group = ServiceGroupConfiguration(
-            services: try options.services(connection: connection, logger: logger),
+            services: try TelemetryExporter.fromEnvironment()
+                + options.services(connection: connection, logger: logger),
             gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
         group.maximumGracefulShutdownDuration = ServerProcess.shutdownLimit
         try await ServiceGroup(configuration: group).run()

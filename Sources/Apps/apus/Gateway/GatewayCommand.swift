@@ -1,6 +1,7 @@
 import ApusCoordination
 import ApusGateway
 import ApusGatewayConfig
+import ApusOTLP
 import ApusObservability
 import ArgumentParser
 import Foundation
@@ -44,7 +45,8 @@ struct GatewayCommand: AsyncParsableCommand {
                     source, directory: directory, metrics: ApusObservability.current, logger: logger)
                 async let _ = Self.printAddresses(of: service)
                 try await ServiceGroup(
-                    services: [service], gracefulShutdownSignals: [.sigterm, .sigint], logger: logger
+                    services: TelemetryExporter.fromEnvironment() + [service],
+                    gracefulShutdownSignals: [.sigterm, .sigint], logger: logger
                 ).run()
             }
         }

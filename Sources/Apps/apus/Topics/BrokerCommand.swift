@@ -1,4 +1,5 @@
 import ApusMessaging
+import ApusOTLP
 import ApusObservability
 import ArgumentParser
 import Foundation
@@ -40,7 +41,8 @@ struct BrokerCommand: AsyncParsableCommand {
         let broker = try EmbeddedBroker(directory: dataDir, logger: logger)
         let server = BrokerServer(broker, host: host, port: port, logger: logger)
         var configuration = ServiceGroupConfiguration(
-            services: [broker, server], gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
+            services: TelemetryExporter.fromEnvironment() + [broker, server],
+            gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
         configuration.maximumGracefulShutdownDuration = Self.shutdownLimit
         configuration.maximumCancellationDuration = Self.shutdownLimit
         async let _ = announce(server, on: host.contains(":") ? "[\(host)]" : host)

@@ -1,4 +1,5 @@
 import ApusChannels
+import ApusEtcdAPI
 import ApusGRPC
 import NIOCore
 import NIOPosix
@@ -31,7 +32,7 @@ extension ControlPlaneServer {
         ]
         let gate = MemberGate(member: member, monitor: monitor)
         let durations = settings.measuresCalls ? [CallDurations(all)] : []
-        let middleware: [any GRPCServerMiddleware] = durations + [CallMetrics(all), gate]
+        let middleware: [any GRPCServerMiddleware] = durations + [GRPCTracing.etcd, CallMetrics(all), gate]
         let frontend = HTTPFrontend(
             member, watches: watches, memory: memory, services: settings.servesGateway ? all.behind(gate) : nil)
         let pages = HTTPFrontend(member, watches: watches, memory: memory, services: nil)

@@ -81,6 +81,7 @@ extension HealthProbe {
         configuration.tlsConfiguration = tls(verifies: verifies)
         configuration.redirectConfiguration = .follow(max: maximumRedirects, allowCycles: false)
         configuration.httpVersion = .http1Only
+        configuration.tracing.tracer = nil
         configuration.connectionPool.retryConnectionEstablishment = false
         configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = HealthJudge.maximumProbes
         return HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)

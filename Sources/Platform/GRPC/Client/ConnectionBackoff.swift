@@ -21,7 +21,7 @@ public struct ConnectionBackoff: Hashable, Sendable {
     }
 
     /// - Parameter failures: attempts that failed in a row, this one included; at least 1.
-    func delay(afterFailures failures: Int, using random: inout some RandomNumberGenerator) -> Duration {
+    package func delay(afterFailures failures: Int, using random: inout some RandomNumberGenerator) -> Duration {
         var delay = min(initial, maximum)
         var left = failures - 1
         while left > 0, delay < maximum {

@@ -1,3 +1,4 @@
+import ApusObservability
 public import ApusResilience
 
 /// Sees every call of a client twice: when it begins, once for all its attempts, and when it is over.
@@ -20,6 +21,7 @@ public struct GRPCCallHead: Sendable {
     /// See `GRPCCallOptions.routingKey`.
     public var routingKey: String?
     var compresses: Bool
+    var trace: TraceContext?
 }
 
 extension GRPCClientInterceptor {

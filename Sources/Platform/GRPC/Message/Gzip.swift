@@ -1,14 +1,14 @@
 import ApusHTTP
 import CZlib
-import NIOCore
+package import NIOCore
 
 /// gzip (RFC 1952) of single messages, by zlib.
-enum Gzip {
+package enum Gzip {
     /// Level 6, as the other implementations of gRPC.
     private static let level = 6
     private static let chunk = 16 * 1024
 
-    static func compress(_ message: ByteBuffer) throws(GRPCError) -> ByteBuffer {
+    package static func compress(_ message: ByteBuffer) throws(GRPCError) -> ByteBuffer {
         guard let encoder = GzipEncoder(level: level) else {
             throw GRPCError(.internalError, "zlib cannot compress", reach: .notSent)
         }
@@ -17,7 +17,7 @@ enum Gzip {
 
     /// - Parameter limit: of the message that comes out, in bytes; nothing much beyond it is ever made.
     /// - Throws: `.resourceExhausted` for a larger one, `.internalError` for what is not gzip.
-    static func decompress(_ compressed: ByteBuffer, limit: Int) throws(GRPCError) -> ByteBuffer {
+    package static func decompress(_ compressed: ByteBuffer, limit: Int) throws(GRPCError) -> ByteBuffer {
         var stream = z_stream()
         guard inflateInit2_(&stream, GzipEncoder.windowBits, ZLIB_VERSION, Int32(MemoryLayout<z_stream>.size)) == Z_OK
         else {

@@ -1,11 +1,29 @@
 import ApusObservability
 
-/// Carries W3C Trace Context: a server continues the caller's trace as `TraceContext.current` of its handler and
-/// `GRPCRequestHead.trace`, a client sends a child of `TraceContext.current`.
+/// Carries W3C Trace Context, and records a span for each call: a server continues the caller's trace as
+/// `TraceContext.current` of its handler and `GRPCRequestHead.trace`, a client sends a child of `TraceContext.active`.
 public struct GRPCTracing: GRPCServerMiddleware, GRPCClientInterceptor {
-    public init() {}
+    /// For a wire whose calls a host or a `ServiceClient` records.
+    package static let carrying = GRPCTracing(records: false) { _ in true }
+
+    private let records: Bool
+    private let isWanted: @Sendable (_ path: String) -> Bool
+
+    public init() {
+        self.init(records: true) { _ in true }
+    }
+
+    private init(records: Bool, _ isWanted: @escaping @Sendable (String) -> Bool) {
+        (self.records, self.isWanted) = (records, isWanted)
+    }
+
+    /// Does nothing while no spans are recorded, and never for the `waiting` methods, whose duration says nothing.
+    package static func whileRecording(except waiting: [String]) -> GRPCTracing {
+        GRPCTracing(records: true) { TelemetryRecorder.isOn && !waiting.contains(where: $0.hasSuffix) }
+    }
 
     public func began(_ head: inout GRPCRequestHead) throws {
+        guard isWanted(head.path) else { return }
         guard head.headers.contains(.traceparent) else { return head.trace = .root() }
         head.trace = TraceContext.received(
             traceparent: head.metadata.texts(named: TraceContext.parentHeader),
@@ -13,13 +31,36 @@ public struct GRPCTracing: GRPCServerMiddleware, GRPCClientInterceptor {
     }
 
     public func began(_ head: inout GRPCCallHead) throws {
-        guard let trace = TraceContext.current?.child() else { return }
+        guard isWanted(head.path), let trace = records ? TraceContext.active?.child() : TraceContext.outgoing else {
+            return
+        }
+        head.trace = trace
         head.metadata.removeAll(named: TraceContext.parentHeader)
         head.metadata.removeAll(named: TraceContext.stateHeader)
         head.metadata.add(trace.traceparent, for: TraceContext.parentHeader)
         if let state = trace.traceState { head.metadata.add("\(state)", for: TraceContext.stateHeader) }
     }
 
-    public func ended(_ head: GRPCRequestHead, _ outcome: GRPCOutcome) {}
-    public func ended(_ head: GRPCCallHead, _ outcome: GRPCOutcome) {}
+    public func ended(_ head: GRPCRequestHead, _ outcome: GRPCOutcome) {
+        end(head.trace, head.isKnown ? head.path : "unknown", .server, outcome)
+    }
+
+    public func ended(_ head: GRPCCallHead, _ outcome: GRPCOutcome) {
+        end(head.trace, head.path, .client, outcome)
+    }
+
+    /// The other codes are answers, as a 404 is.
+    private static let faults: Set<GRPCCode> = [
+        .unknown, .deadlineExceeded, .unimplemented, .internalError, .unavailable, .dataLoss,
+    ]
+
+    private func end(_ span: TraceContext?, _ method: String, _ kind: SpanRecord.Kind, _ outcome: GRPCOutcome) {
+        guard records, let span else { return }
+        let hasFailed = outcome.code != .ok && Self.faults.contains(outcome.code)
+        span.end(after: outcome.duration, hasFailed: hasFailed) {
+            SpanFacts(
+                method, kind, error: hasFailed ? outcome.error?.description : nil,
+                [.init("rpc.system", "grpc"), .init("rpc.grpc.status_code", Int(outcome.code.rawValue))])
+        }
+    }
 }

@@ -12,7 +12,7 @@ final class Exchange {
     let forwarding: Forwarding
     let pool: UpstreamPool
     let usesHTTP2: Bool
-    /// The same for all attempts; nil when the request has a trace.
+    /// The same for all attempts; nil when the request's own trace context is passed on.
     let newTrace: NewTrace?
     /// Whether the deadline is the route's own; a client's short one says nothing about the instance.
     let deadlineIsOurs: Bool
@@ -40,7 +40,7 @@ final class Exchange {
         self.forwarding = forwarding
         self.pool = pool
         usesHTTP2 = pool.usesHTTP2(for: request)
-        newTrace = request.head.hasTraceparent ? nil : NewTrace(using: &worker.random)
+        newTrace = request.makeSpan()
         let limit = forwarding.timeout.map { TimeAmount($0) } ?? worker.timeouts.streamIdle
         let asked = request.head.timeoutMilliseconds.map { Int64($0) } ?? .max
         deadlineIsOurs = asked >= limit.nanoseconds / 1_000_000

@@ -11,7 +11,7 @@ struct ForwardedFacts {
     var instanceAuthority: String
     /// Milliseconds until the deadline.
     var timeLeft: Int64?
-    /// For a request that came without a valid trace context.
+    /// In place of the client's.
     var traceparent: NewTrace?
     var isTLS = false
     var isHTTP2 = false
@@ -41,8 +41,8 @@ extension RequestHead {
             writeHost(to: &out, bytes, facts)
             Field.writeKept(fields, of: bytes, to: &out) { kind in
                 switch kind {
-                case .plain, .contentLength, .idempotencyKey, .traceparent, .tracestate, .failedService, .date, .cors:
-                    true
+                case .plain, .contentLength, .idempotencyKey, .tracestate, .failedService, .date, .cors: true
+                case .traceparent: facts.traceparent == nil
                 case .host: authority == nil && host != nil
                 case .maxForwards: maxForwards == nil
                 case .forwarded, .forwardedHost, .forwardedProto: facts.trustsForwarded

@@ -80,6 +80,11 @@ public final class EmbeddedBroker: ReplayableBroker, Service {
     @discardableResult
     public func publish(_ messages: [Message], to topic: String, options: PublishOptions) async throws -> PublishReceipt
     {
+        try await messages.tracingPublish(to: topic) { try await send($0, to: topic, options) }
+    }
+
+    private func send(_ messages: [Message], to topic: String, _ options: PublishOptions) async throws -> PublishReceipt
+    {
         let leave = try await window.enter(bytes: MessageLimits.check(messages), options.whenBusy)
         return try await perform(finally: leave) {
             try $0.folder.topic(topic).publish(messages, options: options, at: $0.folder.now)

@@ -41,6 +41,11 @@ public struct RemoteBroker: ReplayableBroker, Service {
     @discardableResult
     public func publish(_ messages: [Message], to topic: String, options: PublishOptions) async throws -> PublishReceipt
     {
+        try await messages.tracingPublish(to: topic) { try await send($0, to: topic, options) }
+    }
+
+    private func send(_ messages: [Message], to topic: String, _ options: PublishOptions) async throws -> PublishReceipt
+    {
         let leave = try await window.enter(bytes: MessageLimits.check(messages), options.whenBusy)
         defer { leave() }
         return try await call(BrokerCalls.publish, .init(topic: topic, messages: messages.packed, options: options))

@@ -1,3 +1,4 @@
+import ApusObservability
 public import ApusSQL
 import Foundation
 
@@ -22,6 +23,7 @@ public enum Outbox {
     /// - Throws: `SQLError`; `MessagingError` for a message that no broker would take.
     public static func add(_ message: Message, to topic: String, in connection: any SQLConnection) throws {
         try MessageLimits.check(name: topic, of: "topic")
+        let message = message.carrying(TraceContext.active)
         let bytes = try MessageLimits.check([message])
         guard !message.id.isEmpty else { throw MessagingError(.invalid, "a message in the outbox needs an ID") }
         // Counted for each key, so that other keys' transactions do not conflict; the clock only makes the relay fair.

@@ -15,7 +15,7 @@ struct RecordBuffer {
     mutating func begin() {
         writer.clear(keepingUpTo: Self.maximumKeptBytes)
         payloadEnd = nil
-        for _ in 0..<LogRecord.headerBytes / 8 { writer.write(UInt64(0)) }
+        for _ in 0..<SegmentRecord.headerBytes / 8 { writer.write(UInt64(0)) }
     }
 
     /// Fills up to a multiple of `alignment`, with at least one byte. A second time changes nothing.
@@ -25,7 +25,7 @@ struct RecordBuffer {
         let end = payloadEnd ?? count
         payloadEnd = end
         while count == end || count % alignment != 0 { writer.write(UInt8.max) }
-        return end - LogRecord.headerBytes
+        return end - SegmentRecord.headerBytes
     }
 
     mutating func withUnsafeMutableBytes<Value>(_ body: (UnsafeMutableRawBufferPointer) -> Value) -> Value {

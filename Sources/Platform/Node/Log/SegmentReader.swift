@@ -45,10 +45,10 @@ struct SegmentReader {
 
     /// - Throws: `RaftLogError` `.corrupt`.
     mutating func next() throws -> Item {
-        guard offset + LogRecord.headerBytes <= bytes.count else { return .end(tornBytes: 0) }
+        guard offset + SegmentRecord.headerBytes <= bytes.count else { return .end(tornBytes: 0) }
         switch try bytes.withUnsafeBytes({ try look($0) }) {
         case .whole(let header):
-            let start = offset + LogRecord.headerBytes
+            let start = offset + SegmentRecord.headerBytes
             defer {
                 offset += header.recordBytes
                 nextSequence += 1
@@ -64,14 +64,14 @@ struct SegmentReader {
     }
 
     private enum Found {
-        case whole(LogRecord.Header)
+        case whole(SegmentRecord.Header)
         /// Nothing, or so many bytes of an unfinished write.
         case torn(Int)
     }
 
     private func look(_ all: UnsafeRawBufferPointer) throws -> Found {
         let rest = UnsafeRawBufferPointer(rebasing: all[offset...])
-        guard let header = LogRecord.header(of: rest, salt: header.salt, offset: offset) else {
+        guard let header = SegmentRecord.header(of: rest, salt: header.salt, offset: offset) else {
             try refuseIfFollowed(all)
             return .torn(try tornHeaderBytes(rest))
         }
@@ -79,9 +79,9 @@ struct SegmentReader {
             throw damage("found record \(header.sequence) instead of \(nextSequence)")
         }
         let record = UnsafeRawBufferPointer(rebasing: rest[..<header.recordBytes])
-        if LogRecord.isWhole(record, header) { return .whole(header) }
+        if SegmentRecord.isWhole(record, header) { return .whole(header) }
         try refuseIfFollowed(all)
-        guard LogRecord.isTorn(record, header, at: offset) else { throw damage("invalid record") }
+        guard SegmentRecord.isTorn(record, header, at: offset) else { throw damage("invalid record") }
         return .torn(header.recordBytes)
     }
 
@@ -91,19 +91,20 @@ struct SegmentReader {
             rebasing: rest[..<min(DiskSectors.end(after: offset) - offset, rest.count)])
         if DiskSectors.isZero(inSector) { return 0 }
         // A header ends in no zero: a write that ended before that wrote nothing behind it.
-        guard DiskSectors.isZero(UnsafeRawBufferPointer(rebasing: inSector[(LogRecord.headerBytes - 1)...])) else {
+        guard DiskSectors.isZero(UnsafeRawBufferPointer(rebasing: inSector[(SegmentRecord.headerBytes - 1)...])) else {
             throw damage("invalid record")
         }
-        return LogRecord.headerBytes
+        return SegmentRecord.headerBytes
     }
 
     /// A record is only begun when the one before it is on disk: with a good one behind it, a bad one is damage.
     private func refuseIfFollowed(_ all: UnsafeRawBufferPointer) throws {
         let starts = stride(
-            from: offset + LogRecord.alignment, through: all.count - LogRecord.headerBytes, by: LogRecord.alignment)
+            from: offset + SegmentRecord.alignment, through: all.count - SegmentRecord.headerBytes,
+            by: SegmentRecord.alignment)
         for start in starts {
             let rest = UnsafeRawBufferPointer(rebasing: all[start...])
-            guard let later = LogRecord.header(of: rest, salt: header.salt, offset: start) else { continue }
+            guard let later = SegmentRecord.header(of: rest, salt: header.salt, offset: start) else { continue }
             throw damage("invalid record, followed by record \(later.sequence) at byte \(start)")
         }
     }

@@ -74,13 +74,13 @@ struct SegmentWriter {
     mutating func append(
         _ record: inout RecordBuffer, after position: LogPosition, highestIndex: LogIndex
     ) throws(DiskError) {
-        let most = record.count + LogRecord.alignment
+        let most = record.count + SegmentRecord.alignment
         if current.offset + most > current.bytes { try rotate(forRecord: most, after: position) }
         if current.offset + most > current.zeroEnd {
             current.zeroEnd = try writeZeros(upTo: current.offset + most + Self.zeros.count)
             try current.file.sync()
         }
-        LogRecord.seal(&record, sequence: nextSequence, salt: current.salt, offset: current.offset)
+        SegmentRecord.seal(&record, sequence: nextSequence, salt: current.salt, offset: current.offset)
         let (file, offset) = (current.file, current.offset)
         try file.write(record.writer.bytes, at: offset)
         let end = offset + record.count

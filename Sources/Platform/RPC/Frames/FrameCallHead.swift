@@ -17,7 +17,7 @@ struct FrameCallHead: Equatable, Sendable {
         timeoutMilliseconds =
             Deadline.current.map { max(1, UInt32(clamping: $0.remaining(at: time.now()).nanoseconds / 1_000_000)) } ?? 0
         priority = .current
-        trace = TraceContext.current?.child()
+        trace = TraceContext.outgoing
     }
 
     init(reading bytes: inout ByteBuffer) throws(Problem) {

@@ -25,7 +25,7 @@ struct GRPCWireConnection: WireConnection {
         settings.backoff = ConnectionBackoff(
             initial: .milliseconds(50), maximum: .milliseconds(500), minimumConnectTimeout: .seconds(1))
         address = ServiceClient.authority(host, port)
-        client = try GRPCClient([.host(host, port: port)], settings: settings, interceptors: [GRPCTracing()])
+        client = try GRPCClient([.host(host, port: port)], settings: settings, interceptors: [GRPCTracing.carrying])
     }
 
     func call(_ method: RPCSignature, _ input: ByteBuffer) async throws -> any RPCPayload {

@@ -78,6 +78,15 @@ public final class SQLiteDatabase: SQLDatabase {
     public func transaction<T: Sendable>(
         _ body: @escaping @Sendable (any SQLConnection) throws -> T
     ) async throws -> T {
+        try await SQLSpan("transaction", on: "sqlite").around(body) { try await queueWrite($0) }
+    }
+
+    public func read<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
+        try await SQLSpan("read", on: "sqlite").around(body) { try await queueRead($0) }
+    }
+
+    private func queueWrite<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T
+    {
         try await Waiter<T>.wait { waiter in
             let value = Locked<T?>(nil)
             let write = SQLiteWrite(
@@ -98,7 +107,7 @@ public final class SQLiteDatabase: SQLDatabase {
         }
     }
 
-    public func read<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
+    private func queueRead<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
         try await Waiter<T>.wait { waiter in
             do throws(SQLError) {
                 // A cancelled call leaves the queue only when its turn comes, and counts until then.
@@ -120,8 +129,10 @@ public final class SQLiteDatabase: SQLDatabase {
 
     public func query(_ query: SQLQuery) async throws -> [SQLRow] {
         try Task.checkCancellation()
-        if let rows = shortReads?.rows(of: query, texts) { return rows }
-        return try await read { try $0.query(query) }
+        return try await SQLSpan("query", on: "sqlite").around(query) {
+            if let rows = shortReads?.rows(of: query, texts) { return rows }
+            return try await queueRead { try $0.query(query) }
+        }
     }
 
     /// Ends all use: waits for what runs, refuses what waits (`closed`), writes the log back into the file. Blocks.

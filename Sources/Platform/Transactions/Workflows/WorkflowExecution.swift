@@ -1,3 +1,4 @@
+import ApusObservability
 import ApusPrimitives
 import ApusResilience
 import ApusSQL
@@ -28,11 +29,21 @@ struct WorkflowExecution: Sendable {
     /// - Parameter claimed: no later than the claim was made.
     func run(_ definition: WorkflowDefinition, claimed: MonotonicTime) async {
         await withTaskGroup(of: Void.self) { group in
-            group.addTask { await advance(definition) }
+            group.addTask { await traced("workflow \(claim.workflow)") { await advance(definition) } }
             group.addTask { await keepClaim(since: claimed) }
             await group.next()
             group.cancelAll()
         }
+    }
+
+    /// Runs `body` as a span. Each pass over a run is a trace, which the run's id finds.
+    func traced<Value>(_ name: @autoclosure () -> String, _ body: () async throws -> Value) async rethrows -> Value {
+        guard TelemetryRecorder.isOn else { return try await body() }
+        return try await TraceContext.next().run(
+            body,
+            facts: {
+                SpanFacts(name(), .internal, [.init("workflow.name", claim.workflow), .init("workflow.id", claim.id)])
+            })
     }
 
     /// Tries again for as long as the claim is kept: `progress` may have the result of a step that would otherwise run again.

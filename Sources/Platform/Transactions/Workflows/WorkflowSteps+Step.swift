@@ -58,7 +58,9 @@ extension WorkflowSteps {
             }
             let value: Value
             do {
-                value = try await Deadline(after: timeout, from: start).run(on: worker.time) { try await body(context) }
+                value = try await execution.traced("step \(name)") {
+                    try await Deadline(after: timeout, from: start).run(on: worker.time) { try await body(context) }
+                }
             } catch let abort as WorkflowAbort {
                 report("aborted")
                 return append(

@@ -1,4 +1,5 @@
 import ApusControlPlane
+import ApusOTLP
 import ApusObservability
 import Foundation
 import Logging
@@ -35,6 +36,8 @@ enum ServerProcess {
                         service: Announcer(server: server, listened: options.listenClientURLs[0], logger: logger)),
                 ],
                 gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
+            configuration.services.insert(
+                contentsOf: TelemetryExporter.fromEnvironment().map { .init(service: $0) }, at: 0)
             if let dialects = options.dialects {
                 let service = MemberDialects(dialects: dialects, options: options, server: server, logger: logger)
                 configuration.services.append(

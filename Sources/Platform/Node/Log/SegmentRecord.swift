@@ -8,7 +8,7 @@ import ApusStorage
 /// so its header is never in two sectors. The header, little-endian: the length of the record (4 bytes), of the payload
 /// (4), how many sectors of it are zero as written (4), the checksum of payload and filling (4), the sequence number (8),
 /// the checksum of these 24 with the segment's salt and the offset (4), and a mark that ends in no zero (4).
-enum LogRecord {
+enum SegmentRecord {
     static let headerBytes = 32
     static let alignment = 32
     private static let mark: UInt32 = 0x5245_4331

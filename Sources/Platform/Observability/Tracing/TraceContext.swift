@@ -17,6 +17,15 @@ public struct TraceContext: Hashable, Sendable {
             self.low = low
         }
 
+        /// Reads 32 hexadecimal digits of either case.
+        public init?(_ text: String) {
+            let digits = Array(text.lowercased().utf8)
+            guard digits.count == 32, let high = Hex.value(digits[..<16]), let low = Hex.value(digits[16...]) else {
+                return nil
+            }
+            self.init(high: high, low: low)
+        }
+
         /// 32 lower-case hexadecimal digits.
         public var description: String { Hex.string(high) + Hex.string(low) }
     }
@@ -38,21 +47,23 @@ public struct TraceContext: Hashable, Sendable {
     public let spanID: SpanID
     /// The span that this one was made under; nil for the first of a trace and for one read from the wire.
     public let parentSpanID: SpanID?
-    /// The caller may have recorded this trace (flag 01): passed on as it came, and not set on a trace that begins here,
-    /// since nothing records its spans.
-    public let isSampled: Bool
+    /// The whole trace is recorded (flag 01): passed on as it came, and set on the `TraceSampling.share` of the traces that
+    /// begin here while telemetry is recorded.
+    public internal(set) var isSampled: Bool
     /// The caller says that the last seven bytes of the trace id are random (flag 02): passed on as it came. Not said of a
     /// trace that begins here: peers of level 1 expect a zero there.
     public let isRandom: Bool
     /// What other vendors asked to be passed on, already checked and bounded; nil for nothing.
     public let traceState: TraceState?
+    /// The service that works on the span, in a process that holds several.
+    package var origin: SharedOrigin?
 
-    /// The span that the current task works for. Child tasks inherit it.
+    /// The span that the current task works for. Child tasks inherit it. See also `active`.
     @TaskLocal public static var current: TraceContext?
 
-    init(
+    package init(
         traceID: TraceID, spanID: SpanID, parentSpanID: SpanID? = nil, isSampled: Bool, isRandom: Bool,
-        traceState: TraceState? = nil
+        traceState: TraceState? = nil, origin: SharedOrigin? = nil
     ) {
         self.traceID = traceID
         self.spanID = spanID
@@ -60,12 +71,15 @@ public struct TraceContext: Hashable, Sendable {
         self.isSampled = isSampled
         self.isRandom = isRandom
         self.traceState = traceState
+        self.origin = origin
     }
 
     /// The first span of a new trace.
     public static func root(using random: inout some RandomNumberGenerator) -> TraceContext {
         let traceID = TraceID(high: random.next(), low: random.next(upperBound: UInt64.max) + 1)!
-        return TraceContext(traceID: traceID, spanID: .random(using: &random), isSampled: false, isRandom: false)
+        return TraceContext(
+            traceID: traceID, spanID: .random(using: &random), isSampled: TelemetryRecorder.samples(traceID.low),
+            isRandom: false)
     }
 
     /// The first span of a new trace.
@@ -78,7 +92,7 @@ public struct TraceContext: Hashable, Sendable {
     public func child(using random: inout some RandomNumberGenerator) -> TraceContext {
         TraceContext(
             traceID: traceID, spanID: .random(using: &random), parentSpanID: spanID, isSampled: isSampled,
-            isRandom: isRandom, traceState: traceState)
+            isRandom: isRandom, traceState: traceState, origin: origin)
     }
 
     /// A new span under this one, in the same trace.

@@ -1,9 +1,9 @@
 /// Names, labels and numbers as the text format wants them (prometheus.io/docs/instrumenting/exposition_formats).
-enum MetricName {
+package enum MetricName {
     /// Longer label values are cut: a value is a key of memory, not a place for documents.
     static let maxValueScalars = 256
 
-    static func metric(_ label: String, kind: MetricKind) -> String {
+    package static func metric(_ label: String, kind: MetricKind) -> String {
         var name = sanitized(label, allowsColon: true)
         switch kind {
         case .counter: if !name.hasSuffix("_total") { name += "_total" }
@@ -20,10 +20,21 @@ enum MetricName {
         return name
     }
 
+    /// One character may be made of any number of scalars.
+    package static func value(_ value: String) -> String {
+        value.utf8.count <= maxValueScalars ? value : String(value.unicodeScalars.prefix(maxValueScalars))
+    }
+
+    /// The lines before the series of a metric. To OpenMetrics, `_total` is no part of a counter's name.
+    static func header(_ name: String, _ kind: MetricKind, help: String?, isOpenMetrics: Bool) -> String {
+        let name = isOpenMetrics && kind == .counter && name.hasSuffix("_total") ? name.dropLast(6) : name[...]
+        let line = help.map { "# HELP \(name) \(isOpenMetrics ? escapedValue($0) : escapedHelp($0))\n" } ?? ""
+        return line + "# TYPE \(name) \(kind.type)\n"
+    }
+
     static func escapedValue(_ value: String) -> String {
         var text = ""
-        // One character may be made of any number of scalars.
-        for scalar in value.unicodeScalars.prefix(maxValueScalars) {
+        for scalar in value.unicodeScalars {
             switch scalar {
             case "\\": text += "\\\\"
             case "\"": text += "\\\""

@@ -8,24 +8,39 @@ struct ProcessMetrics: Sendable {
         startTimeSeconds = Self.startTime()
     }
 
-    func write(to text: inout String) {
-        gauge(
-            "process_cpu_seconds_total", "counter", "User and system CPU time spent in seconds.", Self.cpuSeconds(),
-            &text)
-        gauge("process_max_fds", "gauge", "Maximum number of open file descriptors.", Self.maxOpenFiles(), &text)
-        gauge("process_open_fds", "gauge", "Number of open file descriptors.", Self.openFiles(), &text)
-        let memory = Self.memory()
-        gauge(
-            "process_resident_memory_bytes", "gauge", "Resident memory size in bytes.", memory?.resident, &text)
-        gauge(
-            "process_start_time_seconds", "gauge", "Start time of the process since the Unix epoch in seconds.",
-            startTimeSeconds, &text)
-        gauge("process_virtual_memory_bytes", "gauge", "Virtual memory size in bytes.", memory?.virtual, &text)
+    func write(isOpenMetrics: Bool, to text: inout String) {
+        for case (let name, let help, let value?) in readings() {
+            text += MetricName.header(name, Self.kind(of: name), help: help, isOpenMetrics: isOpenMetrics)
+            text += "\(name) \(MetricName.number(value))\n"
+        }
     }
 
-    private func gauge(_ name: String, _ type: String, _ help: String, _ value: Double?, _ text: inout String) {
-        guard let value else { return }
-        text += "# HELP \(name) \(help)\n# TYPE \(name) \(type)\n\(name) \(MetricName.number(value))\n"
+    func records(of origin: TelemetryOrigin, at now: Int64) -> [MetricRecord] {
+        readings().compactMap { name, help, value in
+            value.map {
+                MetricRecord(
+                    origin: origin, name: name, help: help,
+                    value: Self.kind(of: name) == .counter ? .counter($0) : .gauge($0),
+                    startUnixNanoseconds: Int64((startTimeSeconds ?? 0) * 1e9), unixNanoseconds: now)
+            }
+        }
+    }
+
+    private static func kind(of name: String) -> MetricKind { name.hasSuffix("_total") ? .counter : .gauge }
+
+    private func readings() -> [(name: String, help: String, value: Double?)] {
+        let memory = Self.memory()
+        return [
+            ("process_cpu_seconds_total", "User and system CPU time spent in seconds.", Self.cpuSeconds()),
+            ("process_max_fds", "Maximum number of open file descriptors.", Self.maxOpenFiles()),
+            ("process_open_fds", "Number of open file descriptors.", Self.openFiles()),
+            ("process_resident_memory_bytes", "Resident memory size in bytes.", memory?.resident),
+            (
+                "process_start_time_seconds", "Start time of the process since the Unix epoch in seconds.",
+                startTimeSeconds
+            ),
+            ("process_virtual_memory_bytes", "Virtual memory size in bytes.", memory?.virtual),
+        ]
     }
 
     static func cpuSeconds() -> Double? {

@@ -11,7 +11,10 @@ final class MetricSeries: Sendable {
     let kind: MetricKind
     let labels: MetricLabels
     let bounds: [Double]
+    let startUnixNanoseconds = Timestamp.unixNanoseconds
     private let state: Locked<Value>
+    /// The latest of each bucket.
+    private let examples = Locked<[Int: MetricRecord.Exemplar]>([:])
 
     init(kind: MetricKind, labels: MetricLabels, bounds: [Double]) {
         self.kind = kind
@@ -25,6 +28,8 @@ final class MetricSeries: Sendable {
     }
 
     var value: Value { state.withLock { $0 } }
+
+    var exemplars: [Int: MetricRecord.Exemplar] { examples.withLock { $0 } }
 
     private func add(_ amount: Double) {
         state.withLock { value in
@@ -46,6 +51,10 @@ final class MetricSeries: Sendable {
             buckets[bucket] += 1
             value = .histogram(buckets: buckets, sum: sum + amount)
         }
+        guard TelemetryRecorder.isOn, let span = TraceContext.current, span.isSampled else { return }
+        let exemplar = MetricRecord.Exemplar(
+            value: amount, unixNanoseconds: Timestamp.unixNanoseconds, traceID: span.traceID, spanID: span.spanID)
+        examples.withLock { $0[bucket] = exemplar }
     }
 }
 

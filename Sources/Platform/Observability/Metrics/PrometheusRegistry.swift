@@ -50,13 +50,34 @@ public final class PrometheusRegistry: Sendable {
     }
 
     /// All series, sorted by name and labels.
-    public func exposition() -> String {
+    public func exposition() -> String { text(isOpenMetrics: false) }
+
+    /// For a scraper that sent this `Accept` header: OpenMetrics 1.0, which has exemplars, if it asks for that and
+    /// spans are recorded.
+    public func exposition(accepting accept: String?) -> (contentType: String, text: String) {
+        let type = "application/openmetrics-text"
+        guard TelemetryRecorder.isOn, accept?.hasPrefix(type) == true else { return (Self.contentType, exposition()) }
+        return ("\(type); version=1.0.0; charset=utf-8", text(isOpenMetrics: true) + "# EOF\n")
+    }
+
+    /// All series as they are now.
+    public func records(of origin: TelemetryOrigin) -> [MetricRecord] {
+        let (families, help) = state.withLock { ($0.families, $0.help) }
+        let now = Timestamp.unixNanoseconds
+        let own = families.keys.sorted().flatMap {
+            families[$0]!.records(name: $0, help: help[$0] ?? PlatformMetrics.help[$0], of: origin, at: now)
+        }
+        return own + (process?.records(of: origin, at: now) ?? [])
+    }
+
+    private func text(isOpenMetrics: Bool) -> String {
         let (families, help) = state.withLock { ($0.families, $0.help) }
         var text = ""
         for name in families.keys.sorted() {
-            families[name]!.write(name: name, help: help[name], to: &text)
+            families[name]!.write(
+                name: name, help: help[name] ?? PlatformMetrics.help[name], isOpenMetrics: isOpenMetrics, to: &text)
         }
-        process?.write(to: &text)
+        process?.write(isOpenMetrics: isOpenMetrics, to: &text)
         return text
     }
 

@@ -1,0 +1,33 @@
+import ApusCoordination
+import ApusHTTP
+import ApusObservability
+import ApusTraffic
+import NIOCore
+
+extension Request {
+    /// Nil when the client's trace context is passed on as it is.
+    func makeSpan() -> NewTrace? {
+        guard head.hasTraceparent else { return NewTrace(using: &worker.random) }
+        guard TelemetryRecorder.isOn else { return nil }
+        let caller = header(TraceContext.parentHeader).flatMap { TraceContext(traceparent: $0) }
+        return NewTrace(under: caller, using: &worker.random)
+    }
+
+    /// - Returns: its span, if that is kept.
+    func endSpan(took: TimeAmount) -> TraceContext? {
+        guard TelemetryRecorder.isOn, let forwarding, var span = (exchange?.newTrace ?? makeSpan())?.context,
+            // A stream is not slow for being long.
+            !isStream || span.isSampled || status >= 500
+        else { return nil }
+        span.origin = worker.core.origin
+        let isKept = span.end(after: .nanoseconds(took.nanoseconds), hasFailed: status >= 500) {
+            let head = received ?? head
+            var facts = SpanFacts.request(method, route: forwarding.label, path: head.text(head.path), status: status)
+            if let service = forwarding.pool?.plan.name { facts.attributes.append(.init("peer.service", service)) }
+            if let id = exchange?.endpoint?.instance.id { facts.attributes.append(.init("peer.instance", id)) }
+            facts.attributes.append(.init("apus.attempts", exchange?.state.attempts ?? 0))
+            return facts
+        }
+        return isKept ? span : nil
+    }
+}

@@ -1,0 +1,51 @@
+import ApusObservability
+
+extension Message {
+    /// With the header `traceparent`, if `span` is sampled, the message has none, and there is room.
+    func carrying(_ span: TraceContext?) -> Message {
+        guard TelemetryRecorder.isOn, let span, span.isSampled, headers[TraceContext.parentHeader] == nil,
+            headerBytes + Self.traceBytes <= MessageLimits.maxHeaderBytes
+        else { return self }
+        var message = self
+        message.headers[TraceContext.parentHeader] = span.traceparent
+        return message
+    }
+
+    fileprivate static let traceBytes = 128
+}
+
+extension [Message] {
+    /// Runs an engine's `publish` as a span, which the messages carry to their consumers.
+    package func tracingPublish(
+        to topic: String, _ publish: ([Message]) async throws -> PublishReceipt
+    ) async throws -> PublishReceipt {
+        guard TelemetryRecorder.isOn, let span = TraceContext.active?.child() else { return try await publish(self) }
+        let fits = span.isSampled && reduce(0) { $0 + $1.byteCount + Message.traceBytes } <= MessageLimits.maxBatchBytes
+        return try await span.run {
+            try await publish(fits ? map { $0.carrying(span) } : self)
+        } facts: {
+            SpanFacts(
+                "send \(topic)", .producer,
+                [.init("messaging.destination.name", topic), .init("messaging.batch.message_count", count)])
+        }
+    }
+}
+
+extension Delivery {
+    /// Runs a handler as a span of the message's trace, or of a new one.
+    func tracing<Value>(by group: ConsumerGroup, _ handle: () async throws -> Value, failure: (Value) -> String?)
+        async rethrows -> Value
+    {
+        guard TelemetryRecorder.isOn else { return try await handle() }
+        let span = TraceContext.received(traceparent: message.headers[TraceContext.parentHeader].map { [$0] } ?? [])
+        return try await span.run(handle, failure: failure) {
+            SpanFacts(
+                "process \(group.topic)", .consumer,
+                [
+                    .init("messaging.destination.name", group.topic),
+                    .init("messaging.consumer.group.name", group.name),
+                    .init("messaging.message.id", message.id), .init("apus.attempt", attempt),
+                ])
+        }
+    }
+}

@@ -1,0 +1,156 @@
+import ApusGRPC
+import ApusObservability
+import ApusPrimitives
+import ApusResilience
+import AsyncHTTPClient
+import Foundation
+import NIOCore
+import NIOHTTP1
+import NIOPosix
+import NIOSSL
+import SwiftProtobuf
+
+/// The server of a URL.
+struct OTLPAddress {
+    let host: String
+    let port: Int
+    let usesTLS: Bool
+
+    init?(_ text: String) {
+        guard let url = URL(string: text), let scheme = url.scheme?.lowercased(), ["http", "https"].contains(scheme),
+            let host = url.host, !host.isEmpty, (1...65_535).contains(url.port ?? 1)
+        else { return nil }
+        usesTLS = scheme == "https"
+        (self.host, port) = (host, url.port ?? (usesTLS ? 443 : 80))
+    }
+}
+
+/// Sends one signal to one collector.
+struct OTLPClient: Sendable {
+    /// How an attempt ended.
+    enum Answer {
+        /// - Parameter rejected: records of the batch that the collector did not keep.
+        case taken(rejected: Int, why: String)
+        case tryAgain(after: Duration?, why: String)
+        case refused(why: String)
+    }
+
+    private enum Transport {
+        case http(HTTPClient)
+        case grpc(GRPCClient)
+    }
+
+    private static let maxAnswerBytes = 64 << 10
+    private static let passingCodes: Set<GRPCCode> = [
+        .cancelled, .deadlineExceeded, .aborted, .outOfRange, .unavailable, .dataLoss,
+    ]
+
+    private let signal: OTLPSignal
+    private let destination: TelemetrySettings.Destination
+    private let transport: Transport
+
+    /// - Throws: when the URL or a file of TLS is invalid.
+    init(_ signal: OTLPSignal, to destination: TelemetrySettings.Destination) throws {
+        guard let address = OTLPAddress(destination.url) else {
+            throw OTLPError("the endpoint is no http or https URL")
+        }
+        (self.signal, self.destination) = (signal, destination)
+        var tls = TLSConfiguration.makeClientConfiguration()
+        if let file = destination.authorityFile {
+            tls.trustRoots = .certificates(try NIOSSLCertificate.fromPEMFile(file))
+        }
+        if let file = destination.certificateFile {
+            tls.certificateChain = try NIOSSLCertificate.fromPEMFile(file).map { .certificate($0) }
+        }
+        if let file = destination.keyFile {
+            tls.privateKey = .privateKey(try NIOSSLPrivateKey(file: file, format: .pem))
+        }
+        if destination.usesGRPC {
+            var settings = GRPCClientSettings()
+            (settings.tls, settings.drainTimeout) = (address.usesTLS ? tls : nil, .zero)
+            settings.backoff = ConnectionBackoff(maximum: .seconds(5))
+            transport = .grpc(try GRPCClient([.host(address.host, port: address.port)], settings: settings))
+        } else {
+            var configuration = HTTPClient.Configuration(tlsConfiguration: tls, redirectConfiguration: .disallow)
+            configuration.connectionPool.retryConnectionEstablishment = false
+            configuration.connectionPool.idleTimeout = .seconds(20)
+            // Its spans would be the next batch.
+            configuration.tracing.tracer = nil
+            transport = .http(HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration))
+        }
+    }
+
+    func close() async {
+        switch transport {
+        case .http(let client): try? await client.shutdown()
+        case .grpc(let client): await client.stop()
+        }
+    }
+
+    func send(_ body: [UInt8]) async -> Answer {
+        do {
+            return try await Deadline(after: destination.timeout, from: TimeSource.continuous.now()).run {
+                switch transport {
+                case .http(let client): try await post(ByteBuffer(bytes: body), by: client)
+                case .grpc(let client): try await call(ByteBuffer(bytes: body), by: client)
+                }
+            }
+        } catch let error as GRPCError {
+            let delay = Self.delay(in: error)
+            let passes = Self.passingCodes.contains(error.code) || error.code == .resourceExhausted && delay != nil
+            return passes ? .tryAgain(after: delay, why: "\(error)") : .refused(why: "\(error)")
+        } catch {
+            return .tryAgain(after: nil, why: "\(error)")
+        }
+    }
+
+    private func post(_ body: ByteBuffer, by client: HTTPClient) async throws -> Answer {
+        var request = HTTPClientRequest(url: destination.url)
+        request.method = .POST
+        request.headers = ["content-type": "application/x-protobuf", "user-agent": "apus/\(ApusVersion.number)"]
+        for (name, value) in destination.headers { request.headers.replaceOrAdd(name: name, value: value) }
+        if destination.compresses { request.headers.add(name: "content-encoding", value: "gzip") }
+        request.body = .bytes(destination.compresses ? try Gzip.compress(body) : body)
+        let response = try await client.execute(request, deadline: .distantFuture)
+        let answer = try? await response.body.collect(upTo: Self.maxAnswerBytes)
+        switch response.status.code {
+        case 200..<300: return Self.taken(answer)
+        case 429, 502, 503, 504:
+            return .tryAgain(
+                after: response.headers.first(name: "retry-after").flatMap(Self.delay),
+                why: "status \(response.status.code)")
+        default: return .refused(why: "status \(response.status.code)")
+        }
+    }
+
+    private func call(_ body: ByteBuffer, by client: GRPCClient) async throws -> Answer {
+        var options = GRPCCallOptions(compression: destination.compresses ? .gzip : .identity)
+        for (name, value) in destination.headers { options.metadata.add(value, for: name) }
+        return Self.taken(try await client.unary(raw: "\(signal.grpcService)/Export", body, options: options))
+    }
+
+    private static func taken(_ answer: ByteBuffer?) -> Answer {
+        let partial = try? OTLPMessage.protobuf(Array(buffer: answer ?? ByteBuffer())[...]).message(
+            (1, "partialSuccess"))
+        return .taken(
+            rejected: Int(clamping: (try? partial?.integer((1, "rejected"))) ?? 0),
+            why: (try? partial?.string((2, "errorMessage"))) ?? "")
+    }
+
+    /// `Retry-After`: seconds, or a date.
+    private static func delay(_ text: String) -> Duration? {
+        let now = HTTPDate.now.unixSeconds
+        return (UInt32(text).map(Int64.init) ?? HTTPDate(text, now: now).map { $0.unixSeconds - now }).map {
+            .seconds($0)
+        }
+    }
+
+    /// That of a `google.rpc.RetryInfo`.
+    private static func delay(in error: GRPCError) -> Duration? {
+        guard let info = error.details.first(where: { $0.typeURL.hasSuffix("/google.rpc.RetryInfo") }),
+            let delay = try? OTLPMessage.protobuf(Array(info.value)[...]).message((1, "retryDelay"))
+        else { return error.retryPushback }
+        return .seconds(UInt32(clamping: (try? delay.integer((1, "seconds"))) ?? 0))
+            + .nanoseconds(UInt32(clamping: (try? delay.integer((2, "nanos"))) ?? 0))
+    }
+}

@@ -1,0 +1,98 @@
+import ApusGRPC
+import ApusObservability
+import ApusPrimitives
+import ApusResilience
+import CoreMetrics
+import Logging
+
+/// Brings the batches of one signal to their collector, one at a time, and counts what does not arrive.
+struct SignalSender: Sendable {
+    /// A collector may ask for no longer a pause.
+    private static let longestPause = Duration.seconds(300)
+    private static let backoff = ConnectionBackoff(initial: .milliseconds(250), multiplier: 2, maximum: .seconds(5))
+
+    let signal: OTLPSignal
+    let settings: TelemetrySettings
+    let logger: Logger
+    let time: TimeSource
+    let source: SignalSource
+    /// One attempt.
+    let send: @Sendable (TelemetryBatch) async -> OTLPClient.Answer
+
+    /// Taken from the source, and not settled yet.
+    let held = Locked<[TelemetryBatch]>([])
+    /// What the log was last told, so that an outage is one line.
+    let trouble = Locked<String?>(nil)
+
+    /// Sends what the source gives next, as often as it takes.
+    ///
+    /// - Throws: `CancellationError`; `flush` then has the rest.
+    func sendAll() async throws {
+        let batches = source.take()
+        held.withLock { $0 = batches }
+        for batch in batches { try await deliver(batch) }
+        count(dropped: source.takeDropped(), because: "queue_full")
+    }
+
+    /// One attempt for each batch that is left, until one fails.
+    func flush() async {
+        var batches = signal == .metrics ? source.take() : held.withLock { $0 } + source.take()
+        while !batches.isEmpty {
+            let batch = batches.removeFirst()
+            let answer = await send(batch)
+            settle(batch, answer)
+            if case .tryAgain = answer { return }
+            if batches.isEmpty, signal != .metrics { batches = source.take() }
+        }
+    }
+
+    private func deliver(_ batch: TelemetryBatch) async throws {
+        // The next reading of the metrics says all that this one does.
+        let end =
+            time.now() + (signal == .metrics ? min(settings.retryFor, settings.metricInterval) : settings.retryFor)
+        var random = SystemRandomNumberGenerator()
+        for failures in 1... {
+            let answer = await send(batch)
+            guard case .tryAgain(let asked, let why) = answer else { return settle(batch, answer) }
+            try Task.checkCancellation()
+            report("the collector is unavailable", why)
+            count(dropped: source.takeDropped(), because: "queue_full")
+            let pause = max(
+                Self.backoff.delay(afterFailures: failures, using: &random), min(asked ?? .zero, Self.longestPause))
+            let givesUp = time.now() + pause > end
+            if givesUp { settle(batch, answer) }
+            try await time.sleep(for: pause)
+            if givesUp { return }
+        }
+    }
+
+    private func count(dropped: Int, because reason: String) {
+        guard dropped > 0 else { return }
+        Counter(label: "apus_telemetry_dropped_total", dimensions: [("signal", signal.rawValue), ("reason", reason)])
+            .increment(by: dropped)
+    }
+
+    private func settle(_ batch: TelemetryBatch, _ answer: OTLPClient.Answer) {
+        held.withLock { $0 = Array($0.dropFirst()) }
+        switch answer {
+        case .taken(let rejected, let why):
+            let rejected = min(rejected, batch.count)
+            Counter(label: "apus_telemetry_sent_total", dimensions: [("signal", signal.rawValue)])
+                .increment(by: batch.count - rejected)
+            count(dropped: rejected, because: "rejected")
+            if rejected > 0 { return report("the collector rejects some records", why) }
+            if trouble.withLock({ exchange(&$0, with: nil) }) != nil {
+                logger.notice("the collector takes telemetry again", metadata: ["signal": "\(signal)"])
+            }
+        case .tryAgain: count(dropped: batch.count, because: "unavailable")
+        case .refused(let why):
+            count(dropped: batch.count, because: "rejected")
+            report("the collector refuses telemetry", why)
+        }
+    }
+
+    private func report(_ message: String, _ why: String) {
+        guard trouble.withLock({ exchange(&$0, with: message) }) != message else { return }
+        logger.warning("\(message)", metadata: ["signal": "\(signal)", "reason": "\(why)"])
+    }
+}

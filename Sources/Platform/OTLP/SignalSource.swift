@@ -1,0 +1,43 @@
+import ApusObservability
+
+/// What the process has to say of one signal, in batches.
+struct SignalSource: Sendable {
+    /// gRPC servers take 4 MiB.
+    private static let batchBytes = 1 << 20
+    private static let seriesInBatch = 1024
+
+    let signal: OTLPSignal
+    let queue: TelemetryQueue
+
+    var hasFullBatch: Bool {
+        switch signal {
+        case .traces: queue.spans?.bytes ?? 0 >= Self.batchBytes
+        case .logs: queue.logs?.bytes ?? 0 >= Self.batchBytes
+        case .metrics: false
+        }
+    }
+
+    /// The oldest spans or log lines, or all metrics as they are now.
+    func take() -> [TelemetryBatch] {
+        switch signal {
+        case .traces:
+            return [TelemetryBatch(spans: queue.spans?.take(bytes: Self.batchBytes) ?? [])].filter { $0.count > 0 }
+        case .logs:
+            return [TelemetryBatch(logs: queue.logs?.take(bytes: Self.batchBytes) ?? [])].filter { $0.count > 0 }
+        case .metrics:
+            let all = ApusObservability.current?.records(of: TelemetryRecorder.origin) ?? []
+            return stride(from: 0, to: all.count, by: Self.seriesInBatch).map {
+                TelemetryBatch(metrics: Array(all[$0...].prefix(Self.seriesInBatch)))
+            }
+        }
+    }
+
+    /// How many found the queue full since the last call.
+    func takeDropped() -> Int {
+        switch signal {
+        case .traces: queue.spans?.takeDropped() ?? 0
+        case .logs: queue.logs?.takeDropped() ?? 0
+        case .metrics: 0
+        }
+    }
+}

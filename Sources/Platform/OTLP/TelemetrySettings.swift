@@ -1,0 +1,54 @@
+public import ApusObservability
+
+/// What a `TelemetryExporter` sends, where to, and how often.
+public struct TelemetrySettings: Sendable {
+    /// Where one signal goes.
+    public struct Destination: Hashable, Sendable {
+        /// For HTTP the whole URL, such as `http://127.0.0.1:4318/v1/traces`; for gRPC `http://host:port`. `https` uses TLS.
+        public var url: String
+        public var usesGRPC: Bool
+        /// Names in lower case.
+        public var headers: [String: String] = [:]
+        public var compresses = false
+        /// Of one attempt.
+        public var timeout = Duration.seconds(10)
+        /// PEM files: whom to trust in place of the system's authorities, and the client's own certificate and key.
+        public var authorityFile, certificateFile, keyFile: String?
+
+        public init(url: String, usesGRPC: Bool = false) {
+            (self.url, self.usesGRPC) = (url, usesGRPC)
+        }
+    }
+
+    /// A signal without one is not sent, but to a sink.
+    public var destinations: [OTLPSignal: Destination] = [:]
+    public var sampling = TraceSampling()
+    /// How long spans and log lines wait for more.
+    public var batchInterval = Duration.seconds(1)
+    public var metricInterval = Duration.seconds(5)
+    /// Of the spans that wait, and again of the log lines; more are dropped.
+    public var maxQueueBytes = 16 << 20
+    /// How long a batch is tried again before it is dropped.
+    public var retryFor = Duration.seconds(60)
+    /// How long a graceful shutdown waits for the collector.
+    public var flushTimeout = Duration.seconds(2)
+    /// Replace what `ApusObservability.bootstrap` was told.
+    public var service, instance: String?
+    /// Said of the process, besides its service and instance.
+    public var resource: [TelemetryAttribute] = []
+    /// Values of the environment that were invalid, and left at their defaults; the exporter logs them.
+    public internal(set) var complaints: [String] = []
+
+    public init() {}
+
+    /// All three signals to one collector: `http://127.0.0.1:4318`, or with gRPC `http://127.0.0.1:4317`.
+    public init(endpoint: String, usesGRPC: Bool = false) {
+        for signal in OTLPSignal.allCases {
+            destinations[signal] = Destination(url: Self.url(endpoint, signal, usesGRPC), usesGRPC: usesGRPC)
+        }
+    }
+
+    static func url(_ endpoint: String, _ signal: OTLPSignal, _ usesGRPC: Bool) -> String {
+        usesGRPC ? endpoint : (endpoint.hasSuffix("/") ? String(endpoint.dropLast()) : endpoint) + signal.path
+    }
+}

@@ -1,0 +1,153 @@
+import ApusPrimitives
+import ApusRPC
+
+/// A message of OTLP in either encoding. A field is asked for by its number and its name in JSON; an absent one is nil or empty.
+enum OTLPMessage {
+    typealias Field = (number: Int, name: String)
+
+    case protobuf(ArraySlice<UInt8>)
+    case json([String: JSONValue])
+
+    private enum Value {
+        case bits(UInt64)
+        case block(ArraySlice<UInt8>)
+        case json(JSONValue)
+    }
+
+    init(_ bytes: [UInt8], _ encoding: OTLPEncoding) throws {
+        guard encoding == .json else {
+            self = .protobuf(bytes[...])
+            return
+        }
+        do {
+            self = .json(try JSONCoding.decode([String: JSONValue].self, from: bytes))
+        } catch let problem as Problem {
+            throw OTLPError(problem.detail ?? "the body is not a JSON object")
+        }
+    }
+
+    func each(_ field: Field, _ body: (OTLPMessage) throws -> Void) throws {
+        try values(field) { value in
+            switch value {
+            case .block(let bytes): try body(.protobuf(bytes))
+            case .json(.object(let members)): try body(.json(members))
+            default: throw Self.wrong(field, "a message")
+            }
+        }
+    }
+
+    func message(_ field: Field) throws -> OTLPMessage? {
+        var last: OTLPMessage?
+        try each(field) { last = $0 }
+        return last
+    }
+
+    func string(_ field: Field) throws -> String? {
+        switch try last(field) {
+        case nil: nil
+        case .block(let bytes): String(decoding: bytes, as: UTF8.self)
+        case .json(.string(let text)): text
+        default: throw Self.wrong(field, "a string")
+        }
+    }
+
+    /// Also an enum or a truth value; a negative number as its two's complement.
+    func integer(_ field: Field) throws -> UInt64? { try last(field).map { try Self.integer($0, field) } }
+
+    func double(_ field: Field) throws -> Double? { try last(field).map { try Self.double($0, field) } }
+
+    /// Nanoseconds; 0 when absent.
+    func time(_ field: Field) throws -> Int64 { Int64(clamping: try integer(field) ?? 0) }
+
+    func integers(_ field: Field) throws -> [UInt64] { try fixedValues(field).map { try Self.integer($0, field) } }
+
+    func doubles(_ field: Field) throws -> [Double] { try fixedValues(field).map { try Self.double($0, field) } }
+
+    /// The `count` halves of an id, which JSON has as hexadecimal digits; nil for any other length.
+    func id(_ field: Field, halves count: Int) throws -> [UInt64]? {
+        switch try last(field) {
+        case .block(let bytes) where bytes.count == 8 * count:
+            var reader = ByteReader(bytes)
+            return try (0..<count).map { _ in try reader.read(UInt64.self).byteSwapped }
+        case .json(.string(let text)) where text.utf8.count == 16 * count:
+            let halves = (0..<count).compactMap { UInt64(text.dropFirst(16 * $0).prefix(16), radix: 16) }
+            return halves.count == count ? halves : nil
+        default: return nil
+        }
+    }
+
+    private func last(_ field: Field) throws -> Value? {
+        var last: Value?
+        try values(field) { last = $0 }
+        return last
+    }
+
+    private func fixedValues(_ field: Field) throws -> [Value] {
+        var all: [Value] = []
+        try values(field) { value in
+            guard case .block(let bytes) = value else { return all.append(value) }
+            guard bytes.count.isMultiple(of: 8) else { throw Self.wrong(field, "a list of 64-bit numbers") }
+            var reader = ByteReader(bytes)
+            while reader.remaining > 0 { all.append(.bits(try reader.read())) }
+        }
+        return all
+    }
+
+    private func values(_ field: Field, _ body: (Value) throws -> Void) throws {
+        switch self {
+        case .json(let members):
+            switch members[field.name] {
+            case nil, .null?: break
+            case .array(let elements)?: for element in elements { try body(.json(element)) }
+            case let value?: try body(.json(value))
+            }
+        case .protobuf(let bytes):
+            var reader = ByteReader(bytes)
+            while reader.remaining > 0 {
+                guard let (number, value) = try? Self.next(&reader) else {
+                    throw OTLPError("the body is not protobuf, or it is cut off")
+                }
+                if number == field.number { try body(value) }
+            }
+        }
+    }
+
+    private static func next(_ reader: inout ByteReader) throws -> (UInt64, Value)? {
+        let tag = try reader.readVariable(UInt64.self)
+        guard tag >> 3 > 0 else { return nil }
+        switch tag & 7 {
+        case 0: return (tag >> 3, .bits(try reader.readVariable(UInt64.self)))
+        case 1: return (tag >> 3, .bits(try reader.read()))
+        case 2: return (tag >> 3, .block(try reader.read(raw: Int(clamping: try reader.readVariable(UInt64.self)))))
+        case 5: return (tag >> 3, .bits(UInt64(try reader.read(UInt32.self))))
+        default: return nil
+        }
+    }
+
+    private static func integer(_ value: Value, _ field: Field) throws -> UInt64 {
+        switch value {
+        case .bits(let bits): return bits
+        case .json(.integer(let number)): return UInt64(bitPattern: number)
+        case .json(.bool(let truth)): return truth ? 1 : 0
+        case .json(.string(let text)):
+            if let number = UInt64(text) ?? Int64(text).map(UInt64.init(bitPattern:)) { return number }
+        default: break
+        }
+        throw wrong(field, "a whole number")
+    }
+
+    private static func double(_ value: Value, _ field: Field) throws -> Double {
+        switch value {
+        case .bits(let bits): return Double(bitPattern: bits)
+        case .json(.integer(let number)): return Double(number)
+        case .json(.number(let number)): return number
+        case .json(.string(let text)): if let number = Double(text) { return number }
+        default: break
+        }
+        throw wrong(field, "a number")
+    }
+
+    private static func wrong(_ field: Field, _ expected: String) -> OTLPError {
+        OTLPError("\(field.name) must be \(expected)")
+    }
+}

@@ -1,0 +1,162 @@
+public import ApusObservability
+import Logging
+
+// The field numbers are those of opentelemetry-proto 1.x: trace.proto, logs.proto, metrics.proto.
+extension TelemetryBatch {
+    /// Marks a span that was kept without its trace.
+    static let sampledKey = "apus.sampled"
+
+    /// The body of an OTLP request with the records of one signal, as protobuf.
+    ///
+    /// - Parameter resource: said of every origin, besides its service and instance.
+    public func otlp(_ signal: OTLPSignal, resource: [TelemetryAttribute] = []) -> [UInt8] {
+        var out = OTLPWriter()
+        func write<Record>(
+            _ records: [Record], by origin: (Record) -> TelemetryOrigin, _ scopes: ([Record], inout OTLPWriter) -> Void
+        ) {
+            for group in records.grouped(by: origin) {
+                let origin = origin(group[0])
+                out.message(1) { out in
+                    out.message(1) { out in
+                        out.attribute(1, "service.name", .string(origin.service))
+                        if !origin.instance.isEmpty {
+                            out.attribute(1, "service.instance.id", .string(origin.instance))
+                        }
+                        out.attributes(1, resource)
+                    }
+                    scopes(group, &out)
+                }
+            }
+        }
+        switch signal {
+        case .traces:
+            write(spans, by: \.origin) { spans, out in out.scope("apus", spans) { $0.write($1) } }
+        case .metrics:
+            write(metrics, by: \.origin) { series, out in out.scope("apus", series.grouped(by: \.name)) { $0.write($1) }
+            }
+        case .logs:
+            write(logs, by: \.origin) { lines, out in
+                for lines in lines.grouped(by: \.logger) { out.scope(lines[0].logger, lines) { $0.write($1) } }
+            }
+        }
+        return out.bytes
+    }
+}
+
+extension OTLPWriter {
+    fileprivate mutating func scope<Record>(
+        _ name: String, _ records: [Record], _ write: (inout OTLPWriter, Record) -> Void
+    ) {
+        message(2) { out in
+            out.message(1) { $0.string(1, name) }
+            for record in records { out.message(2) { write(&$0, record) } }
+        }
+    }
+
+    fileprivate mutating func write(_ span: SpanRecord) {
+        id(1, span.traceID)
+        id(2, span.spanID)
+        id(4, span.parentSpanID)
+        string(5, span.name)
+        varint(6, UInt64(span.kind.rawValue))
+        time(7, span.startUnixNanoseconds)
+        time(8, span.startUnixNanoseconds &+ span.durationNanoseconds)
+        attributes(9, span.attributes)
+        if !span.isSampled { attribute(9, TelemetryBatch.sampledKey, .bool(false)) }
+        for event in span.events {
+            message(11) { out in
+                out.time(1, event.unixNanoseconds)
+                out.string(2, event.name)
+                out.attributes(3, event.attributes)
+            }
+        }
+        guard let error = span.error else { return }
+        message(15) { status in
+            status.string(2, error)
+            status.varint(3, 2)
+        }
+    }
+
+    fileprivate mutating func write(_ line: LogRecord) {
+        time(1, line.unixNanoseconds)
+        varint(2, line.level.severity)
+        string(3, line.level.rawValue)
+        message(5) { $0.string(1, line.message) }
+        attributes(6, line.attributes)
+        id(9, line.traceID)
+        id(10, line.spanID)
+    }
+
+    /// The series of one metric; all are cumulative.
+    fileprivate mutating func write(_ series: [MetricRecord]) {
+        string(1, series[0].name)
+        string(2, series[0].help)
+        let kind =
+            switch series[0].value {
+            case .gauge: 5
+            case .counter: 7
+            case .histogram: 9
+            }
+        message(kind) { out in
+            for one in series { out.message(1) { $0.write(point: one) } }
+            if kind != 5 { out.varint(2, 2) }
+            if kind == 7 { out.varint(3, 1) }
+        }
+    }
+
+    private mutating func write(point: MetricRecord) {
+        time(2, point.startUnixNanoseconds)
+        time(3, point.unixNanoseconds)
+        switch point.value {
+        case .counter(let value), .gauge(let value):
+            fixed(4, value.bitPattern)
+            for label in point.labels { attribute(7, label.name, .string(label.value)) }
+        case .histogram(let bounds, let counts, let sum):
+            fixed(4, counts.reduce(0, &+))
+            fixed(5, sum.bitPattern)
+            packed(6, counts)
+            packed(7, bounds.map(\.bitPattern))
+            for exemplar in point.exemplars {
+                message(8) { out in
+                    out.time(2, exemplar.unixNanoseconds)
+                    out.fixed(3, exemplar.value.bitPattern)
+                    out.id(4, exemplar.spanID)
+                    out.id(5, exemplar.traceID)
+                }
+            }
+            for label in point.labels { attribute(9, label.name, .string(label.value)) }
+        }
+    }
+}
+
+extension Logger.Level {
+    /// OTLP's `SeverityNumber`.
+    var severity: UInt64 {
+        switch self {
+        case .trace: 1
+        case .debug: 5
+        case .info: 9
+        case .notice: 10
+        case .warning: 13
+        case .error: 17
+        case .critical: 21
+        }
+    }
+}
+
+extension Array {
+    /// In the order in which the keys first occur.
+    fileprivate func grouped<Key: Hashable>(by key: (Element) -> Key) -> [[Element]] {
+        var (groups, places) = ([[Element]](), [Key: Int]())
+        for element in self {
+            let key = key(element)
+            if let place = places[key] {
+                groups[place].append(element)
+            } else {
+                places[key] = groups.count
+                groups.append([element])
+            }
+        }
+        return groups
+    }
+}

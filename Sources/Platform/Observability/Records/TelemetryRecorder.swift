@@ -1,0 +1,67 @@
+import ApusPrimitives
+import Foundation
+import Synchronization
+
+/// Where the spans and log lines of the process go: into each queue that is open. While none is, nothing is recorded.
+package enum TelemetryRecorder {
+    private static let queues = Locked<[TelemetryQueue]>([])
+    private static let processOrigin = Locked(TelemetryOrigin(service: ProcessInfo.processInfo.processName))
+    /// Of 56 bits of a trace's id, so many values are sampled; -1 while no queue is open.
+    private static let sampledBelow = Atomic<Int64>(-1)
+    private static let slowNanoseconds = Atomic<Int64>(.max)
+    private static let randomBits = 56
+
+    package static var isOn: Bool { sampledBelow.load(ordering: .relaxed) >= 0 }
+
+    /// Of whatever does not say which service it belongs to.
+    package static var origin: TelemetryOrigin {
+        get { processOrigin.withLock { $0 } }
+        set { processOrigin.withLock { $0 = newValue } }
+    }
+
+    package static func open(_ queue: TelemetryQueue) {
+        ApusTracer.bootstrapUnlessTaken()
+        change { $0.append(queue) }
+    }
+
+    package static func close(_ queue: TelemetryQueue) {
+        change { $0.removeAll { $0 === queue } }
+    }
+
+    /// Whether a trace that begins here is recorded, by the lower half of its id.
+    package static func samples(_ low: UInt64) -> Bool {
+        Int64(low & (1 << randomBits - 1)) < sampledBelow.load(ordering: .relaxed)
+    }
+
+    package static func keeps(isSampled: Bool, hasFailed: Bool, after duration: Duration) -> Bool {
+        isOn && (isSampled || hasFailed || duration.nanoseconds >= slowNanoseconds.load(ordering: .relaxed))
+    }
+
+    /// - Returns: whether a queue took it.
+    static func add(_ span: () -> SpanRecord) -> Bool { add(span, to: \.spans) }
+
+    static func add(line: () -> LogRecord) { _ = add(line, to: \.logs) }
+
+    private static func add<Record>(_ make: () -> Record, to lane: (TelemetryQueue) -> TelemetryLane<Record>?) -> Bool {
+        var (record, isTaken) = (Record?.none, false)
+        for queue in queues.withLock({ $0 }) {
+            // While a collector is away, what would be dropped is not even made.
+            guard let lane = lane(queue), lane.admits() else { continue }
+            let made = record ?? make().bounded
+            (record, isTaken) = (made, true)
+            lane.append(made)
+        }
+        return isTaken
+    }
+
+    /// Several queues get what the most demanding one asks for.
+    private static func change(_ body: (inout [TelemetryQueue]) -> Void) {
+        queues.withLock { queues in
+            body(&queues)
+            let wanted = queues.filter { $0.spans != nil }.map(\.sampling)
+            let share = wanted.map { $0.share > 0 ? min($0.share, 1) : 0 }.max() ?? 0
+            slowNanoseconds.store(wanted.compactMap(\.slowAfter?.nanoseconds).min() ?? .max, ordering: .relaxed)
+            sampledBelow.store(queues.isEmpty ? -1 : Int64(share * Double(1 << randomBits)), ordering: .relaxed)
+        }
+    }
+}

@@ -1,0 +1,102 @@
+import ApusPrimitives
+import ApusResilience
+
+/// What is said of a span once it is known to be kept.
+package struct SpanFacts {
+    package var name: String
+    package var kind: SpanRecord.Kind
+    package var error: String?
+    package var attributes: [TelemetryAttribute]
+
+    package init(
+        _ name: String, _ kind: SpanRecord.Kind = .internal, error: String? = nil,
+        _ attributes: [TelemetryAttribute] = []
+    ) {
+        (self.name, self.kind, self.error, self.attributes) = (name, kind, error, attributes)
+    }
+
+    /// Of an HTTP server. - Parameter path: without the query, which often holds secrets.
+    package static func request(_ method: String, route: String?, path: String, status: Int) -> SpanFacts {
+        SpanFacts(
+            route.map { "\(method) \($0)" } ?? method, .server, error: status >= 500 ? "status \(status)" : nil,
+            [.init("http.request.method", method), .init("url.path", path), .init("http.response.status_code", status)]
+                + (route.map { [.init("http.route", $0)] } ?? []))
+    }
+}
+
+// The platform's spans are described when they end, and only if they are kept: most cost two comparisons.
+extension TraceContext {
+    /// What to send with a call. While spans are recorded, the callee's parent must be one of them.
+    package static var outgoing: TraceContext? {
+        TelemetryRecorder.isOn ? active : current?.child()
+    }
+
+    /// The service that the current task works for.
+    package static var activeService: String {
+        (current?.origin ?? SharedOrigin.current)?.value.service ?? TelemetryRecorder.origin.service
+    }
+
+    /// A child of the active span, or the first span of a trace.
+    package static func next() -> TraceContext { active?.child() ?? root() }
+
+    /// This span has just ended.
+    ///
+    /// - Returns: whether it is kept.
+    @discardableResult
+    package func end(after duration: Duration, hasFailed: Bool, _ facts: () -> SpanFacts) -> Bool {
+        guard TelemetryRecorder.keeps(isSampled: isSampled, hasFailed: hasFailed, after: duration) else { return false }
+        return TelemetryRecorder.add { record(facts(), nanoseconds: duration.nanoseconds) }
+    }
+
+    /// A span without children has just ended under the active one. Outside a trace it begins none, or polls would fill
+    /// the samples.
+    package static func endLeaf(after duration: Duration, hasFailed: Bool, _ facts: () -> SpanFacts) {
+        let parent = active
+        guard TelemetryRecorder.keeps(isSampled: parent?.isSampled ?? false, hasFailed: hasFailed, after: duration)
+        else { return }
+        var span = parent?.child() ?? root()
+        if parent == nil { span.isSampled = false }
+        span.end(after: duration, hasFailed: hasFailed, facts)
+    }
+
+    /// Runs `body` in this span. A cancellation is no failure.
+    ///
+    /// - Parameter failure: why a result that was not thrown is a failure; nil if it is none.
+    package func run<Value>(
+        _ body: () async throws -> Value, failure: (Value) -> String? = { _ in nil }, facts: () -> SpanFacts
+    ) async rethrows -> Value {
+        let start = TimeSource.continuous.now()
+        var reason: String?
+        defer {
+            end(after: TimeSource.continuous.now() - start, hasFailed: reason != nil) {
+                var facts = facts()
+                facts.error = reason
+                return facts
+            }
+        }
+        do {
+            let value = try await Self.$current.withValue(self) { try await body() }
+            reason = failure(value)
+            return value
+        } catch {
+            if !(error is CancellationError) { reason = "\(error)" }
+            throw error
+        }
+    }
+
+    /// What `body` records in a histogram leads to this span, if it `isKept`.
+    package func asExemplar(if isKept: Bool, _ body: () -> Void) {
+        guard isKept else { return body() }
+        var kept = self
+        kept.isSampled = true
+        Self.$current.withValue(kept, operation: body)
+    }
+
+    func record(_ facts: SpanFacts, nanoseconds: Int64, since start: Int64? = nil) -> SpanRecord {
+        SpanRecord(
+            origin: (origin ?? SharedOrigin.current)?.value ?? TelemetryRecorder.origin, traceID: traceID,
+            spanID: spanID, parentSpanID: parentSpanID, name: facts.name, kind: facts.kind,
+            startUnixNanoseconds: start ?? Timestamp.unixNanoseconds - nanoseconds, durationNanoseconds: nanoseconds,
+            error: facts.error, isSampled: isSampled, attributes: facts.attributes)
+    }
+}

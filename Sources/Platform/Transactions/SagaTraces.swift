@@ -1,0 +1,30 @@
+import ApusObservability
+import ApusPrimitives
+
+/// The spans in which sagas were started. They are not stored: a saga that another process goes on with, or that waits
+/// while many others begin, gets a new trace, which its id finds.
+struct SagaTraces: Sendable {
+    /// Of each of two generations.
+    private static let capacity = 16_384
+
+    private let known = Locked((young: [String: TraceContext](), old: [String: TraceContext]()))
+
+    func remember(_ id: String) {
+        guard TelemetryRecorder.isOn, let span = TraceContext.active else { return }
+        known.withLock { known in
+            if known.young.count >= Self.capacity { known = ([:], known.young) }
+            known.young[id] = span
+        }
+    }
+
+    func forget(_ id: String) {
+        guard TelemetryRecorder.isOn else { return }
+        known.withLock { ($0.young[id], $0.old[id]) = (nil, nil) }
+    }
+
+    /// The span for one execution.
+    func span(of id: String) -> TraceContext {
+        if let start = known.withLock({ $0.young[id] ?? $0.old[id] }) { return start.child() }
+        return .root()
+    }
+}
