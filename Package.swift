@@ -460,6 +460,13 @@ house.tests(
 house.tests(
     "EtcdCompatibility", on: ["apus", "Primitives", "GRPC", "EtcdAPI"], support: ["TestSupport"], using: [.protobuf],
     except: ["Clients"])
+house.tests(
+    "OTLP",
+    on: [
+        "Primitives", "Resilience", "Observability", "SQL", "Coordination", "RPC", "OTLP", "Messaging", "Hosting",
+        "Transactions", "Postgres",
+    ],
+    support: ["TestSupport"], using: [.hummingbird, .lifecycle, .logging, .metrics, .tracing])
 house.tests("Tidy", on: [], support: ["TestSupport"])
 
 let package = Package(

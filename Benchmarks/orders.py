@@ -9,6 +9,7 @@ included, from when the buyers have logged in. Each figure is the median of the 
 
 import argparse
 import contextlib
+import http.server
 import json
 import os
 import re
@@ -17,6 +18,7 @@ import statistics
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 import types
 import urllib.request
@@ -49,7 +51,7 @@ def change(shop, setting, value):
 
 
 @contextlib.contextmanager
-def running(program, server=None, more=()):
+def running(program, server=None, more=(), variables=None):
     """A shop with cheap sign-ups and endless stock, audited at its end.
 
     `server` is the URL of an empty PostgreSQL database; `more` has the flags of each of several processes.
@@ -58,7 +60,8 @@ def running(program, server=None, more=()):
         place = ["--data", data] + (["--database", server] if server else [])
         with contextlib.ExitStack() as stack:
             def start(*flags):
-                process = stack.enter_context(subprocess.Popen([program, "run", *place, *flags], stdout=subprocess.PIPE, text=True))
+                process = stack.enter_context(subprocess.Popen([program, "run", *place, *flags], stdout=subprocess.PIPE, text=True,
+                                                               env={**os.environ, **(variables or {})}))
                 stack.callback(process.terminate)
                 return process
 
@@ -104,8 +107,8 @@ def accepted(shop):
         return database.execute("SELECT COALESCE(MAX(rowid), 0) FROM orders").fetchone()[0]
 
 
-def measure(program, bench, arguments, server=None, more=(), flags=(), settings=()):
-    with running(program, server, more) as shop:
+def measure(program, bench, arguments, server=None, more=(), flags=(), settings=(), variables=None):
+    with running(program, server, more, variables) as shop:
         for setting in settings:
             change(shop, *setting)
         with load(bench, shop, "--buyers", arguments.buyers, "--seconds", arguments.seconds, *flags) as process:
@@ -173,8 +176,58 @@ def auditor(now, arguments):
     print(f"\nThe auditor costs {statistics.mean(costs):.1f} % of the rate, with a standard error of {statistics.stdev(costs) / len(costs) ** 0.5:.1f}.")
 
 
+class Discarding(http.server.BaseHTTPRequestHandler):
+    """A collector that costs next to nothing."""
+    protocol_version = "HTTP/1.1"
+
+    def do_POST(self):
+        self.rfile.read(int(self.headers["Content-Length"]))
+        self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
+
+
+def side_by_side(now, sides, seconds):
+    """CPU for an order, and records dropped, with all shops under load at the same time: noise then hits them alike."""
+    with contextlib.ExitStack() as stack:
+        shops = [stack.enter_context(running(now, variables=variables)) for variables in sides]
+        for shop in shops:
+            change(shop, "order/event_delay_seconds", 0)
+        for shop in shops:
+            stack.enter_context(load(now, shop, "--buyers", 64, "--seconds", seconds + 6 * len(shops)))
+        time.sleep(RAMP_SECONDS)
+        first = [(cpu_seconds(shop.pid), accepted(shop)) for shop in shops]
+        time.sleep(seconds)
+        costs = [(cpu_seconds(shop.pid) - cpu) / (accepted(shop) - count) for shop, (cpu, count) in zip(shops, first)]
+        pages = [urllib.request.build_opener(urllib.request.ProxyHandler({})).open(shop.dashboard + "/metrics").read() for shop in shops]
+    return costs, [sum(map(int, re.findall(rb"(?m)^apus_telemetry_dropped_total\S* (\d+)", page))) for page in pages]
+
+
+def watching(now, arguments):
+    collector = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Discarding)
+    threading.Thread(target=collector.serve_forever, daemon=True).start()
+    export = {"OTEL_EXPORTER_OTLP_ENDPOINT": f"http://127.0.0.1:{collector.server_address[1]}"}
+    sides = {
+        "nothing": {},
+        "metrics": {**export, "OTEL_TRACES_EXPORTER": "none", "OTEL_LOGS_EXPORTER": "none"},
+        "metrics, logs, 1 trace in 100": export,
+        "metrics, logs, every trace": {**export, "OTEL_TRACES_SAMPLER_ARG": "1"},
+    }
+    rates, costs, dropped = {name: [] for name in sides}, {name: [] for name in sides}, dict.fromkeys(sides, 0)
+    for turn in range(arguments.rounds):
+        names = list(sides)[turn % 4:] + list(sides)[:turn % 4]
+        for name in names:
+            rates[name].append(measure(now, now, arguments, variables=sides[name])["rate"])
+        cpu, lost = side_by_side(now, [sides[name] for name in names], 3 * arguments.seconds)
+        for name, cost, count in zip(names, cpu, lost):
+            costs[name].append(100 * (cost / cpu[names.index("nothing")] - 1))
+            dropped[name] += count
+    print("\n| exported | orders /s (least to most) | more CPU for an order, % (least to most) | dropped |\n| --- | --- | --- | --- |")
+    for name in sides:
+        print(f"| {name} | {statistics.median(rates[name]):,.0f} ({min(rates[name]):,.0f} to {max(rates[name]):,.0f}) | "
+              f"{statistics.median(costs[name]):.1f} ({min(costs[name]):.1f} to {max(costs[name]):.1f}) | {dropped[name]} |")
+
+
 def main():
-    parts = {part.__name__: part for part in (rates, overload, auditor)}
+    parts = {part.__name__: part for part in (rates, overload, auditor, watching)}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seconds", type=int, default=6)
     parser.add_argument("--rounds", type=int, default=3)

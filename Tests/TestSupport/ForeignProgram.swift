@@ -22,6 +22,17 @@ public struct ForeignProgram: Sendable {
         (self.words, self.folder) = (words, folder)
     }
 
+    /// A script in a `folder` below `Tests`, with the `packages` that scripts/prepare keeps apart under that name.
+    public static func python(_ script: String, _ arguments: [String], packages: String, in folder: String)
+        -> ForeignProgram
+    {
+        let environment = ProcessInfo.processInfo.environment
+        let cache = environment["XDG_CACHE_HOME"] ?? "\(environment["HOME"] ?? "")/.cache"
+        let variables = ["PYTHONPATH=\(cache)/apus/python/\(packages)", "no_proxy=*", "NO_PROXY=*"]
+        return ForeignProgram(
+            variables + ["timeout", "600", "python3", "-B", script] + arguments, in: tests.appending(path: folder))
+    }
+
     /// Builds a program of Go, into a folder that is used again.
     ///
     /// - Parameters:
