@@ -102,11 +102,21 @@ extension RecordingTests {
             #expect(Self.dropped("queue_full") > full && Self.dropped("unavailable") > away)
         }
 
-        @Test func `a setting that cannot work stops nothing`() async throws {
-            var settings = TelemetrySettings(endpoint: "https://127.0.0.1:\(try await freePorts(1)[0])")
-            settings.destinations[.traces]?.url = "nowhere"
-            settings.destinations[.metrics]?.authorityFile = "/no/such/file"
-            try await exporting(settings) { #expect(!TraceContext.root().isSampled) }
+        @Test func `a destination that cannot work stops nothing, and a cancelled exporter sends the rest`()
+            async throws
+        {
+            try await OTLPCollector.with { collector in
+                var settings = Self.settings(collector, usesGRPC: false)
+                settings.batchInterval = .seconds(3600)
+                settings.destinations[.logs]?.url = "nowhere"
+                settings.destinations[.metrics]?.authorityFile = "/no/such/file"
+                let exporter = Task { [settings] in try await TelemetryExporter(settings: settings).run() }
+                try await eventually { TelemetryRecorder.isOn }
+                withSpan("last words") { _ in }
+                exporter.cancel()
+                try await exporter.value
+                #expect(collector.received("traces").first?.name == "last words")
+            }
         }
     }
 }

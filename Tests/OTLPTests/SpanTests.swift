@@ -45,6 +45,20 @@ extension RecordingTests {
             #expect(batch.spans.map(\.error) == ["Broken()", nil])
         }
 
+        @Test func `a cancelled span has failed only if its deadline passed, and a URL loses its query`() async throws {
+            let batch = try await recorded(TraceSampling(share: 0, slowAfter: nil)) {
+                _ = try? withSpan("called off") { _ in throw CancellationError() }
+                try? await Deadline(after: .milliseconds(300), from: TimeSource.continuous.now()).run {
+                    try await withSpan("late") { span in
+                        span.attributes["url.full"] = "http://127.0.0.1/a?key=secret"
+                        try await eventually { false }
+                    }
+                }
+            }
+            #expect(batch.spans.map(\.name) == ["late"])
+            #expect(batch.spans.first?.attributes == [.init("url.full", "http://127.0.0.1/a")])
+        }
+
         @Test func `a span cannot grow with its input`() async throws {
             let long = String(repeating: "🐦", count: 100_000)
             let batch = try await recorded(Self.all) {

@@ -38,7 +38,9 @@ final class CallResponder: RPCMiddleware {
     ) async throws -> Answer {
         let start = TimeSource.continuous.now()
         // A wire that passes a trace on has begun the call's span; a function call is still in that of its caller.
-        var span = (wire == Self.inProcess ? TraceContext.active?.child() : TraceContext.current) ?? .root()
+        var span = wire == Self.inProcess ? TraceContext.next() : TraceContext.current ?? .root()
+        // That of JSON-RPC is for a whole batch.
+        if wire == "json-rpc" { span = .root() }
         span.origin = metrics.origin
         return try await TraceContext.$current.withValue(span) {
             var (status, detail) = (200, String?.none)

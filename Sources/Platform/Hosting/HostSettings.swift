@@ -54,6 +54,8 @@ public struct HostSettings: Sendable {
     public var leaseTTLSeconds: Int64 = 10
     /// The log level, with `runService`.
     public var logLevel = Logger.Level.info
+    /// Whether requests wait on purpose, so that none is kept as a span for being slow.
+    public var hasLongPolls = false
 
     /// The namespace of the service's settings in the config center.
     public var configNamespace = ConfigScope.standard

@@ -25,6 +25,7 @@ final class ServiceResponder: Sendable {
     /// Lets requests in.
     let policy: ResiliencePolicy
     let time = TimeSource.continuous
+    private let hasLongPolls: Bool
 
     /// What Hummingbird calls the route of a request that has none.
     private static let unmatched = "NotFound"
@@ -39,6 +40,7 @@ final class ServiceResponder: Sendable {
         spelling = host.spelling
         settings = host.live
         policy = host.policy
+        hasLongPolls = host.settings.hasLongPolls
         self.metrics = metrics
     }
 
@@ -74,6 +76,7 @@ final class ServiceResponder: Sendable {
         )
         let isKept =
             TelemetryRecorder.isOn && !Self.unlimitedPaths.contains(route ?? "")
+            && (!hasLongPolls || context.trace.isSampled || status.code >= 500)
             && context.trace.end(after: took, hasFailed: status.code >= 500) {
                 .request(method, route: route, path: request.uri.path, status: status.code)
             }

@@ -1,9 +1,9 @@
 import ApusObservability
 
 extension Message {
-    /// With the header `traceparent`, if `span` is sampled, the message has none, and there is room.
+    /// With the header `traceparent`, if spans are recorded, the message has none, and there is room.
     func carrying(_ span: TraceContext?) -> Message {
-        guard TelemetryRecorder.isOn, let span, span.isSampled, headers[TraceContext.parentHeader] == nil,
+        guard TelemetryRecorder.isOn, let span, headers[TraceContext.parentHeader] == nil,
             headerBytes + Self.traceBytes <= MessageLimits.maxHeaderBytes
         else { return self }
         var message = self
@@ -19,10 +19,11 @@ extension [Message] {
     package func tracingPublish(
         to topic: String, _ publish: ([Message]) async throws -> PublishReceipt
     ) async throws -> PublishReceipt {
-        guard TelemetryRecorder.isOn, let span = TraceContext.active?.child() else { return try await publish(self) }
-        let fits = span.isSampled && reduce(0) { $0 + $1.byteCount + Message.traceBytes } <= MessageLimits.maxBatchBytes
-        return try await span.run {
-            try await publish(fits ? map { $0.carrying(span) } : self)
+        guard TelemetryRecorder.isOn else { return try await publish(self) }
+        let child = TraceContext.active?.child()
+        let fits = child != nil && reduce(0) { $0 + $1.byteCount + Message.traceBytes } <= MessageLimits.maxBatchBytes
+        return try await (child ?? .single()).run {
+            try await publish(fits ? map { $0.carrying(child) } : self)
         } facts: {
             SpanFacts(
                 "send \(topic)", .producer,

@@ -99,6 +99,9 @@ struct OTLPClient: Sendable {
             let delay = Self.delay(in: error)
             let passes = Self.passingCodes.contains(error.code) || error.code == .resourceExhausted && delay != nil
             return passes ? .tryAgain(after: delay, why: "\(error)") : .refused(why: "\(error)")
+        } catch let error as HTTPClientError {
+            // The long one quotes an invalid header.
+            return .tryAgain(after: nil, why: error.shortDescription)
         } catch {
             return .tryAgain(after: nil, why: "\(error)")
         }

@@ -41,7 +41,7 @@ struct SignalSender: Sendable {
             let batch = batches.removeFirst()
             let answer = await send(batch)
             settle(batch, answer)
-            if case .tryAgain = answer { return }
+            if case .tryAgain(_, let why) = answer { return report("the last telemetry could not be sent", why) }
             if batches.isEmpty, signal != .metrics { batches = source.take() }
         }
     }

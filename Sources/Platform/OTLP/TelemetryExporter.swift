@@ -33,7 +33,7 @@ public struct TelemetryExporter: Service {
             ? [] : [TelemetryExporter(settings: settings)]
     }
 
-    /// Until graceful shutdown, after which it sends what is left within `flushTimeout`, or until cancelled.
+    /// Until graceful shutdown or cancellation, after which it sends what is left within `flushTimeout`.
     public func run() async throws {
         for complaint in settings.complaints {
             logger.warning("invalid setting", metadata: ["setting": "\(complaint)"])
@@ -47,7 +47,7 @@ public struct TelemetryExporter: Service {
         let queue = TelemetryQueue(
             sampling: settings.sampling, spans: signals.contains(.traces), logs: signals.contains(.logs),
             maxBytes: settings.maxQueueBytes)
-        if signals.contains(where: { $0 != .metrics }) { TelemetryRecorder.open(queue) }
+        TelemetryRecorder.open(queue)
         await withDiscardingTaskGroup { group in
             for signal in signals { group.addTask { await export(signal, from: queue, by: clients[signal]) } }
             try? await gracefulShutdown()
@@ -93,7 +93,9 @@ public struct TelemetryExporter: Service {
                 try Task.checkCancellation()
             }
         }
-        guard !Task.isCancelled else { return }
-        try? await Deadline(after: settings.flushTimeout, from: time.now()).run { await sender.flush() }
+        // Also after a cancellation: when a service fails, its last words are those that matter.
+        await Task {
+            try? await Deadline(after: settings.flushTimeout, from: time.now()).run { await sender.flush() }
+        }.value
     }
 }

@@ -60,6 +60,7 @@ private struct Variables {
                 guard parts.count == 2, !parts[0].isEmpty, let value = parts[1].removingPercentEncoding else {
                     return nil
                 }
+                guard !value.utf8.contains(where: { $0 < 0x20 }) else { return nil }
                 pairs[parts[0]] = value
             }
             return pairs

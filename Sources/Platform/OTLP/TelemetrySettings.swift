@@ -30,7 +30,7 @@ public struct TelemetrySettings: Sendable {
     public var maxQueueBytes = 16 << 20
     /// How long a batch is tried again before it is dropped.
     public var retryFor = Duration.seconds(60)
-    /// How long a graceful shutdown waits for the collector.
+    /// How long a stop waits for the collector.
     public var flushTimeout = Duration.seconds(2)
     /// Replace what `ApusObservability.bootstrap` was told.
     public var service, instance: String?

@@ -42,7 +42,7 @@ public struct JSONLogHandler: LogHandler {
         let service = all.removeValue(forKey: "service").map(\.description) ?? self.service
         let instance = all.removeValue(forKey: "instance").map(\.description) ?? self.instance
         let (now, trace) = (Timestamp.unixNanoseconds, TraceContext.active)
-        if TelemetryRecorder.isOn { TelemetryRecorder.add(line: { record(of: event, all, in: trace, at: now) }) }
+        TelemetryRecorder.add(line: { record(of: event, all, in: trace, at: now) })
 
         var line = JSONText()
         line.object { line in

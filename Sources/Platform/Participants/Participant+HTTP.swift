@@ -90,7 +90,8 @@ struct HTTPCall {
         configuration.redirectConfiguration = .disallow
         configuration.connectionPool.idleTimeout = .seconds(20)
         configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = 256
-        // The step has a retry policy of its own.
+        // The step has a span and a retry policy of its own.
+        configuration.tracing.tracer = nil
         configuration.connectionPool.retryConnectionEstablishment = false
         return HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
     }()

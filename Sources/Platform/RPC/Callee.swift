@@ -7,9 +7,10 @@ import Logging
 /// A service as a client knows it: the one policy that its calls pass, and their metrics.
 final class Callee: Sendable {
     /// Of the service graph.
-    private struct Edge: Hashable {
-        let caller: String
+    private struct Edge {
+        let caller: String?
         let hasFailed: Bool
+        let timer: Timer
     }
 
     let policy: ResiliencePolicy
@@ -20,7 +21,7 @@ final class Callee: Sendable {
     private let deadline: Locked<Duration?>
     private let answered: Timer
     /// Two for each service of this process that calls.
-    private let edges = Locked<[Edge: Timer]>([:])
+    private let edges = Locked<[Edge]>([])
 
     init(
         _ service: String, policy name: String, _ configuration: ResiliencePolicy.Configuration, isDedicated: Bool,
@@ -43,16 +44,20 @@ final class Callee: Sendable {
     /// - Parameter status: the HTTP status, "deadline" or "error".
     func record(status: String, hasFailed: Bool, took: Duration) {
         (status == "200" ? answered : Self.timer(service, status)).recordNanoseconds(took.nanoseconds)
-        let edge = Edge(caller: TraceContext.activeService, hasFailed: hasFailed)
-        let timer = edges.withLock { $0[edge] } ?? timer(of: edge)
-        timer.recordNanoseconds(took.nanoseconds)
+        edge(from: TraceContext.activeOrigin?.value.service, hasFailed: hasFailed).recordNanoseconds(took.nanoseconds)
     }
 
-    private func timer(of edge: Edge) -> Timer {
+    private func edge(from caller: String?, hasFailed: Bool) -> Timer {
+        if let known = edges.withLock({ $0.first { $0.hasFailed == hasFailed && $0.caller == caller } }) {
+            return known.timer
+        }
         let timer = Timer(
             label: "apus_client_call_duration_seconds",
-            dimensions: [("service", edge.caller), ("peer", service), ("outcome", edge.hasFailed ? "error" : "ok")])
-        edges.withLock { $0[edge] = timer }
+            dimensions: [
+                ("service", caller ?? TelemetryRecorder.origin.service), ("peer", service),
+                ("outcome", hasFailed ? "error" : "ok"),
+            ])
+        edges.withLock { $0.append(Edge(caller: caller, hasFailed: hasFailed, timer: timer)) }
         return timer
     }
 

@@ -33,7 +33,7 @@ package struct SQLSpan: Sendable {
             try await run { connection in
                 try Self.$statements.withValue(seen) {
                     // The body runs on the engine's thread; an outbox or a saga that it adds to goes on with the trace.
-                    guard trace?.isSampled == true else { return try body(connection) }
+                    guard let trace else { return try body(connection) }
                     return try TraceContext.$current.withValue(trace) { try body(connection) }
                 }
             }

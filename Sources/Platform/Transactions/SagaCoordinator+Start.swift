@@ -45,9 +45,9 @@ extension SagaCoordinator {
         let session = begun == nil ? nil : active.withLock { $0.admit(id) }
         let claimed = session == nil ? nil : begun
         var isCreated = false
-        traces.remember(id)
+        let isRemembered = traces.remember(id)
         defer {
-            if !isCreated { traces.forget(id) }
+            if isRemembered, !isCreated { traces.forget(id) }
             if let session {
                 active.withLock { $0.hand(over: isCreated ? claimed : nil, id, of: session) }
                 announceNews()

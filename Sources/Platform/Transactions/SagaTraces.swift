@@ -9,11 +9,15 @@ struct SagaTraces: Sendable {
 
     private let known = Locked((young: [String: TraceContext](), old: [String: TraceContext]()))
 
-    func remember(_ id: String) {
-        guard TelemetryRecorder.isOn, let span = TraceContext.active else { return }
-        known.withLock { known in
+    /// - Returns: false if it does not, or knows the id already.
+    @discardableResult
+    func remember(_ id: String) -> Bool {
+        guard TelemetryRecorder.isOn, let span = TraceContext.active else { return false }
+        return known.withLock { known in
+            guard known.young[id] == nil, known.old[id] == nil else { return false }
             if known.young.count >= Self.capacity { known = ([:], known.young) }
             known.young[id] = span
+            return true
         }
     }
 

@@ -34,7 +34,7 @@ public struct DialectSettings: Sendable {
         (settings.host, settings.port, settings.maxConnections) = (host, port, maxConnections)
         // An adaptive limit would take long polls for overload.
         (settings.minConcurrentRequests, settings.maxConcurrentRequests) = (maxConnections, maxConnections)
-        settings.requestTimeout = Self.longestWait + .seconds(60)
+        (settings.requestTimeout, settings.hasLongPolls) = (Self.longestWait + .seconds(60), true)
         settings.deregistrationDelay = .zero
         // Long polls do not end by themselves, and their clients reconnect.
         settings.drainTimeout = .seconds(1)

@@ -46,7 +46,9 @@ public struct GRPCTracing: GRPCServerMiddleware, GRPCClientInterceptor {
     }
 
     public func ended(_ head: GRPCCallHead, _ outcome: GRPCOutcome) {
-        end(head.trace, head.path, .client, outcome)
+        end(
+            head.trace ?? (records && TelemetryRecorder.isOn && isWanted(head.path) ? .single() : nil), head.path,
+            .client, outcome)
     }
 
     /// The other codes are answers, as a 404 is.

@@ -8,6 +8,9 @@ enum OTLPMessage {
     case protobuf(ArraySlice<UInt8>)
     case json([String: JSONValue])
 
+    /// Of a list; the others are not read.
+    static let maxNumbers = 258
+
     private enum Value {
         case bits(UInt64)
         case block(ArraySlice<UInt8>)
@@ -85,10 +88,11 @@ enum OTLPMessage {
     private func fixedValues(_ field: Field) throws -> [Value] {
         var all: [Value] = []
         try values(field) { value in
+            guard all.count < Self.maxNumbers else { return }
             guard case .block(let bytes) = value else { return all.append(value) }
             guard bytes.count.isMultiple(of: 8) else { throw Self.wrong(field, "a list of 64-bit numbers") }
             var reader = ByteReader(bytes)
-            while reader.remaining > 0 { all.append(.bits(try reader.read())) }
+            while reader.remaining > 0, all.count < Self.maxNumbers { all.append(.bits(try reader.read())) }
         }
         return all
     }

@@ -93,9 +93,11 @@ extension OTLPMessage {
     func attributes(_ number: Int, named name: String = "attributes", depth: Int = 0) throws -> [TelemetryAttribute] {
         var all: [TelemetryAttribute] = []
         try each((number, name)) { pair in
-            guard all.count <= RecordLimits.maxAttributes else { return }
+            guard all.count <= RecordLimits.maxAttributes, let key = try pair.string((1, "key")), !key.isEmpty else {
+                return
+            }
             let value = try pair.message((2, "value"))?.anyValue(depth: depth)
-            all.append(TelemetryAttribute(try pair.string((1, "key")) ?? "", value ?? .string("")))
+            all.append(TelemetryAttribute(key, value ?? .string("")))
         }
         return all
     }

@@ -2,7 +2,7 @@ import ApusObservability
 
 extension TelemetryBatch {
     private static let cumulative: UInt64 = 2
-    private static let maxBuckets = 256
+    private static let maxBuckets = OTLPMessage.maxNumbers - 2
     private static let unitWords = [
         "s": "seconds", "ms": "milliseconds", "us": "microseconds", "ns": "nanoseconds", "By": "bytes",
     ]

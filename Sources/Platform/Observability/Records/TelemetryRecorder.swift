@@ -6,11 +6,13 @@ import Synchronization
 package enum TelemetryRecorder {
     private static let queues = Locked<[TelemetryQueue]>([])
     private static let processOrigin = Locked(TelemetryOrigin(service: ProcessInfo.processInfo.processName))
-    /// Of 56 bits of a trace's id, so many values are sampled; -1 while no queue is open.
+    /// Of 56 bits of a trace's id, so many values are sampled; -1 while no queue takes spans.
     private static let sampledBelow = Atomic<Int64>(-1)
     private static let slowNanoseconds = Atomic<Int64>(.max)
+    private static let takesLogs = Atomic(false)
     private static let randomBits = 56
 
+    /// Whether spans are recorded.
     package static var isOn: Bool { sampledBelow.load(ordering: .relaxed) >= 0 }
 
     /// Of whatever does not say which service it belongs to.
@@ -20,7 +22,7 @@ package enum TelemetryRecorder {
     }
 
     package static func open(_ queue: TelemetryQueue) {
-        ApusTracer.bootstrapUnlessTaken()
+        if queue.spans != nil { ApusTracer.bootstrapUnlessTaken() }
         change { $0.append(queue) }
     }
 
@@ -40,7 +42,9 @@ package enum TelemetryRecorder {
     /// - Returns: whether a queue took it.
     static func add(_ span: () -> SpanRecord) -> Bool { add(span, to: \.spans) }
 
-    static func add(line: () -> LogRecord) { _ = add(line, to: \.logs) }
+    static func add(line: () -> LogRecord) {
+        if takesLogs.load(ordering: .relaxed) { _ = add(line, to: \.logs) }
+    }
 
     private static func add<Record>(_ make: () -> Record, to lane: (TelemetryQueue) -> TelemetryLane<Record>?) -> Bool {
         var (record, isTaken) = (Record?.none, false)
@@ -58,10 +62,11 @@ package enum TelemetryRecorder {
     private static func change(_ body: (inout [TelemetryQueue]) -> Void) {
         queues.withLock { queues in
             body(&queues)
+            takesLogs.store(queues.contains { $0.logs != nil }, ordering: .relaxed)
             let wanted = queues.filter { $0.spans != nil }.map(\.sampling)
             let share = wanted.map { $0.share > 0 ? min($0.share, 1) : 0 }.max() ?? 0
             slowNanoseconds.store(wanted.compactMap(\.slowAfter?.nanoseconds).min() ?? .max, ordering: .relaxed)
-            sampledBelow.store(queues.isEmpty ? -1 : Int64(share * Double(1 << randomBits)), ordering: .relaxed)
+            sampledBelow.store(wanted.isEmpty ? -1 : Int64(share * Double(1 << randomBits)), ordering: .relaxed)
         }
     }
 }

@@ -1,13 +1,14 @@
 import ApusPrimitives
 public import Tracing
 
-/// A span of `ApusTracer`. Lists among its attributes are kept as text, links as events.
+/// A span of `ApusTracer`. Lists among its attributes are kept as text, links as events, and URLs without their query.
 public final class ApusSpan: Tracing.Span {
     private struct State {
         var name: String
         var attributes = SpanAttributes()
         var events: [SpanEvent] = []
         var error: String?
+        var isCancelled = false
         var hasEnded = false
     }
 
@@ -40,7 +41,9 @@ public final class ApusSpan: Tracing.Span {
     public var isRecording: Bool { TelemetryRecorder.isOn && state.withLock { !$0.hasEnded } }
 
     public func setStatus(_ status: SpanStatus) {
-        state.withLock { $0.error = status.code == .error ? status.message ?? $0.error ?? "failed" : nil }
+        state.withLock {
+            $0.error = status.code == .error && !$0.isCancelled ? status.message ?? $0.error ?? "failed" : nil
+        }
     }
 
     public func addEvent(_ event: SpanEvent) {
@@ -50,7 +53,7 @@ public final class ApusSpan: Tracing.Span {
     public func recordError<Instant: TracerInstant>(
         _ error: any Error, attributes: SpanAttributes, at instant: @autoclosure () -> Instant
     ) {
-        guard !(error is CancellationError) else { return }
+        guard !TraceContext.isCalledOff(error) else { return state.withLock { $0.isCancelled = true } }
         var attributes = attributes
         let message = "\(error)"
         attributes["exception.type"] = String(describing: type(of: error))
@@ -98,7 +101,10 @@ public final class ApusSpan: Tracing.Span {
         var all: [TelemetryAttribute] = []
         // swift-format-ignore: ReplaceForEachWithForLoop
         attributes.forEach { key, attribute in
-            if let value = value(of: attribute) { all.append(TelemetryAttribute(key, value)) }
+            // A query often holds secrets.
+            guard key != "url.query", var value = value(of: attribute) else { return }
+            if key == "url.full" { value = .string(String(value.description.prefix { $0 != "?" })) }
+            all.append(TelemetryAttribute(key, value))
         }
         return all.sorted { $0.key < $1.key }
     }

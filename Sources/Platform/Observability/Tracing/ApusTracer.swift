@@ -34,7 +34,7 @@ public struct ApusTracer: Tracer {
         Self.isUsed.store(true, ordering: .relaxed)
         var context = context()
         var span = Self.span(in: context)?.child() ?? .root()
-        span.origin = span.origin ?? TraceContext.current?.origin ?? SharedOrigin.current
+        span.origin = span.origin ?? TraceContext.activeOrigin
         context[Entry.self] = Entry(span: span, under: TraceContext.current?.spanID)
         return ApusSpan(operationName, span, in: context, kind: kind, at: instant())
     }

@@ -31,10 +31,8 @@ extension TraceContext {
         TelemetryRecorder.isOn ? active : current?.child()
     }
 
-    /// The service that the current task works for.
-    package static var activeService: String {
-        (current?.origin ?? SharedOrigin.current)?.value.service ?? TelemetryRecorder.origin.service
-    }
+    /// The service that the current task works for; nil for the process as a whole.
+    package static var activeOrigin: SharedOrigin? { current?.origin ?? SharedOrigin.current }
 
     /// A child of the active span, or the first span of a trace.
     package static func next() -> TraceContext { active?.child() ?? root() }
@@ -48,18 +46,28 @@ extension TraceContext {
         return TelemetryRecorder.add { record(facts(), nanoseconds: duration.nanoseconds) }
     }
 
-    /// A span without children has just ended under the active one. Outside a trace it begins none, or polls would fill
-    /// the samples.
+    /// A span without children has just ended under the active one. Outside a trace it is not sampled, or polls would
+    /// fill the samples.
     package static func endLeaf(after duration: Duration, hasFailed: Bool, _ facts: () -> SpanFacts) {
         let parent = active
         guard TelemetryRecorder.keeps(isSampled: parent?.isSampled ?? false, hasFailed: hasFailed, after: duration)
         else { return }
-        var span = parent?.child() ?? root()
-        if parent == nil { span.isSampled = false }
-        span.end(after: duration, hasFailed: hasFailed, facts)
+        (parent?.child() ?? single()).end(after: duration, hasFailed: hasFailed, facts)
     }
 
-    /// Runs `body` in this span. A cancellation is no failure.
+    /// For work outside a trace that is of interest only if it fails or is slow.
+    package static func single() -> TraceContext {
+        var span = root()
+        span.isSampled = false
+        return span
+    }
+
+    /// A cancellation is no failure, unless a deadline caused it.
+    static func isCalledOff(_ error: any Error) -> Bool {
+        error is CancellationError && Deadline.current?.hasPassed(at: TimeSource.continuous.now()) != true
+    }
+
+    /// Runs `body` in this span.
     ///
     /// - Parameter failure: why a result that was not thrown is a failure; nil if it is none.
     package func run<Value>(
@@ -79,7 +87,7 @@ extension TraceContext {
             reason = failure(value)
             return value
         } catch {
-            if !(error is CancellationError) { reason = "\(error)" }
+            if !Self.isCalledOff(error) { reason = error is CancellationError ? "the deadline passed" : "\(error)" }
             throw error
         }
     }
