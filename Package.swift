@@ -252,8 +252,12 @@ house.platform(
         .nioPosix, .nioSSL, .protobuf,
     ])
 house.platform(
-    "Console", on: ["Primitives", "Resilience", "Coordination", "RPC", "Hosting", "Config"],
-    using: [.httpTypes, .hummingbird, .lifecycle, .logging, .nioCore])
+    "Console",
+    on: [
+        "Primitives", "Resilience", "KV", "PromQL", "Observability", "Coordination", "RPC", "Hosting", "Config",
+        "TelemetryStore",
+    ],
+    using: [.crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .nioCore])
 
 house.adapter(
     "Etcd", on: ["Primitives", "Channels", "Resilience", "KV", "GRPC", "EtcdAPI", "Coordination"],
@@ -274,11 +278,11 @@ house.app(
     on: [
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
         "Gateway", "Transactions", "Storage", "Etcd", "Postgres", "Messaging", "RabbitMQ", "Security", "HTTP", "Cache",
-        "Redis",
+        "Redis", "Console",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .configuration, .crypto, .cryptoExtras, .httpTypes, .hummingbird,
-        .lifecycle, .logging, .metrics, .mustache, .nioCore, .nioHTTP1, .nioPosix, .nioSSL,
+        .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL,
     ])
 
 house.app(
@@ -400,7 +404,7 @@ house.tests(
     "Shop",
     on: [
         "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
-        "Hosting", "Gateway", "Transactions", "Messaging", "Security",
+        "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Console",
     ],
     support: ["TestSupport"],
     using: [

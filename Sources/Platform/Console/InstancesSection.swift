@@ -5,14 +5,14 @@ struct InstancesSection: ConsoleSection {
     private static let maximumLabels = 8
     private static let maximumLabelLength = 48
 
-    let tab = PageLayout.Tab(title: "Instances", path: "/instances")
+    let tab = ConsoleTab(title: "Instances", path: "/instances")
     let directory: ServiceDirectory
 
     func addRoutes(to routes: PageRoutes) {
         routes.get(tab.path) { visit in
             ConsolePage(
                 title: tab.title, subtitle: "What is registered, through any client.", tools: .filter(visit),
-                isLive: true, content: content(visit))
+                refresh: .seconds(2), content: content(visit))
         }
     }
 

@@ -5,14 +5,14 @@ import ApusPrimitives
 struct LocksSection: ConsoleSection {
     private typealias Row = (lock: LockStatus, claim: LockClaim, position: Int)
 
-    let tab = PageLayout.Tab(title: "Locks", path: "/locks")
+    let tab = ConsoleTab(title: "Locks", path: "/locks")
     let store: any CoordinationStore
     let consulLocks: @Sendable () async throws -> [(key: String, holder: String)]
 
     func addRoutes(to routes: PageRoutes) {
         routes.get(tab.path) { visit in
             ConsolePage(
-                title: tab.title, subtitle: "Who holds what, and who is next.", tools: .filter(visit), isLive: true,
+                title: tab.title, subtitle: "Who holds what, and who is next.", tools: .filter(visit), refresh: .seconds(2),
                 content: try await content(visit))
         }
     }

@@ -24,7 +24,7 @@ enum AuthHost {
             clock: platform.clock,
             publicURL: platform.publicURL)
         let routes = AuthRoutes(service: service, verifier: verifier)
-        let oauth = OAuthRoutes(service: service, page: try LoginPage(), publicURL: platform.publicURL)
+        let oauth = OAuthRoutes(service: service, page: LoginPage(), publicURL: platform.publicURL)
         let services: [any Service] =
             [config, verifier.revocations] + service.upkeep(time: .continuous, logger: platform.logger)
         return platform.host(services: services) { router in

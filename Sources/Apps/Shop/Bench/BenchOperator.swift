@@ -1,3 +1,4 @@
+import ApusConsole
 import ApusChannels
 
 /// What the bench does at the dashboard's own port.

@@ -1,3 +1,4 @@
+import ApusConsole
 import ApusCoordination
 import ApusGateway
 import ApusHosting
@@ -17,6 +18,8 @@ struct ShopApplication: Sendable {
     let members: [ShopMember]
     let eventLogs: [EventLog]
     let gateway: Gateway?
+    /// What a console in this process shows of the shop.
+    let consoleAdditions: ConsoleAdditions
     private let caches: ShopCaches
     private let tenancy: FolderTenancy?
     private let data: [ShopPart: ServiceData]
@@ -51,6 +54,7 @@ struct ShopApplication: Sendable {
             ? Gateway(routes: Self.routes, directory: directory, settings: gatewaySettings, logger: logger) : nil
         let publicURL = PublicURL(settings, gateway: gateway)
         var (members, eventLogs) = ([ShopMember](), [EventLog]())
+        var additions = ConsoleAdditions(settings: controls.settings)
         for part in ShopPart.services where settings.parts.contains(part) {
             for name in settings.names(of: part) {
                 let instance = ShopInstance(
@@ -64,10 +68,14 @@ struct ShopApplication: Sendable {
                     platform.eventLog = log
                     eventLogs.append(log)
                 }
+                if part == .dashboard {
+                    let pages = try ShopPages(platform)
+                    (platform.pages, additions.sections) = (pages, [pages])
+                }
                 members.append(ShopMember(instance, host: try await part.makeHost(platform)))
             }
         }
-        (self.members, self.eventLogs) = (members, eventLogs)
+        (self.members, self.eventLogs, consoleAdditions) = (members, eventLogs, additions)
     }
 
     /// What runs, in the order of the start; it stops in the opposite order.

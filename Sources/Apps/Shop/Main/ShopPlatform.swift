@@ -1,3 +1,4 @@
+import ApusConsole
 import ApusCoordination
 import ApusHosting
 import ApusObservability
@@ -25,6 +26,8 @@ struct ShopPlatform: Sendable {
     let publicURL: PublicURL
     /// Of a mail instance, unless the shop uses RabbitMQ.
     var eventLog: EventLog?
+    /// Of a dashboard that shares them with the console.
+    var pages: ShopPages?
     var caches = ShopCaches()
 
     var data: ServiceData {

@@ -1,53 +1,72 @@
+import ApusConsole
 import ApusRPC
 import ApusSecurity
 import HTTPTypes
 import Hummingbird
-import Mustache
 import NIOCore
 
 /// The page on which a user logs in and lets a client act for them. It has no script, and cannot be framed.
 struct LoginPage: Sendable {
-    private let template: MustacheTemplate
-
-    init() throws { template = try MustacheTemplate(string: Self.markup) }
-
     func form(_ request: AuthorizationRequest, email: String = "", after problem: Problem? = nil) -> Response {
-        var view: [String: Any] = [
-            "hasForm": true, "client": Self.escape(request.client.name), "email": Self.escape(email),
-            "scopes": request.scopes.map { ShopScope(rawValue: $0)?.explanation ?? "Use “\($0)”" },
-            "fields": request.fields.map { ["name": $0.name, "value": Self.escape($0.value)] },
-        ]
-        guard let problem else { return response(200, view) }
-        view["error"] =
-            problem.status < 500 ? problem.detail : "Logging in is not possible right now. Try again shortly."
+        let form = Self.form(request, email: email)
+        guard let problem else { return response(200, form) }
+        let error = problem.status < 500 ? problem.detail : "Logging in is not possible right now. Try again shortly."
         // A 401 would have to offer HTTP authentication.
-        var response = response(problem.status == 401 ? 403 : problem.status, view)
+        var response = response(problem.status == 401 ? 403 : problem.status, "\(error.map(Self.alert))\(form)")
         response.headers[.retryAfter] = problem.headers["Retry-After"]
         return response
     }
 
-    func refusal(_ error: OAuthError) -> Response { response(400, ["hasForm": false, "error": error.message]) }
-
-    private func response(_ status: Int, _ view: [String: Any]) -> Response {
-        Response(
-            status: .init(code: status), headers: Self.headers,
-            body: ResponseBody(byteBuffer: ByteBuffer(string: template.render(view))))
+    func refusal(_ error: OAuthError) -> Response {
+        response(400, "<p>The application that sent you here made an invalid request.</p>\(Self.alert(error.message))")
     }
 
-    /// Mustache escapes whole characters, and so misses a quote that is followed by a combining mark.
-    private static func escape(_ text: String) -> String {
-        text.unicodeScalars.map { #"<>&"'"#.unicodeScalars.contains($0) ? "&#\($0.value);" : String($0) }.joined()
+    private func response(_ status: Int, _ content: HTML) -> Response {
+        let page: HTML = """
+            <!doctype html>
+            <html lang="en">
+            <meta charset="utf-8">
+            <meta name="viewport" content="width=device-width, initial-scale=1">
+            <title>Log in to the Apus Shop</title>
+            <style>\(Self.style)</style>
+            <main>
+            <h1>Log in to the Apus Shop</h1>
+            \(content)
+            </main>
+            </html>
+            """
+        return Response(
+            status: .init(code: status), headers: Self.headers, body: ResponseBody(byteBuffer: ByteBuffer(string: page.text)))
+    }
+
+    private static func alert(_ text: String) -> HTML { #"<p role="alert">\#(text)</p>"# }
+
+    private static func form(_ request: AuthorizationRequest, email: String) -> HTML {
+        let scopes: [HTML] = request.scopes.map { "<li>\(ShopScope(rawValue: $0)?.explanation ?? "Use “\($0)”")</li>" }
+        let fields: [HTML] = request.fields.map { #"<input type="hidden" name="\#($0.name)" value="\#($0.value)">"# }
+        return """
+            <p><strong>\(request.client.name)</strong> asks for permission to:</p>
+            <ul>\(scopes)</ul>
+            <form method="post" action="\(AuthorizationServer.Path.authorization)">
+            \(fields)
+            <label>E-mail address
+            <input name="email" value="\(email)" inputmode="email" autocomplete="username" autocapitalize="none" required autofocus></label>
+            <label>Password <input name="password" type="password" autocomplete="current-password" required></label>
+            <button name="decision" value="allow">Log in and allow</button>
+            <button name="decision" value="deny" formnovalidate>Deny</button>
+            </form>
+            """
     }
 
     /// Without `form-action`, which browsers also apply to the redirect to the client.
     private static let headers: HTTPFields = [
         .contentType: "text/html; charset=utf-8", .cacheControl: "no-store", .xContentTypeOptions: "nosniff",
         .contentSecurityPolicy:
-            "default-src 'none'; style-src '\(DashboardPage.hash(style))'; base-uri 'none'; frame-ancestors 'none'",
+            "default-src 'none'; style-src '\(style.policyHash)'; base-uri 'none'; frame-ancestors 'none'",
         .init("X-Frame-Options")!: "DENY", .init("Referrer-Policy")!: "same-origin",
     ]
 
-    private static let style = """
+    private static let style: HTML = """
         :root { color-scheme: light dark; font: 16px/1.5 system-ui, sans-serif }
         main { max-width: 22rem; margin: 10vh auto; padding: 0 1rem; overflow-wrap: anywhere }
         h1 { font-size: 1.5rem }
@@ -57,32 +76,5 @@ struct LoginPage: Sendable {
         button { margin: .5rem .5rem 0 0; cursor: pointer }
         button[value=allow] { background: #1d4ed8; border-color: #1d4ed8; color: #fff }
         [role=alert] { border-left: 4px solid #dc2626; background: #dc262620; padding: .5rem .75rem }
-        """
-
-    private static let markup = """
-        <!doctype html>
-        <html lang="en">
-        <meta charset="utf-8">
-        <meta name="viewport" content="width=device-width, initial-scale=1">
-        <title>Log in to the Apus Shop</title>
-        <style>\(style)</style>
-        <main>
-        <h1>Log in to the Apus Shop</h1>
-        {{^hasForm}}<p>The application that sent you here made an invalid request.</p>{{/hasForm}}
-        {{#error}}<p role="alert">{{.}}</p>{{/error}}
-        {{#hasForm}}
-        <p><strong>{{{client}}}</strong> asks for permission to:</p>
-        <ul>{{#scopes}}<li>{{.}}</li>{{/scopes}}</ul>
-        <form method="post" action="\(AuthorizationServer.Path.authorization)">
-        {{#fields}}<input type="hidden" name="{{name}}" value="{{{value}}}">{{/fields}}
-        <label>E-mail address
-        <input name="email" value="{{{email}}}" inputmode="email" autocomplete="username" autocapitalize="none" required autofocus></label>
-        <label>Password <input name="password" type="password" autocomplete="current-password" required></label>
-        <button name="decision" value="allow">Log in and allow</button>
-        <button name="decision" value="deny" formnovalidate>Deny</button>
-        </form>
-        {{/hasForm}}
-        </main>
-        </html>
         """
 }

@@ -1,6 +1,8 @@
+import ApusConsole
 import ApusHosting
 import ApusRPC
 import Hummingbird
+import NIOCore
 
 /// The settings over HTTP, for an operator on this machine: the gateway does not lead here.
 struct SettingsRoutes: Sendable {
@@ -21,12 +23,16 @@ struct SettingsRoutes: Sendable {
             return try Response.json(
                 try await desk.set(
                     try context.parameters.require("key"), in: try context.parameters.require("namespace"),
-                    to: change.value))
+                    to: change.value, by: author(context)))
         }
         router.delete("/internal/settings/:namespace/:key") { _, context in
             try Response.json(
                 try await desk.reset(
-                    try context.parameters.require("key"), in: try context.parameters.require("namespace")))
+                    try context.parameters.require("key"), in: try context.parameters.require("namespace"), by: author(context)))
         }
+    }
+
+    private func author(_ context: ServiceContext) -> String {
+        "API at \(context.remoteAddress?.ipAddress ?? "an unknown address")"
     }
 }

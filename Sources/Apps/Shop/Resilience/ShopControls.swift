@@ -1,3 +1,4 @@
+import ApusConsole
 import ApusCoordination
 import ApusObservability
 import ApusResilience

@@ -11,6 +11,7 @@ struct FileVisit {
     }
 
     let visit: Visit
+    let access: ConfigAccess
     let path: ConfigPath
     let summary: ConfigSummary?
 
@@ -22,10 +23,10 @@ struct FileVisit {
         let path = ConfigPath(ConfigScope(namespace: names[0], application: names[1], environment: names[2]), names[3])
         self.visit = visit
         self.path = path
-        summary = try visit.access.list(namespace: path.scope.namespace).first { $0.path == path }
+        access = try visit.access
+        summary = try access.list(namespace: path.scope.namespace).first { $0.path == path }
     }
 
-    var access: ConfigAccess { visit.access }
     var version: Int { summary?.version ?? 0 }
     var isSecret: Bool { summary?.isSecret ?? false }
 

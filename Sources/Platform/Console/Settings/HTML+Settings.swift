@@ -13,7 +13,7 @@ extension HTML {
     }
 
     static func time(unixMilliseconds: Int64) -> HTML {
-        time(Date(timeIntervalSince1970: Double(unixMilliseconds) / 1000))
+        time(Date(unixMilliseconds: unixMilliseconds))
     }
 }
 
@@ -31,11 +31,9 @@ extension ConfigRecord {
 extension ConfigPath {
     /// In the query, because a browser would resolve a name such as `..` in the path.
     func link(_ page: String) -> String {
-        let plain = CharacterSet.alphanumerics.union(CharacterSet(charactersIn: "._-"))
-        let query = [
-            ("namespace", scope.namespace), ("application", scope.application), ("environment", scope.environment),
-            ("name", name),
-        ].map { "\($0)=\($1.addingPercentEncoding(withAllowedCharacters: plain) ?? "")" }
-        return "/settings/\(page)?\(query.joined(separator: "&"))"
+        "/settings/\(page)".with([
+            "namespace": scope.namespace, "application": scope.application, "environment": scope.environment,
+            "name": name,
+        ])
     }
 }

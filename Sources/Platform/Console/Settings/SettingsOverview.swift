@@ -5,7 +5,8 @@ import ApusCoordination
 struct SettingsOverview {
     let visit: Visit
 
-    func page() throws -> ConsolePage {
+    /// - Parameter declared: the settings that this process declares.
+    func page(declared: OperatorSettings?) throws -> ConsolePage {
         let all = try visit.access.list()
         let files = HTML.table(
             ["File", "Application", "Environment", "Namespace", "Version", "Changed"],
@@ -14,7 +15,10 @@ struct SettingsOverview {
         )
         return ConsolePage(
             title: "Settings", subtitle: "Running services follow what is published here.", tools: .filter(visit),
-            content: "<section class='card'>\(files)</section>\(try overrides())\(Self.newFile)")
+            content: """
+                \(try declared.map { try LiveSettingsPages(visit: visit, declared: $0).list() })
+                \(HTML.card("Files", files))\(try overrides(besides: declared))\(Self.newFile)
+                """)
     }
 
     func audit() async throws -> ConsolePage {
@@ -38,8 +42,9 @@ struct SettingsOverview {
         ]
     }
 
-    private func overrides() throws -> HTML? {
-        let all = try visit.access.scopes().flatMap { scope in
+    private func overrides(besides declared: OperatorSettings?) throws -> HTML? {
+        let scopes = try visit.access.scopes().filter { declared?.center(of: $0) == nil }
+        let all = try scopes.flatMap { scope in
             try visit.access.overrides(in: scope).map { (application: scope.application, item: $0) }
         }
         guard !all.isEmpty else { return nil }

@@ -1,18 +1,30 @@
 import ApusConfig
 import ApusCoordination
+import ApusPromQL
 import ApusRPC
 
-/// What a handler shows; `PageLayout` puts the frame around it.
-struct ConsolePage: Sendable {
-    var title: String
+/// What a handler shows; the console puts the frame around it.
+public struct ConsolePage: Sendable {
+    public var title: String
     /// Below the title.
-    var subtitle: HTML = ""
+    public var subtitle: HTML
     /// Beside the title.
-    var tools: HTML = ""
-    /// The browser keeps the content current, so it must hold no form.
-    var isLive = false
-    var content: HTML
-    var status = 200
+    public var tools: HTML
+    /// Between the title and the content, and never refreshed: the place for a form that narrows the content.
+    public var controls: HTML
+    /// How often the browser fetches the content again, which must then hold no form; nil for never.
+    public var refresh: Duration?
+    public var content: HTML
+    /// Of the HTTP response.
+    public var status: Int
+
+    public init(
+        title: String, subtitle: HTML = "", tools: HTML = "", controls: HTML = "", refresh: Duration? = nil,
+        content: HTML, status: Int = 200
+    ) {
+        (self.title, self.subtitle, self.tools, self.controls) = (title, subtitle, tools, controls)
+        (self.refresh, self.content, self.status) = (refresh, content, status)
+    }
 }
 
 /// An error that a page can explain.
@@ -29,9 +41,11 @@ struct PageFailure {
         switch error {
         case let refusal as ConfigRefusal: (status, message) = (Self.statuses[refusal.code] ?? 500, refusal.description)
         case let problem as Problem: (status, message) = (problem.status, problem.detail ?? problem.title)
+        case let error as CoordinationError where error.code == .conflict: (status, message) = (409, error.message)
         case let error as CoordinationError:
             let outcome = error.mayHaveHappened ? " The change may have been made: look at the history." : ""
             (status, message) = (503, "The store failed: \(error.message).\(outcome)")
+        case let error as QueryError: (status, message) = (error.code == .source ? 503 : 422, error.description)
         default: throw error
         }
     }

@@ -1,7 +1,27 @@
-/// A tab of the console with its pages. To add one, list it in `ConsoleServer`.
-protocol ConsoleSection: Sendable {
-    var tab: PageLayout.Tab { get }
+/// A tab of the console with its pages. A program adds its own with `ConsoleAdditions`.
+///
+///     struct ParcelsSection: ConsoleSection {
+///         let tab = ConsoleTab(title: "Parcels", path: "/parcels")
+///
+///         func addRoutes(to routes: PageRoutes) {
+///             routes.get(tab.path) { _ in ConsolePage(title: "Parcels", content: .figure(3, "on their way")) }
+///         }
+///     }
+public protocol ConsoleSection: Sendable {
+    var tab: ConsoleTab { get }
 
     /// Its paths begin with that of the tab.
     func addRoutes(to routes: PageRoutes)
+}
+
+/// An entry of the navigation.
+public struct ConsoleTab: Sendable {
+    public let title: String
+    /// Begins with a slash. Pages below it belong to the tab.
+    public let path: String
+
+    public init(title: String, path: String) {
+        self.title = title
+        self.path = path
+    }
 }

@@ -1,58 +1,121 @@
-import Foundation
+import ApusCoordination
+public import Foundation
 
 /// The parts that pages are made of.
 extension HTML {
-    enum Tone: String {
+    /// A colour with a meaning. Say the same in words.
+    public enum Tone: String, Sendable {
         case plain, good, warning, bad, accent
     }
 
-    static let maximumRows = 500
+    /// The most rows that a table shows.
+    public static let maximumRows = 500
 
-    static func badge(_ text: String, _ tone: Tone = .plain) -> HTML {
+    public static func badge(_ text: String, _ tone: Tone = .plain) -> HTML {
         "<span class='badge \(tone.rawValue)'>\(text)</span> "
     }
 
-    static func notice(_ text: String, _ tone: Tone) -> HTML {
+    public static func notice(_ text: String, _ tone: Tone) -> HTML {
         "<p class='notice \(tone.rawValue)' role='\(tone == .bad ? "alert" : "status")'>\(text)</p>"
     }
 
-    static func figure(_ count: Int, _ label: String, _ tone: Tone = .plain) -> HTML {
-        "<div class='figure \((count == 0 ? .plain : tone).rawValue)'><b>\(count)</b> \(label)</div>"
+    /// A large number; it loses its tone at 0.
+    public static func figure(_ count: Int, _ label: String, _ tone: Tone = .plain) -> HTML {
+        figure(String(count), label, count == 0 ? .plain : tone)
     }
 
-    static func card(_ heading: String, _ content: HTML) -> HTML {
+    public static func figure(_ value: String, _ label: String, _ tone: Tone = .plain) -> HTML {
+        "<div class='figure \(tone.rawValue)'><b>\(value)</b> \(label)</div>"
+    }
+
+    /// A row of `figure`s.
+    public static func figures(_ figures: [HTML]) -> HTML { "<div class='figures'>\(figures)</div>" }
+
+    public static func card(_ heading: String, _ content: HTML) -> HTML {
         "<section class='card'><h2>\(heading)</h2>\(content)</section>"
     }
 
-    /// Shows the first `maximumRows` rows, and says how many it left out.
-    static func table<Row>(_ columns: [String], _ rows: [Row], whenEmpty: String, cells: (Row) -> [HTML]) -> HTML {
-        guard !rows.isEmpty else { return "<p class='empty'>\(whenEmpty)</p>" }
+    /// Says that there is nothing to show.
+    public static func empty(_ text: String) -> HTML { "<p class='empty'>\(text)</p>" }
+
+    /// Shows the first `maximumRows` rows, and says how many it left out. On a telephone, each row is a block.
+    public static func table<Row>(
+        _ columns: [String], _ rows: [Row], whenEmpty: String, cells: (Row) -> [HTML]
+    ) -> HTML {
+        guard !rows.isEmpty else { return empty(whenEmpty) }
         let head: [HTML] = columns.map { "<th scope='col'>\($0)</th>" }
         let body: [HTML] = rows.prefix(maximumRows).map { row in
-            let cells: [HTML] = cells(row).map { "<td>\($0)</td>" }
+            let cells: [HTML] = zip(columns, cells(row)).map { "<td data-column='\($0)'>\($1)</td>" }
             return "<tr>\(cells)</tr>"
         }
         return """
             <div class='scroll'><table><thead><tr>\(head)</tr></thead><tbody>\(body)</tbody></table></div>
-            \(if: rows.count > maximumRows, "<p class='empty'>Showing \(maximumRows) of \(rows.count).</p>")
+            \(if: rows.count > maximumRows, empty("Showing \(maximumRows) of \(rows.count)."))
             """
     }
 
-    static func input(_ label: String, name: String, value: String = "", _ attributes: HTML = "") -> HTML {
+    /// A heading, and under it as many `tile`s in a row as fit.
+    public static func tiles(_ heading: String, _ tiles: [HTML], whenEmpty: String) -> HTML {
+        """
+        <section><h2 class='over'>\(heading)</h2>
+        \(tiles.isEmpty ? "<div class='card'>\(empty(whenEmpty))</div>" : "<div class='tiles'>\(tiles)</div>" as HTML)</section>
+        """
+    }
+
+    public static func tile(_ title: String, caption: String = "", _ content: HTML) -> HTML {
+        "<div class='tile'><h3>\(title) <small>\(caption)</small></h3>\(content)</div>"
+    }
+
+    /// Numbers side by side, each under its label.
+    public static func facts(_ facts: [(label: String, value: String, tone: Tone)]) -> HTML {
+        let items: [HTML] = facts.map { "<div class='\($0.tone.rawValue)'><dt>\($0.label)</dt><dd>\($0.value)</dd></div>" }
+        return "<dl class='facts'>\(items)</dl>"
+    }
+
+    /// The steps of a process, from left to right.
+    public static func steps(_ steps: [(name: String, state: String, tone: Tone)]) -> HTML {
+        let items: [HTML] = steps.map { "<li class='\($0.tone.rawValue)'><b>\($0.name)</b> <span>\($0.state)</span></li>" }
+        return "<ol class='steps'>\(items)</ol>"
+    }
+
+    /// A line of coloured text.
+    public static func remark(_ text: String, _ tone: Tone) -> HTML { "<p class='remark \(tone.rawValue)'>\(text)</p>" }
+
+    /// - Parameter target: a path of the console, not text from elsewhere.
+    public static func link(_ text: String, to target: String) -> HTML { "<a href='\(target)'>\(text)</a>" }
+
+    /// A link that looks like a button.
+    public static func button(_ text: String, to target: String) -> HTML {
+        "<a class='button' href='\(target)'>\(text)</a>"
+    }
+
+    public static func input(_ label: String, name: String, value: String = "", _ attributes: HTML = "") -> HTML {
         "<label>\(label)<input name='\(name)' value='\(value)' autocomplete='off' \(attributes)></label>"
     }
 
-    static func hidden(_ name: String, _ value: String) -> HTML {
+    public static func select(
+        _ label: String, name: String, _ options: [(value: String, text: String)], chosen: String
+    ) -> HTML {
+        let isKnown = options.contains { $0.value == chosen }
+        let items: [HTML] = (isKnown ? options : options + [(chosen, chosen)]).map {
+            "<option value='\($0.value)'\(if: $0.value == chosen, " selected")>\($0.text)</option>"
+        }
+        return "<label>\(label)<select name='\(name)'>\(items)</select></label>"
+    }
+
+    public static func hidden(_ name: String, _ value: String) -> HTML {
         "<input type='hidden' name='\(name)' value='\(value)'>"
     }
 
-    static func filter(_ visit: Visit) -> HTML {
+    /// A search box for `Visit.filter`.
+    public static func filter(_ visit: Visit) -> HTML {
         """
         <form role='search'><input type='search' name='q' value='\(visit["q"])' placeholder='Filter' aria-label='Filter'></form>
         """
     }
 
-    static func time(_ date: Date) -> HTML {
+    /// In UTC, to the second.
+    public static func time(_ date: Date) -> HTML {
         let exact = date.ISO8601Format()
         return "<time datetime='\(exact)'>\(exact.replacing("T", with: " ").replacing("Z", with: " UTC"))</time>"
     }
@@ -61,8 +124,28 @@ extension HTML {
 extension String {
     /// For values that cannot be marked as secret, whose key is the only hint.
     func masked(ifSecretKey key: String) -> String {
-        let key = key.lowercased()
-        let isSecret = ["passw", "secret", "token", "credential"].contains { key.contains($0) } || key.hasSuffix("key")
-        return isSecret ? "••••••" : self
+        key.suggestsSecret ? "••••••" : self
     }
+
+    var suggestsSecret: Bool {
+        let key = lowercased()
+        return ["passw", "secret", "token", "credential"].contains { key.contains($0) } || key.hasSuffix("key")
+    }
+
+    /// This path with a query, without the empty fields.
+    func with(_ query: KeyValuePairs<String, String>) -> String {
+        let fields = query.filter { !$0.value.isEmpty }.map { "\($0.key)=\($0.value.percentEncoded)" }
+        return fields.isEmpty ? self : self + (contains("?") ? "&" : "?") + fields.joined(separator: "&")
+    }
+
+    var percentEncoded: String { ConfigLayout.escaped(self) }
+
+    func shortened(to length: Int) -> String { count > length ? "\(prefix(length - 1))…" : self }
+}
+
+extension Date {
+    init(unixMilliseconds: Int64) { self.init(timeIntervalSince1970: Double(unixMilliseconds) / 1e3) }
+    init(unixNanoseconds: Int64) { self.init(timeIntervalSince1970: Double(unixNanoseconds) / 1e9) }
+
+    var unixMilliseconds: Int64 { Int64((timeIntervalSince1970 * 1e3).rounded()) }
 }

@@ -1,27 +1,27 @@
 /// Markup. Only literals in the source become tags: interpolated text is escaped, for content and for quoted attributes.
-struct HTML: ExpressibleByStringInterpolation, Equatable, Sendable {
-    let text: String
+public struct HTML: ExpressibleByStringInterpolation, Equatable, Sendable {
+    public let text: String
 
-    init(stringLiteral literal: StaticString) {
+    public init(stringLiteral literal: StaticString) {
         text = literal.description
     }
 
-    init(stringInterpolation: StringInterpolation) {
+    public init(stringInterpolation: StringInterpolation) {
         text = stringInterpolation.text
     }
 
-    struct StringInterpolation: StringInterpolationProtocol {
+    public struct StringInterpolation: StringInterpolationProtocol {
         fileprivate var text = ""
 
-        init(literalCapacity: Int, interpolationCount: Int) {
+        public init(literalCapacity: Int, interpolationCount: Int) {
             text.reserveCapacity(literalCapacity)
         }
 
-        mutating func appendLiteral(_ literal: StaticString) {
+        public mutating func appendLiteral(_ literal: StaticString) {
             text += literal.description
         }
 
-        mutating func appendInterpolation(_ plain: String) {
+        public mutating func appendInterpolation(_ plain: String) {
             // By scalar: with a combining mark after it, a quote is another `Character` but still ends an attribute.
             for scalar in plain.unicodeScalars {
                 switch scalar {
@@ -31,19 +31,24 @@ struct HTML: ExpressibleByStringInterpolation, Equatable, Sendable {
             }
         }
 
-        mutating func appendInterpolation(_ number: Int) {
+        public mutating func appendInterpolation(_ number: Int) {
             text += String(number)
         }
 
-        mutating func appendInterpolation(_ markup: HTML?) {
+        /// A coordinate, to a hundredth.
+        mutating func appendInterpolation(at number: Double) {
+            text += String(number.isFinite ? (number * 100).rounded() / 100 : 0)
+        }
+
+        public mutating func appendInterpolation(_ markup: HTML?) {
             text += markup?.text ?? ""
         }
 
-        mutating func appendInterpolation(_ markups: [HTML]) {
+        public mutating func appendInterpolation(_ markups: [HTML]) {
             for markup in markups { text += markup.text }
         }
 
-        mutating func appendInterpolation(if condition: Bool, _ markup: HTML) {
+        public mutating func appendInterpolation(if condition: Bool, _ markup: HTML) {
             if condition { text += markup.text }
         }
     }

@@ -1,30 +1,48 @@
 /// The frame around every page.
 struct PageLayout: Sendable {
-    struct Tab: Sendable {
-        let title: String
-        let path: String
+    var name = "Apus"
+    let tabs: [ConsoleTab]
+
+    /// With the console's own files for style and script.
+    func render(_ page: ConsolePage, at path: String, for visitor: Visitor) -> HTML {
+        let head: HTML = """
+            <link rel='icon' href='/icon.svg'><link rel='stylesheet' href='/console.css'>
+            \(if: page.refresh != nil, "<script type='module' src='/live.js'></script>")
+            """
+        var layout = self
+        if !visitor.isAdmitted { layout = PageLayout(tabs: []) }
+        return layout.render(
+            page, at: path, head: head, account: SignIn.control(for: visitor),
+            warning: visitor.isUnguarded ? Self.unguardedNotice : nil)
     }
 
-    let tabs: [Tab]
-
-    func render(_ page: ConsolePage, at path: String, holder: String?) -> HTML {
+    func render(_ page: ConsolePage, at path: String, head: HTML, account: HTML = "", warning: HTML? = nil) -> HTML {
         let links: [HTML] = tabs.map {
-            "<a href='\($0.path)'\(if: path.hasPrefix($0.path), " aria-current='page'")>\($0.title)</a>"
+            let isCurrent = path == $0.path || path.hasPrefix($0.path + "/")
+            return "<a href='\($0.path)'\(if: isCurrent, " aria-current='page'")>\($0.title)</a>"
         }
+        let milliseconds = page.refresh.map { Int($0 / .milliseconds(1)) }
         return """
             <!doctype html>
             <html lang='en'><head><meta charset='utf-8'>
             <meta name='viewport' content='width=device-width, initial-scale=1'>
-            <title>\(page.title) · Apus</title>
-            <link rel='icon' href='/icon.svg'><link rel='stylesheet' href='/console.css'>
-            \(if: page.isLive, "<script defer src='/live.js'></script>")</head>
-            <body><header><a class='brand' href='/'><img src='/icon.svg' alt=''>Apus</a>
-            <nav>\(links)</nav>\(SignIn.control(holder: holder))</header>
-            <main><div class='heading'><div><h1>\(page.title)</h1><p>\(page.subtitle)</p></div>\(page.tools)</div>
-            \(if: page.isLive, "<div id='stale' hidden>\(Self.staleNotice)</div>")
+            <title>\(page.title) · \(name)</title>\(head)</head>
+            <body><a class='skip' href='#main'>Skip to the content</a>
+            <header><a class='brand' href='/'>\(ConsoleAssets.icon)\(name)</a>
+            <nav aria-label='Sections'>\(links)</nav>\(account)</header>
+            <main id='main'><div class='heading'><div><h1>\(page.title)</h1><p>\(page.subtitle)</p></div>
+            <div class='tools'>\(page.tools)\(milliseconds.map(Self.pauseButton))</div></div>
+            \(warning)\(page.controls)\(if: milliseconds != nil, "<div id='stale' hidden>\(Self.staleNotice)</div>")
             <div id='content'>\(page.content)</div></main></body></html>
             """
     }
 
+    private static func pauseButton(milliseconds: Int) -> HTML {
+        "<button id='pause' type='button' data-milliseconds='\(milliseconds)' hidden>Pause</button>"
+    }
+
     private static let staleNotice = HTML.notice("This page cannot be refreshed, and may be out of date.", .warning)
+    private static let unguardedNotice = HTML.notice(
+        "This console is open to other machines and asks nobody who they are. "
+            + "To require a token, run: apus ctl config grant NAME edit,publish -n '*'", .warning)
 }

@@ -1,4 +1,3 @@
-import ApusConfig
 import ApusCoordination
 import ApusHosting
 import ApusPrimitives
@@ -9,8 +8,11 @@ import Hummingbird
 import NIOCore
 
 /// Adds pages, and the targets of their forms, to the router.
-struct PageRoutes {
-    enum Outcome: Sendable {
+///
+/// Each gets the frame, the sign-in and the cross-site checks. A handler has 8 s; a `Problem` that it throws is shown as a page.
+public struct PageRoutes {
+    /// The answer to a form.
+    public enum Outcome: Sendable {
         case page(ConsolePage)
         /// After a change, so that reloading does not repeat it.
         case redirect(String, cookie: String? = nil)
@@ -19,35 +21,44 @@ struct PageRoutes {
     /// Shorter than the host's timeout, whose answer is not a page.
     private static let timeout = Duration.seconds(8)
 
-    let router: Router<ServiceContext>
+    let router: RouterGroup<ServiceContext>
     let layout: PageLayout
-    let config: ConfigManager
+    let gate: Gate
 
-    func get(_ path: String, _ page: @escaping @Sendable (Visit) async throws -> ConsolePage) {
+    /// - Parameter path: a part such as `:id` becomes a field of the visit.
+    public func get(_ path: String, _ page: @escaping @Sendable (Visit) async throws -> ConsolePage) {
         on(.get, path) { .page(try await page($0)) }
     }
 
-    func post(_ path: String, _ handle: @escaping @Sendable (Visit) async throws -> Outcome) {
+    /// Check `Visit.mayChange` before changing anything.
+    public func post(_ path: String, _ handle: @escaping @Sendable (Visit) async throws -> Outcome) {
         on(.post, path, handle)
     }
 
     func addHomeAndAssets() {
-        on(.get, "/") { [layout] _ in .redirect(layout.tabs[0].path) }
+        on(.get, "/") { [layout] _ in .redirect(layout.tabs.first?.path ?? SignIn.path) }
         get("/**") { _ in throw Problem.notFound("The console has no such page.") }
         for (path, type, text) in ConsoleAssets.all {
-            router.get(RouterPath(path)) { _, _ in Self.response(text, type: type) }
+            router.get(RouterPath(path)) { _, _ in Response(text: text.text, type: type) }
         }
     }
 
     private func on(
         _ method: HTTPRequest.Method, _ path: String, _ handle: @escaping @Sendable (Visit) async throws -> Outcome
     ) {
-        router.on(RouterPath(path), method: method) { [layout, config] request, context -> Response in
-            let visit = try await Visit(request, context, config: config)
+        router.on(RouterPath(path), method: method) { [layout, gate] request, context -> Response in
+            let visitor = gate.visitor(request, context)
+            guard visitor.isAdmitted || path == SignIn.path || path == SignIn.signOutPath else {
+                let page = SignIn(gate: gate).page(next: method == .get ? request.uri.description : "")
+                var response = Response(text: layout.render(page, at: path, for: visitor).text, type: "text/html", status: 401)
+                response.headers[.wwwAuthenticate] = "Bearer"
+                return response
+            }
+            let visit = try await Visit(request, context, from: visitor)
             switch try await Self.outcome(changes: method == .post, { try await handle(visit) }) {
             case .page(let page):
-                let html = layout.render(page, at: path, holder: visit.access.holder)
-                return Self.response(html.text, type: "text/html", status: page.status)
+                let html = layout.render(page, at: path, for: visitor)
+                return Response(text: html.text, type: "text/html", status: page.status)
             case .redirect(let location, let cookie):
                 var response = Response(status: .seeOther, headers: [.location: location])
                 response.headers[.setCookie] = cookie
@@ -66,9 +77,11 @@ struct PageRoutes {
             return .page(try PageFailure(error).page)
         }
     }
+}
 
-    private static func response(_ text: String, type: String, status: Int = 200) -> Response {
-        Response(
+extension Response {
+    init(text: String, type: String, status: Int = 200) {
+        self.init(
             status: HTTPResponse.Status(code: status), headers: [.contentType: "\(type); charset=utf-8"],
             body: ResponseBody(byteBuffer: ByteBuffer(string: text)))
     }

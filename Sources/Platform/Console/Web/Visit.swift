@@ -6,22 +6,34 @@ import HTTPTypes
 import Hummingbird
 import NIOCore
 
-/// One request from a browser: who it is from, and the fields of its query and form.
-struct Visit: Sendable {
-    let access: ConfigAccess
+/// One request from a browser: who it is from, and the fields of its path, query and form.
+public struct Visit: Sendable {
+    let visitor: Visitor
     /// Whether a form was posted from an HTTPS page, through a proxy.
     let isHTTPS: Bool
     private var fields: [String: String] = [:]
 
-    init(_ request: Request, _ context: ServiceContext, config: ConfigManager) async throws {
-        access = config.access(
-            token: request.cookies[SignIn.cookieName]?.value,
-            name: "console at \(context.remoteAddress?.ipAddress ?? "an unknown address")")
+    init(_ request: Request, _ context: ServiceContext, from visitor: Visitor) async throws {
+        self.visitor = visitor
         isHTTPS = request.headers[.origin]?.hasPrefix("https:") ?? false
         let form = String(buffer: try await request.body.collect(upTo: context.maxUploadSize))
         for pair in [request.uri.query ?? "", form].flatMap({ $0.utf8.split(separator: UInt8(ascii: "&")) }) {
             let name = pair.prefix { $0 != UInt8(ascii: "=") }
             fields[try Self.decoded(name)] = try Self.decoded(pair.dropFirst(name.count + 1))
+        }
+        for (name, value) in context.parameters { fields[String(name)] = String(value) }
+    }
+
+    /// Whom to record as the author of a change: the holder of the token, or else where the request came from.
+    public var author: String { visitor.author }
+
+    /// Whether the visitor may change what the config center does not guard itself, such as silences.
+    public var mayChange: Bool { visitor.mayChange }
+
+    var access: ConfigAccess {
+        get throws {
+            guard let access = visitor.access else { throw Problem.notFound("This console has no config center.") }
+            return access
         }
     }
 
@@ -32,19 +44,21 @@ struct Visit: Sendable {
     }
 
     /// Empty if absent.
-    subscript(name: String) -> String { fields[name] ?? "" }
+    public subscript(name: String) -> String { fields[name] ?? "" }
 
-    func trimmed(_ name: String) -> String {
+    /// Without white space at its ends.
+    public func trimmed(_ name: String) -> String {
         self[name].trimmingCharacters(in: .whitespacesAndNewlines)
     }
 
-    func number(_ name: String) throws -> Int {
+    /// - Throws: `Problem` 400 unless the field is a whole number from 0 to 2³² − 1.
+    public func number(_ name: String) throws -> Int {
         guard let number = UInt32(trimmed(name)) else { throw Problem.badRequest("\(name) must be a whole number.") }
         return Int(number)
     }
 
-    /// Those with every word of the filter in their text.
-    func filter<Row>(_ rows: [Row], by text: (Row) -> [String]) -> [Row] {
+    /// Those with every word of `HTML.filter` in their text.
+    public func filter<Row>(_ rows: [Row], by text: (Row) -> [String]) -> [Row] {
         let words = self["q"].lowercased().split(separator: " ")
         guard !words.isEmpty else { return rows }
         return rows.filter { row in

@@ -1,0 +1,85 @@
+import ApusConsole
+import ApusMessaging
+import Foundation
+
+extension DashboardSnapshot {
+    var page: ConsolePage {
+        let list = orders.list ?? []
+        let problem = orders.problem.map { why in
+            "The order service is not responding: \(why)" + (orders.list == nil ? "" : ". Showing the last known orders")
+        }
+        let tiles = HTML.tiles(
+            "Last orders", list.map { $0.tile(now: takenAt) },
+            whenEmpty: problem ?? "No orders yet. Place one, and watch its saga here.")
+        return ConsolePage(
+            title: "Services and orders", refresh: .seconds(2),
+            content: """
+                <p>\(summary)</p>
+                \(HTML.tiles("Services", services.map(\.tile), whenEmpty: "No service has registered yet."))
+                \(HTML.tiles("Queues", messages.tiles, whenEmpty: ""))
+                \(list.isEmpty ? nil : problem.map { HTML.notice($0, .warning) })\(tiles)
+                """)
+    }
+
+    private var summary: HTML {
+        let instances = services.flatMap(\.instances)
+        let up = instances.count { if case .up = $0.health { true } else { false } }
+        let health = up == instances.count ? "All \(up) instances are ready" : "\(up) of \(instances.count) instances are ready"
+        let list = orders.list ?? []
+        let overdue = list.count { $0.notes?.contains { $0.overdueSince != nil } == true }
+        let pending =
+            "\(list.count { $0.status == "pending" }) of the last \(list.count) orders pending"
+            + (overdue > 0 ? ", \(overdue) overdue" : "")
+        return """
+            \(HTML.badge(health, up == instances.count && up > 0 ? .good : .bad))
+            \(if: !list.isEmpty, .badge(pending, overdue > 0 ? .bad : .plain))
+            \(HTML.time(Date(timeIntervalSince1970: Double(takenAt) / 1000)))
+            """
+    }
+}
+
+extension DashboardSnapshot.Service {
+    fileprivate var tile: HTML {
+        let lines: [HTML] = instances.map { instance in
+            let (state, tone, why): (String, HTML.Tone, String?) =
+                switch instance.health {
+                case .up(let milliseconds): ("ready, \(milliseconds) ms", .good, nil)
+                case .unready(let why): ("not ready", .warning, why)
+                case .unreachable(let why): ("no response", .bad, why)
+                }
+            return """
+                <p>\(instance.id) \(HTML.badge(state, tone))<br><small>\(instance.address)</small></p>
+                \(why.map { HTML.remark($0, tone) })
+                """
+        }
+        return .tile(name, caption: instances.count == 1 ? "1 instance" : "\(instances.count) instances", "\(lines)")
+    }
+}
+
+extension DashboardSnapshot.Messages {
+    /// In the order in which an event passes them.
+    fileprivate var tiles: [HTML] {
+        let length = outbox.map { HTML.facts([("waiting", String($0), .plain)]) } ?? .remark("No response.", .bad)
+        let problem = HTML.remark("No instance of mail is running. Events wait in the outbox.", .bad)
+        return [.tile("outbox", caption: "order service", length)]
+            + (brokers.isEmpty ? [.tile(OrderEvent.topic.name, caption: "no broker", problem)] : brokers.flatMap(\.tiles))
+    }
+}
+
+extension DashboardSnapshot.Broker {
+    fileprivate var tiles: [HTML] {
+        guard !groups.isEmpty else {
+            let why = problem.map { "Cannot ask the broker: \($0)." } ?? "Not declared yet."
+            return [.tile(OrderEvent.topic.name, caption: name, .remark(why, .bad))]
+        }
+        return groups.map { group in
+            let facts = HTML.facts([
+                ("lag", String(group.lag), .plain),
+                ("dead letters", String(group.deadLetters), group.deadLetters > 0 ? .bad : .plain),
+                ("consumers", String(group.consumers), group.consumers == 0 ? .bad : .plain),
+            ])
+            let expired = HTML.remark("Expired before they were consumed: \(group.expired).", .bad)
+            return .tile("\(OrderEvent.topic.name) → \(group.name)", caption: name, "\(facts)\(if: group.expired > 0, expired)")
+        }
+    }
+}

@@ -1,0 +1,68 @@
+import ApusRPC
+
+/// Keeps the visitor's token in a cookie. Any console that knows the token accepts it, and revoking it ends the session.
+struct SignIn {
+    static let path = "/sign-in"
+    static let signOutPath = "/sign-out"
+    static let cookieName = "apus-console"
+    /// `Lax`, so that the link in an alert opens signed in; `BrowserGuard` refuses the posts of other sites.
+    private static let cookieRules = "Path=/; HttpOnly; SameSite=Lax"
+
+    let gate: Gate
+
+    static func control(for visitor: Visitor) -> HTML {
+        guard let holder = visitor.holder else {
+            return visitor.access != nil && visitor.isAdmitted ? .button("Sign in", to: path) : ""
+        }
+        return "<form method='post' action='\(signOutPath)'><span>\(holder)</span> <button>Sign out</button></form>"
+    }
+
+    func addRoutes(to routes: PageRoutes) {
+        routes.get(Self.path) { page(next: $0["next"]) }
+        routes.post(Self.path) { visit in
+            let token = visit.trimmed("token")
+            let visitor = gate.visitor(token: token, at: nil)
+            guard let holder = visitor.holder else { return try refusal("This token is unknown.", visit) }
+            guard visitor.isAdmitted else {
+                return try refusal("\(holder) has no grant in the namespace \(Gate.namespace).", visit)
+            }
+            let secure = visit.isHTTPS ? "; Secure" : ""
+            let session = Gate.session(token: token, name: visit.trimmed("name"))
+            return .redirect(safe(visit["next"]), cookie: "\(Self.cookieName)=\(session); \(Self.cookieRules)\(secure)")
+        }
+        routes.post(Self.signOutPath) { _ in
+            .redirect(home, cookie: "\(Self.cookieName)=; \(Self.cookieRules); Max-Age=0")
+        }
+    }
+
+    /// Where nobody is asked, one signs in only for protected settings.
+    private var home: String { gate.asks || gate.config == nil ? "/" : "/settings" }
+
+    /// Only a path of the console: browsers read `//host` and `/\host` as other sites, and drop tabs and line breaks.
+    private func safe(_ next: String) -> String {
+        let target = next.utf8
+        let isPlain = target.allSatisfy { (0x21...0x7E).contains($0) && $0 != UInt8(ascii: "\\") }
+        return isPlain && target.starts(with: "/".utf8) && !target.starts(with: "//".utf8) ? next : home
+    }
+
+    private func refusal(_ reason: String, _ visit: Visit) throws -> PageRoutes.Outcome {
+        .page(try PageFailure(Problem.forbidden(reason)).shown(on: page(next: visit["next"])))
+    }
+
+    /// - Parameter next: where to go afterwards.
+    func page(next: String) -> ConsolePage {
+        let why: HTML =
+            !gate.asks
+            ? "Protected namespaces need a token from <code>apus ctl config grant</code>."
+            : "This console needs a token. Ask whoever runs it."
+        let name = HTML.input("Your name, for the list of changes", name: "name", "maxlength='\(Gate.maximumNameLength)'")
+        return ConsolePage(
+            title: "Sign in", subtitle: why,
+            content: """
+                <section class='card'><form class='row' method='post' action='\(Self.path)'>\(HTML.hidden("next", safe(next)))
+                \(if: gate.hasOwnToken, name)
+                <label>Token<input name='token' type='password' autocomplete='current-password' required></label>
+                <button class='primary'>Continue</button></form></section>
+                """)
+    }
+}

@@ -1,0 +1,89 @@
+import ApusConfig
+import ApusPrimitives
+import ApusResilience
+import Foundation
+
+/// The entries of all sources in one order.
+struct AuditTimeline: Sendable {
+    /// How far "just before" reaches back.
+    static let shortlyBefore: TimeInterval = 30 * 60
+    /// The clocks of the one who changed and the one who noticed may differ.
+    private static let clockSlack: TimeInterval = 1
+    private static let timeout = Duration.seconds(3)
+
+    /// What was found, newest first.
+    struct Reading {
+        var entries: [AuditEntry] = []
+        /// The names of the sources that did not answer.
+        var missing: [String] = []
+
+        func just(before moment: Date) -> Reading {
+            let span = (moment - shortlyBefore)...(moment + clockSlack)
+            return Reading(entries: entries.filter { span.contains($0.time) }, missing: missing)
+        }
+    }
+
+    let sources: [any AuditSource]
+
+    /// Without what the reader may not see, and without the buttons that they may not press.
+    func read(for visitor: Visitor) async -> Reading {
+        let deadline = Deadline(after: Self.timeout, from: TimeSource.continuous.now())
+        var reading = Reading()
+        await withTaskGroup(of: (String, [AuditEntry]?).self) { group in
+            for source in sources {
+                group.addTask { (source.name, try? await deadline.run { try await source.entries() }) }
+            }
+            for await (name, entries) in group {
+                if let entries { reading.entries += entries } else { reading.missing.append(name) }
+            }
+        }
+        reading.missing.sort()
+        reading.entries = reading.entries.compactMap { $0.seen(by: visitor) }
+            .sorted { ($1.time, $0.subject) < ($0.time, $1.subject) }
+        return reading
+    }
+}
+
+extension AuditEntry {
+    func seen(by visitor: Visitor) -> AuditEntry? {
+        var entry = self
+        if let namespace {
+            guard let access = visitor.access, access.may(.read, in: namespace) else { return nil }
+            if !access.may(.publish, in: namespace) { entry.undo = nil }
+        }
+        if !visitor.mayChange { entry.undo = nil }
+        return entry
+    }
+}
+
+extension AuditTimeline.Reading {
+    /// - Parameter moment: each row says how long before it the change was made.
+    func table(before moment: Date? = nil, whenEmpty: String) -> HTML {
+        let warning = HTML.remark("No answer from: \(missing.joined(separator: ", ")). Changes may be missing.", .warning)
+        let table = HTML.table(["When", "What", "Change", "By", "Reason", ""], entries, whenEmpty: whenEmpty) { entry in
+            let lead = moment.map { Figures.age(seconds: max(0, $0.timeIntervalSince(entry.time))) }
+            let subject: HTML = entry.link.map { .link(entry.subject, to: $0) } ?? "\(entry.subject)"
+            let (old, new): (HTML?, HTML?) = (entry.old.map { "<del>\($0)</del>" }, entry.new.map { "<ins>\($0)</ins>" })
+            return [
+                "\(lead.map { "<b class='lead'>\($0) before</b> " as HTML })\(HTML.time(entry.time))",
+                "\(HTML.badge(entry.action))<span class='long'>\(subject)</span>", "\(old)\(new)", "\(entry.author)",
+                "\(entry.note)", entry.undo.map { $0.form(about: entry.subject) } ?? "",
+            ]
+        }
+        return "\(if: !missing.isEmpty, warning)\(table)"
+    }
+
+    /// What was changed just before something happened.
+    func card(before moment: Date) -> HTML {
+        let span = Figures.age(seconds: AuditTimeline.shortlyBefore)
+        return .card(
+            "Changed just before",
+            just(before: moment).table(before: moment, whenEmpty: "Nothing was changed in the \(span) before."))
+    }
+}
+
+extension AuditEntry.Undo {
+    func form(about subject: String) -> HTML {
+        "<form method='post' action='\(target)'><button aria-label='\(label): \(subject)'>\(label)</button></form>"
+    }
+}

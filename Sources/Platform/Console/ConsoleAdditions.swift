@@ -1,0 +1,15 @@
+/// What a program adds to its console.
+public struct ConsoleAdditions: Sendable {
+    /// Their tabs follow the console's own. Their paths must differ from those of the console.
+    public var sections: [any ConsoleSection]
+    /// Shown in the timeline of changes, and wherever the console says what was changed just before.
+    public var auditSources: [any AuditSource]
+    /// Listed with their defaults under Settings, where they can be changed. They need the console's config center.
+    public var settings: OperatorSettings?
+
+    public init(
+        sections: [any ConsoleSection] = [], auditSources: [any AuditSource] = [], settings: OperatorSettings? = nil
+    ) {
+        (self.sections, self.auditSources, self.settings) = (sections, auditSources, settings)
+    }
+}

@@ -1,0 +1,70 @@
+import ApusCoordination
+import ApusHosting
+import Hummingbird
+import Logging
+import ServiceLifecycle
+
+/// The sections that a console's sources allow, behind its guards.
+struct ConsolePages {
+    /// What has to run while the pages are served.
+    private(set) var services: [any Service] = []
+    let gate: Gate
+    private let sections: [any ConsoleSection]
+    private let hostNames: Set<String>
+
+    init(_ sources: ConsoleSources, settings: ConsoleSettings, logger: Logger) {
+        let additions = sources.additions
+        gate = Gate(
+            settings: settings, config: sources.config, isPlain: sources.telemetry == nil && additions.sections.isEmpty)
+        hostNames = settings.hostNames.union([settings.host])
+        let timeline = AuditTimeline(sources, logger: logger)
+        var sections: [any ConsoleSection] = []
+        if let telemetry = sources.telemetry {
+            sections += [
+                OverviewSection(telemetry: telemetry, alerts: sources.alerts),
+                RoutesSection(telemetry: telemetry, timeline: timeline),
+                TracesSection(telemetry: telemetry, timeline: timeline), LogsSection(telemetry: telemetry),
+                MetricsSection(telemetry: telemetry), SagasSection(telemetry: telemetry), QueuesSection(telemetry: telemetry),
+            ]
+            if let alerts = sources.alerts {
+                sections.insert(AlertsSection(alerts: alerts, telemetry: telemetry, timeline: timeline), at: 1)
+            }
+        }
+        if let store = sources.store {
+            let directory = ServiceDirectory(store: store, logger: logger)
+            services = [directory]
+            sections.append(InstancesSection(directory: directory))
+            if let history = LiveSettingsHistory(sources, logger: logger) {
+                sections.append(SettingsSection(declared: additions.settings, history: history))
+            }
+            sections.append(LocksSection(store: store, consulLocks: settings.consulLocks))
+        }
+        self.sections = sections + [ChangesSection(timeline: timeline)] + additions.sections
+    }
+
+    /// In a group of their own: programs post to other routes, without an origin.
+    func addRoutes(to router: Router<ServiceContext>) {
+        let group = router.group().add(middleware: BrowserGuard(hostNames: hostNames))
+        let routes = PageRoutes(router: group, layout: PageLayout(tabs: sections.map(\.tab)), gate: gate)
+        for section in sections { section.addRoutes(to: routes) }
+        SignIn(gate: gate).addRoutes(to: routes)
+        routes.addHomeAndAssets()
+    }
+}
+
+extension AuditTimeline {
+    init(_ sources: ConsoleSources, logger: Logger) {
+        let own: [(any AuditSource)?] = [
+            LiveSettingsHistory(sources, logger: logger), sources.config.map(FileHistory.init),
+            sources.alerts.map(SilenceHistory.init),
+        ]
+        self.init(sources: own.compactMap(\.self) + sources.additions.auditSources)
+    }
+}
+
+extension LiveSettingsHistory {
+    init?(_ sources: ConsoleSources, logger: Logger) {
+        guard let store = sources.store, let config = sources.config else { return nil }
+        self.init(store: store, config: config, declared: sources.additions.settings, logger: logger)
+    }
+}

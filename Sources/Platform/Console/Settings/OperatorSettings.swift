@@ -1,0 +1,109 @@
+public import ApusCoordination
+import ApusKV
+import ApusPrimitives
+public import ApusRPC
+
+/// The live settings of a program's services, for an operator to see and to change. Each change records its author.
+public final class OperatorSettings: Sendable {
+    /// Says what is wrong with the text of a setting; nil when nothing is.
+    public typealias Check = @Sendable (_ key: String, _ text: String) -> String?
+
+    /// A setting as it is now.
+    public struct Setting: Codable, Sendable, Equatable {
+        /// `ConfigCenter.namespace`.
+        public let namespace: String
+        public let key: String
+        public let value: String
+        public let defaultValue: String
+
+        enum CodingKeys: String, CodingKey {
+            case namespace, key, value
+            case defaultValue = "default"
+        }
+    }
+
+    private struct Drawer {
+        let center: ConfigCenter
+        let check: Check
+    }
+
+    private static let maximumReasonBytes = 1_000
+
+    private let drawers = Locked<[String: Drawer]>([:])
+
+    public init() {}
+
+    /// The instances of a service have the same settings: the first of their centers will do. The caller runs it.
+    public func add(_ center: ConfigCenter, check: @escaping Check = { _, _ in nil }) {
+        drawers.withLock { $0[center.namespace] = $0[center.namespace] ?? Drawer(center: center, check: check) }
+    }
+
+    /// Whether there are settings of this name.
+    public func knows(_ namespace: String) -> Bool { drawers.withLock { $0[namespace] != nil } }
+
+    /// By namespace and key.
+    public var settings: [Setting] {
+        centers.flatMap { center in center.entries.map { Setting($0, in: center.namespace) } }
+    }
+
+    /// - Throws: `Problem`: 404 for a setting that is not declared, 422 for a value that cannot be; or what the store throws.
+    public func set(_ key: String, in namespace: String, to value: JSONValue, by author: String) async throws -> Setting {
+        try await write(Self.text(of: value), to: key, in: namespace, note: SignedNote(reason: "", author: author))
+    }
+
+    /// - Throws: `Problem` 404 for a setting that is not declared, or what the store throws.
+    public func reset(_ key: String, in namespace: String, by author: String) async throws -> Setting {
+        try await write(nil, to: key, in: namespace, note: SignedNote(reason: "", author: author))
+    }
+
+    var centers: [ConfigCenter] { drawers.withLock { $0 }.sorted { $0.key < $1.key }.map(\.value.center) }
+
+    func center(of scope: ConfigScope) -> ConfigCenter? {
+        drawers.withLock { $0[scope.application]?.center }.flatMap { $0.scope == scope ? $0 : nil }
+    }
+
+    /// - Parameter text: nil for the default.
+    @discardableResult
+    func write(
+        _ text: String?, to key: String, in namespace: String, expecting: Revision? = nil, note: SignedNote
+    ) async throws -> Setting {
+        guard let drawer = drawers.withLock({ $0[namespace] }) else { throw Problem.notFound("Unknown namespace.") }
+        if let text, let flaw = drawer.check(key, text), drawer.center.value(for: key) != nil {
+            throw Problem.unprocessable("Invalid value for \(key): \(flaw).", field: "value")
+        }
+        guard note.reason.utf8.count <= Self.maximumReasonBytes else {
+            throw Problem.unprocessable("The reason has more than \(Self.maximumReasonBytes) bytes.", field: "note")
+        }
+        do {
+            if let text {
+                try await drawer.center.set(key, to: .string(text), expecting: expecting, note: note.text)
+            } else {
+                try await drawer.center.reset(key, expecting: expecting, note: note.text)
+            }
+        } catch let error as CoordinationError where error.code == .unknownSetting {
+            throw Problem.notFound(error.message)
+        } catch let error as CoordinationError where error.code == .wrongType {
+            throw Problem.unprocessable(error.message, field: "value")
+        }
+        guard let entry = drawer.center.entry(for: key) else { throw Problem.notFound("Unknown setting.") }
+        return Setting(entry, in: namespace)
+    }
+
+    /// As the config center stores it: what is written as JSON there is JSON here.
+    private static func text(of value: JSONValue) throws -> String {
+        switch value {
+        case .string(let text): text
+        case .integer(let number): String(number)
+        case .bool(let isOn): String(isOn)
+        case .number(let number): String(number)
+        case .null, .array, .object: String(decoding: try JSONCoding.encode(value), as: UTF8.self)
+        }
+    }
+}
+
+extension OperatorSettings.Setting {
+    fileprivate init(_ entry: ConfigCenter.Entry, in namespace: String) {
+        self.init(
+            namespace: namespace, key: entry.key, value: entry.value.text, defaultValue: entry.defaultValue.text)
+    }
+}

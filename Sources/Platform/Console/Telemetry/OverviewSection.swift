@@ -1,0 +1,56 @@
+import ApusAlerting
+import ApusTelemetryStore
+import Foundation
+
+/// The service graph as it is used, and whatever needs a look.
+struct OverviewSection: ConsoleSection {
+    let tab = ConsoleTab(title: "Overview", path: "/overview")
+    let telemetry: TelemetryStore
+    let alerts: AlertService?
+
+    func addRoutes(to routes: PageRoutes) {
+        routes.get(tab.path) { visit in
+            let period = try Period(visit, standard: "5m", in: telemetry)
+            let graph = telemetry.serviceGraph(last: period.length)
+            return ConsolePage(
+                title: tab.title, subtitle: "Who called whom in \(period.text).", tools: period.choices(at: tab.path),
+                refresh: period.refresh, content: "\(alerts?.firingCard())\(content(graph, period))\(losses())")
+        }
+    }
+
+    private func content(_ graph: ServiceGraph, _ period: Period) -> HTML {
+        guard !graph.nodes.isEmpty else {
+            return """
+                <section class='card'><p class='empty'>No calls in this time. Services report here when
+                <code>OTEL_EXPORTER_OTLP_ENDPOINT</code> is the address of this console.</p></section>
+                """
+        }
+        func link(_ service: String) -> String { RoutesSection.path.with(["service": service, "last": period.name]) }
+        let services = HTML.table(["Service", "Rate", "Errors", "p99"], graph.nodes, whenEmpty: "") {
+            ["<span class='long'>\(HTML.link($0.name, to: link($0.name)))</span>"] + $0.calls.cells
+        }
+        let calls = HTML.table(["Call", "Rate", "Errors", "p99"], graph.edges, whenEmpty: "No service called another.") {
+            ["<span class='long'>\($0.from) → \($0.to)</span>"] + $0.calls.cells
+        }
+        return """
+            <div class='beside'>\(HTML.card("Service graph", GraphDrawing(graph: graph, link: link).html))
+            <div>\(HTML.card("Services", services))\(HTML.card("Calls, as the caller saw them", calls))</div></div>
+            """
+    }
+
+    /// What the pages cannot know about.
+    private func losses() -> HTML {
+        let silent = telemetry.processes.filter { !$0.isUp }
+        let processes = HTML.table(["Job", "Instance", "Last heard"], silent, whenEmpty: "") {
+            ["<b>\($0.job)</b>", "<code>\($0.instance)</code>", .time(Date(unixNanoseconds: $0.lastHeardUnixNanoseconds))]
+        }
+        let drops = telemetry.statistics.dropped
+        let dropped = HTML.table(["What", "Why", "How many"], drops, whenEmpty: "") {
+            ["\(String(describing: $0.signal))", "\(String(describing: $0.reason))", .number(String($0.count))]
+        }
+        return """
+            \(if: !silent.isEmpty, .card("Processes that have fallen silent", processes))
+            \(if: !drops.isEmpty, .card("Dropped by this console since it started", dropped))
+            """
+    }
+}

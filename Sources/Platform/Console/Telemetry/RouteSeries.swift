@@ -1,0 +1,66 @@
+import ApusPromQL
+import ApusTelemetryStore
+
+/// Rate, errors and time of routes over a period, from the metrics of HTTP routes, of RPC methods and of the gateway.
+struct RouteSeries {
+    struct Key: Hashable {
+        let service: String
+        let route: String
+    }
+
+    private struct Family {
+        let counter: String
+        let histogram: String
+        /// The labels that make the name of a route, as `RouteSummary.route` has it.
+        let labels: [String]
+        /// On the gateway's metrics, `service` is the one behind it.
+        var isGateway = false
+    }
+
+    private static let families = [
+        Family(
+            counter: "http_server_request_duration_seconds_count", histogram: "http_server_request_duration_seconds",
+            labels: ["method", "route"]),
+        Family(
+            counter: "rpc_server_call_duration_seconds_count", histogram: "rpc_server_call_duration_seconds",
+            labels: ["method"]),
+        Family(
+            counter: "apus_gateway_requests_total", histogram: "apus_gateway_request_duration_seconds", labels: ["route"],
+            isGateway: true),
+    ]
+
+    let telemetry: TelemetryStore
+    let period: Period
+    /// Nil for all.
+    let service: String?
+
+    /// Calls a second.
+    func rates(onlyFailed: Bool = false) throws -> [Key: [Sample]] {
+        try series(onlyFailed ? [#"status=~"5..""#] : []) { family, by, selector in
+            "sum by (\(by)) (rate(\(family.counter)\(selector)))"
+        }
+    }
+
+    /// In seconds.
+    func quantile(_ share: Double) throws -> [Key: [Sample]] {
+        try series([]) { family, by, selector in
+            "histogram_quantile(\(share), sum by (le, \(by)) (rate(\(family.histogram)_bucket\(selector))))"
+        }
+    }
+
+    private func series(_ matchers: [String], query: (Family, _ by: String, _ selector: String) -> String) throws -> [Key: [Sample]] {
+        var found: [Key: [Sample]] = [:]
+        for family in Self.families where !family.isGateway || (service ?? ServiceGraph.gateway) == ServiceGraph.gateway {
+            let own = family.isGateway ? nil : service.map { LabelMatcher("service", equals: $0).description }
+            let selector = "{\((matchers + [own].compactMap(\.self)).joined(separator: ","))}[\(period.rateWindow)]"
+            let by = (family.labels + (family.isGateway ? [] : ["service"])).joined(separator: ",")
+            for series in try telemetry.range(query(family, by, selector), in: period) {
+                let key = Key(
+                    service: family.isGateway ? ServiceGraph.gateway : series.labels["service"],
+                    route: family.labels.map { series.labels[$0] }.joined(separator: " "))
+                found[key] = series.samples
+            }
+        }
+        return found
+    }
+}

@@ -1,0 +1,64 @@
+import ApusPromQL
+import ApusTelemetryStore
+
+/// Sagas and workflows, from their metrics and spans.
+struct SagasSection: ConsoleSection {
+    private static let recentRuns = 10
+
+    let tab = ConsoleTab(title: "Sagas", path: "/sagas")
+    let telemetry: TelemetryStore
+
+    func addRoutes(to routes: PageRoutes) {
+        routes.get(tab.path) { visit in
+            let period = try Period(visit, in: telemetry)
+            let parts = [try await part("saga", "Sagas", period), try await part("workflow", "Workflows", period)]
+            return ConsolePage(
+                title: "Sagas and workflows", subtitle: "In \(period.text).", tools: period.choices(at: tab.path),
+                refresh: period.refresh, content: "\(parts)")
+        }
+    }
+
+    /// - Parameter kind: in the names of the metrics, their label, and the attributes of the spans.
+    private func part(_ kind: String, _ heading: String, _ period: Period) async throws -> HTML {
+        let ended = try telemetry.range("sum by (\(kind), outcome) (rate(apus_\(kind)_total[\(period.rateWindow)]))", in: period)
+        // Every instance counts the troubles in the database that its job shares.
+        let gauges = try [
+            "sum(apus_\(kind)_active)", "sum(max by (job) (apus_\(kind)_overdue))", "sum(max by (job) (apus_\(kind)_stuck))",
+        ].map { try telemetry.instant($0, in: period).first?.value }
+        guard !ended.isEmpty || gauges.contains(where: { $0 != nil }) else {
+            return .card(heading, .empty("No service reports any."))
+        }
+        let figures = zip(gauges, [("running", HTML.Tone.plain), ("overdue", .bad), ("stuck", .bad)]).map { value, kind in
+            HTML.figure(Figures.count(value ?? 0), kind.0, value ?? 0 > 0 ? kind.1 : .plain)
+        }
+        let lines = ended.map { Chart.Line(name: "\($0.labels[kind]) \($0.labels["outcome"])", samples: $0.samples) }
+        let spans = try await telemetry.spans(SpanQuery(text: "\(kind).name=", time: period.nanoseconds, limit: 200))
+        return """
+            <h2 class='over'>\(heading)</h2>\(HTML.figures(figures))
+            \(HTML.card("Ended", Chart(period: period, lines: lines, format: Figures.rate).html("\(heading) that ended, a second")))
+            \(HTML.card("Steps", try steps(kind, period)))
+            \(HTML.card("Latest traces", TracesSection.table(spans, limit: Self.recentRuns, whenEmpty: "None was recorded in this time.")))
+            """
+    }
+
+    private func steps(_ kind: String, _ period: Period) throws -> HTML {
+        let (metric, by) = ("apus_\(kind)_step_duration_seconds", "\(kind), step, kind")
+        let counts = try telemetry.instant("sum by (\(by), outcome) (increase(\(metric)_count[\(period.name)])) > 0", in: period)
+        let times = try telemetry.instant(
+            "histogram_quantile(0.99, sum by (le, \(by)) (rate(\(metric)_bucket[\(period.name)])))", in: period)
+        let steps = Dictionary(grouping: counts) { $0.labels.filter { $0 != "outcome" } }.sorted {
+            ($0.key[kind], $0.key) < ($1.key[kind], $1.key)
+        }
+        return .table(["Step", "Attempts, about", "p99"], steps, whenEmpty: "No step ran in this time.") { step, outcomes in
+            let badges = outcomes.sorted { $0.value > $1.value }.map {
+                let outcome = $0.labels["outcome"]
+                return HTML.badge("\(Figures.count($0.value)) \(outcome)", outcome == "succeeded" ? .good : .warning)
+            }
+            let isPlain = ["", "action"].contains(step["kind"])
+            return [
+                "<span class='long'><b>\(step[kind])</b> \(step["step"])</span> \(if: !isPlain, .badge(step["kind"]))", "\(badges)",
+                .number(Figures.duration(seconds: times.first { $0.labels == step }?.value)),
+            ]
+        }
+    }
+}
