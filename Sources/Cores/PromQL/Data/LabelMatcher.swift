@@ -1,0 +1,54 @@
+import ApusTraffic
+
+/// A condition on one label. A label that is missing counts as empty.
+public struct LabelMatcher: Hashable, Sendable, CustomStringConvertible {
+    /// The operator.
+    public enum Kind: String, CaseIterable, Codable, Sendable {
+        case equal = "="
+        case notEqual = "!="
+        case regex = "=~"
+        case notRegex = "!~"
+    }
+
+    public let name: String
+    public let kind: Kind
+    public let value: String
+    private let regex: LinearRegex?
+
+    public init(_ name: String, equals value: String) {
+        (self.name, kind, self.value, regex) = (name, .equal, value, nil)
+    }
+
+    /// A regular expression has RE2's syntax, must match the whole value, and takes linear time.
+    ///
+    /// - Throws: `QueryError` if it is invalid.
+    public init(_ name: String, _ kind: Kind, _ value: String) throws(QueryError) {
+        (self.name, self.kind, self.value) = (name, kind, value)
+        regex = kind == .regex || kind == .notRegex ? try LinearRegex(inQuery: value) : nil
+    }
+
+    public func matches(_ text: String) -> Bool {
+        var text = text
+        let found =
+            regex.map { regex in text.withUTF8 { regex.matches(UnsafeRawBufferPointer($0)) } } ?? (text == value)
+        return found == (kind == .equal || kind == .regex)
+    }
+
+    public var description: String { name + kind.rawValue + value.quoted }
+}
+
+extension [LabelMatcher] {
+    /// Whether `labels` satisfies all of them.
+    public func matches(_ labels: Labels) -> Bool { allSatisfy { $0.matches(labels[$0.name]) } }
+
+    /// The one metric that can match, if they name one: a store need look at no other.
+    public var metricName: String? { first { $0.name == Labels.metricName && $0.kind == .equal }?.value }
+}
+
+extension LinearRegex {
+    init(inQuery pattern: String) throws(QueryError) {
+        do { try self.init(pattern) } catch {
+            throw QueryError(.invalid, "invalid regular expression \(pattern.quoted): \(error)")
+        }
+    }
+}

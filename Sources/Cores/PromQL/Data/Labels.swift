@@ -1,0 +1,100 @@
+/// What identifies a series: names with values, sorted by name. As in Prometheus, an empty value is the same as none.
+public struct Labels: Hashable, Sendable {
+    /// One name with its value.
+    public struct Pair: Hashable, Sendable {
+        public let name: String
+        public let value: String
+    }
+
+    /// The label that holds the name of the metric.
+    public static let metricName = "__name__"
+
+    /// Sorted by name; no value is empty.
+    public private(set) var pairs: [Pair] = []
+
+    public init() {}
+
+    public init(_ values: [String: String]) {
+        pairs = values.filter { !$0.value.isEmpty }.map { Pair(name: $0, value: $1) }.sorted { $0.name < $1.name }
+    }
+
+    /// The labels of a series of the metric `name`.
+    public init(name: String, _ values: [String: String] = [:]) {
+        self.init(values)
+        self[Self.metricName] = name
+    }
+
+    /// Empty where there is no such label; setting it to empty removes it.
+    public subscript(name: String) -> String {
+        get { pairs.first { $0.name == name }?.value ?? "" }
+        set {
+            let index = pairs.firstIndex { $0.name >= name } ?? pairs.endIndex
+            if index < pairs.endIndex, pairs[index].name == name { pairs.remove(at: index) }
+            if !newValue.isEmpty { pairs.insert(Pair(name: name, value: newValue), at: index) }
+        }
+    }
+
+    /// The name of the metric; empty if there is none.
+    public var name: String { self[Self.metricName] }
+    public var withoutName: Labels { filter { $0 != Self.metricName } }
+    public var dictionary: [String: String] { Dictionary(uniqueKeysWithValues: pairs.map { ($0.name, $0.value) }) }
+
+    /// The labels whose names pass the test.
+    public func filter(_ isKept: (String) -> Bool) -> Labels {
+        var result = self
+        result.pairs.removeAll { !isKept($0.name) }
+        return result
+    }
+
+    /// Whether `name` is `[a-zA-Z_][a-zA-Z0-9_]*`.
+    public static func isLabelName(_ name: String) -> Bool { isMetricName(name) && !name.utf8.contains(0x3A) }
+
+    /// Whether `name` is `[a-zA-Z_:][a-zA-Z0-9_:]*`.
+    public static func isMetricName(_ name: String) -> Bool {
+        name.utf8.first?.isDigit == false && name.utf8.allSatisfy { $0.isWordPart || $0 == 0x3A }
+    }
+}
+
+extension Labels: Comparable, Codable, CustomStringConvertible, ExpressibleByDictionaryLiteral {
+    public init(dictionaryLiteral elements: (String, String)...) {
+        for (name, value) in elements { self[name] = value }
+    }
+
+    public init(from decoder: any Decoder) throws { self.init(try [String: String](from: decoder)) }
+
+    public func encode(to encoder: any Encoder) throws { try dictionary.encode(to: encoder) }
+
+    /// As a selector: `up{job="order"}`.
+    public var description: String {
+        let rest = withoutName.pairs.map { "\($0.name)=\($0.value.quoted)" }.joined(separator: ", ")
+        return rest.isEmpty && !name.isEmpty ? name : "\(name){\(rest)}"
+    }
+
+    public static func < (left: Labels, right: Labels) -> Bool {
+        left.pairs.lexicographicallyPrecedes(right.pairs) { ($0.name, $0.value) < ($1.name, $1.value) }
+    }
+}
+
+extension UInt8 {
+    var isDigit: Bool { (0x30...0x39).contains(self) }
+    var isWordPart: Bool { isDigit || (0x61...0x7A).contains(self | 0x20) || self == 0x5F }
+}
+
+extension String {
+    /// As a string literal of PromQL and of Go, with no control character left in it.
+    package var quoted: String {
+        var result = "\""
+        for scalar in unicodeScalars {
+            switch scalar {
+            case "\"", "\\": result += "\\\(scalar)"
+            case "\n": result += "\\n"
+            case "\r": result += "\\r"
+            case "\t": result += "\\t"
+            case "\0"..."\u{1F}", "\u{7F}"..."\u{9F}":
+                result += (scalar.isASCII ? "\\x" : "\\u00") + String(0x100 + scalar.value, radix: 16).dropFirst()
+            default: result.unicodeScalars.append(scalar)
+            }
+        }
+        return result + "\""
+    }
+}

@@ -1,0 +1,32 @@
+/// Series in memory, without a bound: for rule tests, and for small sets of series that are at hand.
+public struct MemorySeries: SeriesSource {
+    private var all: [Series] = []
+    private var indexes: [Labels: Int] = [:]
+    private var byName: [String: [Int]] = [:]
+
+    public init(_ series: [Series] = []) { append(series) }
+
+    /// Samples that are not newer than the last of their series are dropped.
+    public mutating func append(_ series: [Series]) {
+        for one in series {
+            let index = indexes[one.labels] ?? all.count
+            if index == all.count {
+                indexes[one.labels] = index
+                byName[one.labels.name, default: []].append(index)
+                all.append(Series(labels: one.labels, samples: []))
+            }
+            for sample in one.samples where sample.time > all[index].samples.last?.time ?? .min {
+                all[index].samples.append(sample)
+            }
+        }
+    }
+
+    public func series(matching matchers: [LabelMatcher], from: Int64, to: Int64) -> [Series] {
+        let candidates = matchers.metricName.map { byName[$0] ?? [] } ?? Array(all.indices)
+        return candidates.compactMap { index in
+            let samples = all[index].samples.between(from, to)
+            guard !samples.isEmpty, matchers.matches(all[index].labels) else { return nil }
+            return Series(labels: all[index].labels, samples: Array(samples))
+        }
+    }
+}

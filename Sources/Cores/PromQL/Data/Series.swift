@@ -1,0 +1,51 @@
+/// One value of a series.
+public struct Sample: Equatable, Sendable {
+    /// Prometheus' stale marker: a NaN that no arithmetic produces. It ends a series at once, where otherwise the last
+    /// value would count until the lookback is over.
+    public static let staleValue = Double(bitPattern: 0x7FF0_0000_0000_0002)
+
+    /// Unix time in milliseconds.
+    public var time: Int64
+    public var value: Double
+
+    public init(time: Int64, value: Double) {
+        self.time = time
+        self.value = value
+    }
+
+    public var isStale: Bool { value.bitPattern == Self.staleValue.bitPattern }
+}
+
+/// The samples of one set of labels, oldest first, no two at the same time.
+public struct Series: Equatable, Sendable {
+    public var labels: Labels
+    public var samples: [Sample]
+
+    public init(labels: Labels, samples: [Sample]) {
+        self.labels = labels
+        self.samples = samples
+    }
+}
+
+/// Where queries read.
+public protocol SeriesSource: Sendable {
+    /// The series that satisfy all of `matchers`, each once and in any order, with their samples from `from` to `to`
+    /// (Unix milliseconds, both included), stale markers too.
+    func series(matching matchers: [LabelMatcher], from: Int64, to: Int64) throws -> [Series]
+}
+
+extension [Sample] {
+    /// The samples from `from` to `to`, both included, by binary search.
+    func between(_ from: Int64, _ to: Int64) -> ArraySlice<Sample> {
+        from <= to ? self[count(before: from)..<(to == .max ? count : count(before: to + 1))] : []
+    }
+
+    private func count(before time: Int64) -> Int {
+        var (low, high) = (0, count)
+        while low < high {
+            let middle = (low + high) / 2
+            if self[middle].time < time { low = middle + 1 } else { high = middle }
+        }
+        return low
+    }
+}
