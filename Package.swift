@@ -253,6 +253,8 @@ house.platform(
         .nioPosix, .nioSSL, .protobuf,
     ])
 house.platform(
+    "TelemetryStore", on: ["Primitives", "PromQL", "Observability", "Storage"], using: [.lifecycle, .logging])
+house.platform(
     "Console", on: ["Primitives", "Resilience", "Coordination", "RPC", "Hosting", "Config"],
     using: [.httpTypes, .hummingbird, .lifecycle, .logging, .nioCore])
 
@@ -426,6 +428,9 @@ house.tests(
         "Dialects",
     ],
     support: ["TestSupport"], using: [.hummingbird, .lifecycle, .logging, .nioCore, .nioPosix])
+house.tests(
+    "TelemetryStore", on: ["Primitives", "PromQL", "Observability", "Storage", "TelemetryStore"],
+    support: ["TestSupport"], using: [.logging])
 house.tests(
     "Console", on: ["Channels", "Coordination", "Hosting", "Config", "Console"], support: ["TestSupport"],
     using: [.logging])

@@ -1,0 +1,93 @@
+import ApusPrimitives
+import ApusStorage
+
+struct RecordPosition: Hashable, Comparable, Sendable {
+    var segment: UInt64
+    var byte: Int
+
+    static func < (left: Self, right: Self) -> Bool { (left.segment, left.byte) < (right.segment, right.byte) }
+}
+
+/// Neighbouring frames of a file, which a search reads or passes over as one.
+struct RecordBlock: Sendable {
+    static let usualBytes = 64 * 1024
+
+    let path: String
+    let start: RecordPosition
+    private(set) var length = 0
+    /// Without traces and services, which are in `keys`.
+    private(set) var summary = RecordSummary()
+    private(set) var keys = KeyFilter()
+
+    var end: RecordPosition { RecordPosition(segment: start.segment, byte: start.byte + length) }
+
+    mutating func add(frameBytes: Int, _ frame: RecordSummary) {
+        length += frameBytes
+        summary.widen(by: frame)
+        for trace in frame.traces { keys.insert(trace) }
+        for service in frame.services { keys.insert(KeyFilter.key(service)) }
+    }
+
+    func mayHave(service: String?, in time: ClosedRange<Int64>) -> Bool {
+        summary.earliest <= time.upperBound && summary.latest >= time.lowerBound
+            && service.map { keys.mayContain(KeyFilter.key($0)) } ?? true
+    }
+
+    /// Blocks the thread. What has expired or was damaged since it was written is left out.
+    func records() -> [(end: RecordPosition, bytes: ArraySlice<UInt8>)] {
+        guard let bytes = try? DiskFile(path, .read).read(at: start.byte, count: length) else { return [] }
+        return RecordFrame.all(in: bytes, from: start.byte).flatMap(\.records).map {
+            (RecordPosition(segment: start.segment, byte: start.byte + $0.endIndex), $0)
+        }
+    }
+}
+
+/// One write: a summary, then records with their lengths. The index in its header is its place in the file.
+struct RecordFrame {
+    let offset: Int
+    let length: Int
+    let summary: RecordSummary
+    private let body: ArraySlice<UInt8>
+
+    static func encode(_ summary: RecordSummary, records: [UInt8], at offset: Int) -> [UInt8] {
+        var writer = ByteWriter(reservingCapacity: records.count + 256)
+        summary.write(to: &writer)
+        writer.write(raw: records)
+        return DiskFrame.encode(writer.bytes, index: UInt64(offset))
+    }
+
+    /// The whole frames in bytes that were read at `base`; after damage, the search goes on for the next.
+    static func all(in bytes: [UInt8], from base: Int) -> [RecordFrame] {
+        var (frames, place) = ([RecordFrame](), 0)
+        while place < bytes.count {
+            let frame = RecordFrame(bytes[place...], offset: base + place)
+            if let frame { frames.append(frame) }
+            place += frame?.length ?? DiskFrame.alignment
+        }
+        return frames
+    }
+
+    private init?(_ bytes: ArraySlice<UInt8>, offset: Int) {
+        guard let header = DiskFrame.header(of: bytes), header.frameBytes <= bytes.count,
+            header.index == UInt32(truncatingIfNeeded: offset)
+        else { return nil }
+        let payload = bytes.dropFirst(DiskFrame.headerBytes).prefix(header.length)
+        var reader = ByteReader(payload)
+        guard CRC32C.checksum(payload) == header.checksum, let summary = try? RecordSummary(from: &reader) else {
+            return nil
+        }
+        (self.offset, length, self.summary, body) = (
+            offset, header.frameBytes, summary, payload.suffix(reader.remaining)
+        )
+    }
+
+    var records: [ArraySlice<UInt8>] {
+        var (reader, records) = (ByteReader(body), [ArraySlice<UInt8>]())
+        while let count = try? reader.readVariable(UInt64.self),
+            let record = try? reader.read(raw: Int(clamping: count))
+        {
+            records.append(record)
+        }
+        return records
+    }
+}

@@ -1,0 +1,47 @@
+import ApusStorage
+
+/// The folder of a store, locked. Its methods block.
+struct TelemetryFiles {
+    private let lock: DiskFile
+    var spans: RecordLog
+    var logs: RecordLog
+    var samples: SampleJournal
+
+    init(
+        path: String, settings: TelemetryStore.Settings, retentionNanoseconds: Int64, disk: Disk,
+        replay: (SampleRow, StreamKey) -> Void
+    ) throws(TelemetryStoreError) {
+        let folder = DiskFolder(path: path, disk: disk)
+        let eighth = settings.maximumBytes / 8
+        func log(_ prefix: String) throws -> RecordLog {
+            try RecordLog(
+                in: folder, prefix: prefix, disk: disk, maximumBytes: 3 * eighth,
+                retentionNanoseconds: retentionNanoseconds)
+        }
+        do {
+            lock = try folder.open()
+            spans = try log("spans-")
+            logs = try log("logs-")
+            samples = try SampleJournal(
+                in: folder, disk: disk, maximumBytes: 2 * eighth, retentionNanoseconds: retentionNanoseconds,
+                replay: replay)
+        } catch let error as TelemetryStoreError {
+            throw error
+        } catch DiskFolder.Failure.inUse(let owner) {
+            throw TelemetryStoreError(.cannotOpen, "\(path) is in use by another console (process \(owner))")
+        } catch DiskFolder.Failure.cannotBeMade {
+            throw TelemetryStoreError(.cannotOpen, "cannot make the folder \(path)")
+        } catch {
+            throw TelemetryStoreError(.cannotOpen, "cannot \(error)")
+        }
+    }
+
+    var bytes: Int { spans.bytes + logs.bytes + samples.log.bytes }
+    var damagedBytes: Int { spans.damagedBytes + logs.damagedBytes + samples.log.damagedBytes }
+
+    mutating func expire(now: Int64) {
+        spans.expire(now: now)
+        logs.expire(now: now)
+        samples.log.expire(now: now)
+    }
+}

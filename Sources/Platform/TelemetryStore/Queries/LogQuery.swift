@@ -1,0 +1,53 @@
+public import ApusObservability
+public import Logging
+
+/// Which log lines to find. A line must meet every condition that is set.
+public struct LogQuery: Hashable, Sendable {
+    public var service: String?
+    /// This level and those above it.
+    public var level: Logger.Level
+    public var traceID: TraceContext.TraceID?
+    /// Words that are each part of the message or a `key=value` of the attributes. The case of ASCII letters does not
+    /// matter.
+    public var text: String
+    /// In nanoseconds since 1970.
+    public var time: ClosedRange<Int64>
+    /// At most `TelemetryStore.maximumResults`.
+    public var limit: Int
+
+    public init(
+        service: String? = nil, level: Logger.Level = .trace, traceID: TraceContext.TraceID? = nil, text: String = "",
+        time: ClosedRange<Int64> = 0 ... .max, limit: Int = 100
+    ) {
+        (self.service, self.level, self.traceID) = (service, level, traceID)
+        (self.text, self.time, self.limit) = (text, time, limit)
+    }
+
+    func matches(_ line: LogRecord, words: SearchWords) -> Bool {
+        time.contains(line.unixNanoseconds) && (service == nil || service == line.origin.service) && line.level >= level
+            && (traceID == nil || traceID == line.traceID)
+            && words.areAll(in: [line.message], attributes: line.attributes)
+    }
+}
+
+/// Log lines, and where to go on for those that arrive later.
+public struct LogPage: Sendable {
+    /// Oldest first.
+    public var lines: [LogRecord]
+    public var cursor: LogCursor
+}
+
+/// A place among the log lines, in the order of their arrival. It stays valid when the store is opened again.
+public struct LogCursor: Hashable, Sendable, LosslessStringConvertible {
+    let position: RecordPosition
+
+    init(_ position: RecordPosition) { self.position = position }
+
+    public init?(_ text: String) {
+        let parts = text.split(separator: "-", omittingEmptySubsequences: false)
+        guard parts.count == 2, let segment = UInt64(parts[0]), let byte = UInt32(parts[1]) else { return nil }
+        position = RecordPosition(segment: segment, byte: Int(byte))
+    }
+
+    public var description: String { "\(position.segment)-\(position.byte)" }
+}

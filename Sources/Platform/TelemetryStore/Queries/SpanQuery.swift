@@ -1,0 +1,34 @@
+import ApusObservability
+
+/// Which spans to find. A span must meet every condition that is set.
+public struct SpanQuery: Hashable, Sendable {
+    public var service: String?
+    /// The whole name, such as `GET /orders/:id`.
+    public var name: String?
+    public var onlyFailed: Bool
+    public var slowerThan: Duration?
+    /// Words that are each part of the name, the error, an event or a `key=value` of the attributes, such as the ID of
+    /// an order. The case of ASCII letters does not matter.
+    public var text: String
+    /// When the span began, in nanoseconds since 1970.
+    public var time: ClosedRange<Int64>
+    /// At most `TelemetryStore.maximumResults`.
+    public var limit: Int
+
+    public init(
+        service: String? = nil, name: String? = nil, onlyFailed: Bool = false, slowerThan: Duration? = nil,
+        text: String = "", time: ClosedRange<Int64> = 0 ... .max, limit: Int = 100
+    ) {
+        (self.service, self.name, self.onlyFailed, self.slowerThan) = (service, name, onlyFailed, slowerThan)
+        (self.text, self.time, self.limit) = (text, time, limit)
+    }
+
+    func matches(_ span: SpanRecord, words: SearchWords) -> Bool {
+        time.contains(span.startUnixNanoseconds) && (service == nil || service == span.origin.service)
+            && (name == nil || name == span.name) && (!onlyFailed || span.error != nil)
+            && slowerThan.map { .nanoseconds(span.durationNanoseconds) > $0 } ?? true
+            && words.areAll(
+                in: [span.name, span.error ?? ""] + span.events.map(\.name),
+                attributes: span.attributes + span.events.flatMap(\.attributes))
+    }
+}

@@ -1,0 +1,99 @@
+public import ApusObservability
+import ApusPrimitives
+
+extension TelemetryStore {
+    /// The spans and log lines of a trace; nil if there are none.
+    ///
+    /// - Throws: `CancellationError`.
+    public func trace(_ id: TraceContext.TraceID) async throws -> Trace? {
+        let (key, most) = (KeyFilter.key(id), Self.maximumResults)
+        var spans: [SpanRecord] = []
+        for block in await blocks({ $0.spans }) where spans.count <= most && block.keys.mayContain(key) {
+            spans += try await read(block) { (span: SpanRecord) in span.traceID == id }.map(\.record)
+        }
+        let lines = try await logs(LogQuery(traceID: id, limit: most)).lines
+        guard !spans.isEmpty || !lines.isEmpty else { return nil }
+        return Trace(
+            id: id, spans: Array(spans.prefix(most)), logs: lines,
+            isTruncated: spans.count > most || lines.count == most)
+    }
+
+    /// The latest spans that match, newest first.
+    ///
+    /// - Throws: `CancellationError`.
+    public func spans(_ query: SpanQuery) async throws -> [SpanRecord] {
+        let words = SearchWords(query.text)
+        let candidates = await blocks { $0.spans }.filter { block in
+            block.mayHave(service: query.service, in: query.time) && (!query.onlyFailed || block.summary.severity > 0)
+                && query.slowerThan.map { .nanoseconds(block.summary.longestNanoseconds) > $0 } ?? true
+        }
+        return try await latest(query.limit, in: candidates, words: words) { query.matches($0, words: words) }
+    }
+
+    /// The latest lines that match; with a cursor, the first that arrived after it, in the order of their arrival. To
+    /// follow the log, ask again with the cursor of each answer: no line is missed or repeated unless it has expired.
+    ///
+    /// - Throws: `CancellationError`.
+    public func logs(_ query: LogQuery, after cursor: LogCursor? = nil) async throws -> LogPage {
+        let words = SearchWords(query.text)
+        let all = await blocks { $0.logs }
+        let end = LogCursor(all.last?.end ?? RecordPosition(segment: 0, byte: 0))
+        let candidates = all.filter { block in
+            block.mayHave(service: query.service, in: query.time) && block.summary.severity >= query.level.severity
+                && query.traceID.map { block.keys.mayContain(KeyFilter.key($0)) } ?? true
+        }
+        let matches: @Sendable (LogRecord) -> Bool = { query.matches($0, words: words) }
+        guard let after = cursor?.position else {
+            let lines = try await latest(query.limit, in: candidates, words: words, where: matches)
+            return LogPage(lines: lines.reversed(), cursor: end)
+        }
+        var lines: [LogRecord] = []
+        for block in candidates where block.end > after {
+            for (position, line) in try await read(block, after: after, words: words, where: matches) {
+                lines.append(line)
+                if lines.count >= min(query.limit, Self.maximumResults) {
+                    return LogPage(lines: lines, cursor: LogCursor(position))
+                }
+            }
+        }
+        return LogPage(lines: lines, cursor: end)
+    }
+
+    private func blocks(_ log: @escaping @Sendable (TelemetryFiles) -> RecordLog) async -> [RecordBlock] {
+        await reading.perform { self.files.withLock { $0.map { log($0).blocks } ?? [] } }
+    }
+
+    /// Records arrive roughly in the order of their times, so after the last blocks most others need not be read.
+    private func latest<Record: StoredRecord>(
+        _ limit: Int, in blocks: [RecordBlock], words: SearchWords, where matches: @escaping @Sendable (Record) -> Bool
+    ) async throws -> [Record] {
+        let limit = min(limit, Self.maximumResults)
+        guard limit > 0 else { return [] }
+        var found: [Record] = []
+        for block in blocks.reversed()
+        where found.count < limit || block.summary.latest > found[limit - 1].unixNanoseconds {
+            let more = try await read(block, words: words, where: matches)
+            guard !more.isEmpty else { continue }
+            found += more.reversed().map(\.record)
+            found.sort { $0.unixNanoseconds > $1.unixNanoseconds }
+            found.removeLast(max(0, found.count - limit))
+        }
+        return found
+    }
+
+    /// One block at a time, so that a long search can be cancelled and lets others take their turn.
+    private func read<Record: StoredRecord>(
+        _ block: RecordBlock, after: RecordPosition? = nil, words: SearchWords = SearchWords(""),
+        where matches: @escaping @Sendable (Record) -> Bool
+    ) async throws -> [(end: RecordPosition, record: Record)] {
+        try Task.checkCancellation()
+        return await reading.perform {
+            block.records().compactMap { end, bytes -> (end: RecordPosition, record: Record)? in
+                guard after.map({ end > $0 }) ?? true, words.mayBe(in: bytes) else { return nil }
+                var reader = ByteReader(bytes)
+                guard let record = try? Record(from: &reader), matches(record) else { return nil }
+                return (end, record)
+            }
+        }
+    }
+}

@@ -1,0 +1,80 @@
+public import ApusObservability
+import ApusPrimitives
+public import ApusPromQL
+
+extension TelemetryStore: SeriesSource {
+    private static let histogramSuffixes = ["_bucket", "_count", "_sum"]
+
+    /// The series as Prometheus would have them. Times are Unix milliseconds.
+    ///
+    /// - Throws: `QueryError.Code.limit` for more samples than a query may hold.
+    public func series(matching matchers: [LabelMatcher], from: Int64, to: Int64) throws -> [Series] {
+        var (found, places, left) = ([Series](), [Labels: Int](), QueryLimits().maxSamples)
+        for (stream, wanted) in select(matchers, from: from, to: to) {
+            let rows = stream.rows(from: from, to: to)
+            left -= rows.count * wanted.count
+            guard left >= 0 else { throw QueryError(.limit, "the query would read too many samples") }
+            for (labels, columns) in wanted where !rows.isEmpty {
+                let samples = rows.map { row in
+                    Sample(time: row.time, value: row.values.map { $0.sum(of: columns) } ?? Sample.staleValue)
+                }
+                if let place = places.updateValue(found.count, forKey: labels) {
+                    places[labels] = place
+                    found[place].samples = Self.merged(found[place].samples, samples)
+                } else {
+                    found.append(Series(labels: labels, samples: samples))
+                }
+            }
+        }
+        return found
+    }
+
+    /// The labels of the series that began before `to` and went on after `from` (Unix milliseconds), sorted.
+    public func labels(matching matchers: [LabelMatcher], from: Int64, to: Int64) -> [Labels] {
+        Set(select(matchers, from: from, to: to).flatMap { $0.series.map(\.labels) }).sorted()
+    }
+
+    /// Recorded traces behind the series that match, largest value first: the latest of each bucket.
+    public func exemplars(matching matchers: [LabelMatcher], last window: Duration) -> [MetricRecord.Exemplar] {
+        exemplars(of: select(matchers, from: .min, to: .max).map(\.stream), last: window)
+    }
+
+    func exemplars(of streams: [SampleStream], last window: Duration) -> [MetricRecord.Exemplar] {
+        let from = nowUnixNanoseconds - milliseconds(window) * 1_000_000
+        let recent = streams.flatMap(\.exemplars).filter { $0.unixNanoseconds >= from }
+        return Array(recent.sorted { $0.value > $1.value }.prefix(Self.maximumResults))
+    }
+
+    /// Within the retention.
+    func milliseconds(_ window: Duration) -> Int64 {
+        Int64(min(max(window, .zero), settings.retention) / .milliseconds(1))
+    }
+
+    private func select(
+        _ matchers: [LabelMatcher], from: Int64, to: Int64
+    ) -> [(stream: SampleStream, series: [(labels: Labels, columns: Range<Int>)])] {
+        let names = matchers.metricName.map { name in
+            [name] + Self.histogramSuffixes.filter(name.hasSuffix).map { String(name.dropLast($0.count)) }
+        }
+        let onName = matchers.filter { $0.name == Labels.metricName }
+        let onBound = matchers.filter { $0.name == "le" }
+        let others = matchers.filter { $0.name != Labels.metricName && $0.name != "le" }
+        return metrics.withLock { $0.table.streams(named: names) }.compactMap { stream in
+            guard stream.firstTime <= to, stream.lastTime >= from, others.matches(stream.key.labels) else { return nil }
+            let wanted = stream.key.series.filter { onName.matches($0.labels) && onBound.matches($0.labels) }
+            return wanted.isEmpty ? nil : (stream, wanted)
+        }
+    }
+
+    /// Two streams have one series when a histogram has changed its bounds. The end of the old one must not hide the new.
+    private static func merged(_ older: [Sample], _ newer: [Sample]) -> [Sample] {
+        let (first, last) = (newer[0].time, newer[newer.count - 1].time)
+        return older.filter { $0.time < first } + newer + older.filter { $0.time > last && !$0.isStale }
+    }
+}
+
+extension [Double] {
+    func sum(of columns: Range<Int>) -> Double {
+        self[columns].dropFirst().reduce(self[columns.lowerBound], +)
+    }
+}

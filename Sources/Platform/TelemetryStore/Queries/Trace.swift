@@ -1,0 +1,61 @@
+public import ApusObservability
+
+/// What the store has of one trace, as a tree in the order of a waterfall.
+public struct Trace: Sendable {
+    public struct Row: Sendable {
+        public let span: SpanRecord
+        /// 0 for a root.
+        public let depth: Int
+        /// It names a parent that is missing or is its own descendant, and so stands as a root.
+        public let isOrphan: Bool
+        /// The lines written in this span, oldest first.
+        public let logs: [LogRecord]
+    }
+
+    public let id: TraceContext.TraceID
+    /// Depth first, siblings by their start. Every span is there once.
+    public let rows: [Row]
+    /// All lines of the trace, oldest first.
+    public let logs: [LogRecord]
+    /// Those of `logs` whose span is missing.
+    public let logsWithoutSpan: [LogRecord]
+    /// Of the earliest span, or of the earliest line if there is no span.
+    public let startUnixNanoseconds: Int64
+    /// From the start to the end of the last span.
+    public let durationNanoseconds: Int64
+    /// It has more spans or lines than `TelemetryStore.maximumResults`.
+    public let isTruncated: Bool
+
+    /// Of two spans with one ID, as after a repeated export, the first counts.
+    public init(id: TraceContext.TraceID, spans: [SpanRecord], logs: [LogRecord], isTruncated: Bool = false) {
+        var known = Set<TraceContext.SpanID>()
+        let spans = spans.filter { known.insert($0.spanID).inserted }
+            .sorted { $0.startUnixNanoseconds < $1.startUnixNanoseconds }
+        (self.id, self.isTruncated) = (id, isTruncated)
+        self.logs = logs.sorted { $0.unixNanoseconds < $1.unixNanoseconds }
+        logsWithoutSpan = self.logs.filter { !($0.spanID.map(known.contains) ?? false) }
+        rows = Self.rows(spans, known: known, logs: Dictionary(grouping: self.logs, by: \.spanID))
+        let start = spans.first?.startUnixNanoseconds ?? self.logs.first?.unixNanoseconds ?? 0
+        startUnixNanoseconds = start
+        durationNanoseconds = spans.map { $0.startUnixNanoseconds &- start &+ $0.durationNanoseconds }.max() ?? 0
+    }
+
+    private static func rows(
+        _ spans: [SpanRecord], known: Set<TraceContext.SpanID>, logs: [TraceContext.SpanID?: [LogRecord]]
+    ) -> [Row] {
+        let children = Dictionary(grouping: spans, by: \.parentSpanID)
+        let roots = spans.filter { !($0.parentSpanID.map(known.contains) ?? false) }
+        var (rows, placed) = ([Row](), Set<TraceContext.SpanID>())
+        // What no root reaches hangs on a cycle, which is cut at its earliest span.
+        for root in roots + spans {
+            var stack = [(span: root, depth: 0)]
+            while let (span, depth) = stack.popLast() {
+                guard placed.insert(span.spanID).inserted else { continue }
+                let isOrphan = depth == 0 && span.parentSpanID != nil
+                rows.append(Row(span: span, depth: depth, isOrphan: isOrphan, logs: logs[span.spanID] ?? []))
+                stack += (children[span.spanID] ?? []).reversed().map { ($0, depth + 1) }
+            }
+        }
+        return rows
+    }
+}

@@ -1,0 +1,58 @@
+import ApusPrimitives
+
+/// The values of a stream at one time: one for a counter or a gauge; for a histogram, the count of each bucket alone and
+/// then the sum.
+struct SampleRow: Sendable {
+    /// Unix milliseconds.
+    var time: Int64
+    /// Nil where the stream ends: Prometheus's stale marker.
+    var values: [Double]?
+}
+
+/// Writes each row as its difference from the one before. An idle histogram takes three bytes, a count that grew a
+/// little takes one.
+struct RowCoder: Sendable {
+    private enum Kind: UInt64 { case unchanged, changed, ended }
+
+    /// Whole numbers below this are exact, and so are their differences.
+    private static let wholeLimit = Double(1 << 52)
+
+    private var time: Int64 = 0
+    private var values: [Double]
+
+    init(width: Int) { values = [Double](repeating: 0, count: width) }
+
+    mutating func write(_ row: SampleRow, to writer: inout ByteWriter) {
+        let same = row.values?.elementsEqual(values) { $0.bitPattern == $1.bitPattern }
+        let kind: Kind = same.map { $0 ? .unchanged : .changed } ?? .ended
+        writer.writeVariable(UInt64(bitPattern: row.time - time) << 2 | kind.rawValue)
+        time = row.time
+        guard kind == .changed, let new = row.values else { return }
+        for (old, new) in zip(values, new) {
+            if let old = Self.whole(old), let new = Self.whole(new) {
+                writer.writeVariable((new - old) * 2)
+            } else {
+                writer.writeVariable(Int64(1))
+                writer.write(new.bitPattern)
+            }
+        }
+        values = new
+    }
+
+    mutating func read(from reader: inout ByteReader) throws -> SampleRow {
+        let head = try reader.readVariable(UInt64.self)
+        time &+= Int64(bitPattern: head) >> 2
+        let kind = Kind(rawValue: head & 3) ?? .ended
+        if kind == .changed {
+            for column in values.indices {
+                let step = try reader.readVariable(Int64.self)
+                values[column] = step == 1 ? Double(bitPattern: try reader.read()) : values[column] + Double(step / 2)
+            }
+        }
+        return SampleRow(time: time, values: kind == .ended ? nil : values)
+    }
+
+    private static func whole(_ value: Double) -> Int64? {
+        abs(value) < wholeLimit && value.bitPattern != (-0.0).bitPattern ? Int64(exactly: value) : nil
+    }
+}

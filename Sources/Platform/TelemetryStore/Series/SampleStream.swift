@@ -1,0 +1,68 @@
+import ApusObservability
+import ApusPrimitives
+
+/// The rows of one stream, compressed in chunks so that the oldest can go.
+struct SampleStream: Sendable {
+    private struct Chunk {
+        let first: Int64
+        var last: Int64
+        var rows = 0
+        var writer = ByteWriter()
+    }
+
+    private static let chunkRows = 120
+    private static let chunkBytes = 1024
+    private static let maximumExemplars = 32
+
+    let key: StreamKey
+    private var chunks: [Chunk] = []
+    private var coder: RowCoder
+    private(set) var isEnded = true
+    /// The latest of each bucket.
+    private(set) var exemplars: [MetricRecord.Exemplar] = []
+
+    init(key: StreamKey) { (self.key, coder) = (key, RowCoder(width: key.width)) }
+
+    var firstTime: Int64 { chunks.first?.first ?? .max }
+    var lastTime: Int64 { chunks.last?.last ?? .min }
+    /// Of memory, with what an array costs besides its elements.
+    var bytes: Int { chunks.reduce(0) { $0 + $1.writer.bytes.capacity + 64 } }
+
+    /// The row is later than the last.
+    mutating func append(_ row: SampleRow) {
+        if chunks.last.map({ $0.rows >= Self.chunkRows || $0.writer.bytes.count >= Self.chunkBytes }) ?? true {
+            chunks.append(Chunk(first: row.time, last: row.time))
+            coder = RowCoder(width: key.width)
+        }
+        let open = chunks.count - 1
+        coder.write(row, to: &chunks[open].writer)
+        chunks[open].last = row.time
+        chunks[open].rows += 1
+        isEnded = row.values == nil
+    }
+
+    mutating func note(_ new: [MetricRecord.Exemplar]) {
+        func bucket(_ exemplar: MetricRecord.Exemplar) -> Int? { key.bounds?.firstIndex { exemplar.value <= $0 } }
+        for exemplar in new.suffix(Self.maximumExemplars) where exemplar.value.isFinite && !exemplars.contains(exemplar)
+        {
+            let place = bucket(exemplar)
+            exemplars = (exemplars.filter { bucket($0) != place } + [exemplar]).suffix(Self.maximumExemplars)
+        }
+    }
+
+    /// Keeps the last chunk, which the coder goes on with.
+    mutating func removeChunks(before time: Int64) {
+        chunks.removeFirst(chunks.dropLast().prefix { $0.last < time }.count)
+    }
+
+    func rows(from: Int64, to: Int64) -> [SampleRow] {
+        var rows: [SampleRow] = []
+        for chunk in chunks where chunk.last >= from && chunk.first <= to {
+            var (coder, reader) = (RowCoder(width: key.width), ByteReader(chunk.writer.bytes))
+            while let row = try? coder.read(from: &reader), row.time <= to {
+                if row.time >= from { rows.append(row) }
+            }
+        }
+        return rows
+    }
+}

@@ -1,0 +1,87 @@
+import ApusObservability
+import ApusPrimitives
+import ApusPromQL
+
+/// What identifies a stream: one series of a counter or a gauge, or all series of one histogram.
+struct StreamKey: Hashable, Sendable {
+    static let maximumLabelBytes = 2048
+    static let maximumLabels = 40
+    static let maximumBounds = 200
+
+    /// With the name of the metric, `job` and `instance`.
+    let labels: Labels
+    /// Of a histogram, without the infinite one.
+    var bounds: [Double]?
+    /// It ends when its process falls silent, unlike `up` and what rules record.
+    var isOfProcess = false
+
+    var width: Int { bounds.map { $0.count + 2 } ?? 1 }
+    var origin: TelemetryOrigin { TelemetryOrigin(service: labels["job"], instance: labels["instance"]) }
+
+    var isWithinBounds: Bool {
+        let bounds = bounds ?? []
+        return !labels.name.isEmpty && labels.pairs.count <= Self.maximumLabels && bounds.count <= Self.maximumBounds
+            && labels.pairs.reduce(0) { $0 + $1.name.utf8.count + $1.value.utf8.count } <= Self.maximumLabelBytes
+            && bounds.allSatisfy(\.isFinite) && zip(bounds, bounds.dropFirst()).allSatisfy { $0 < $1 }
+    }
+
+    /// The series that Prometheus shows for it, each with the columns whose sum it is.
+    var series: [(labels: Labels, columns: Range<Int>)] {
+        guard let bounds else { return [(labels, 0..<1)] }
+        func named(_ suffix: String, bound: String = "") -> Labels {
+            var result = labels
+            result[Labels.metricName] += suffix
+            result["le"] = bound
+            return result
+        }
+        let texts = bounds.map { bound in Int64(exactly: bound).map { String($0) } ?? String(bound) } + ["+Inf"]
+        return texts.enumerated().map { (named("_bucket", bound: $1), 0..<$0 + 1) }
+            + [(named("_count"), 0..<texts.count), (named("_sum"), texts.count..<width)]
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.write(raw: [isOfProcess ? 1 : 0, bounds == nil ? 0 : 1])
+        writer.writeList(bounds ?? []) { $0.write($1.bitPattern) }
+        writer.writeList(labels.pairs) { writer, pair in
+            writer.write(pair.name)
+            writer.write(pair.value)
+        }
+    }
+}
+
+extension StreamKey {
+    /// As in Prometheus, a label whose name is taken gets the prefix `exported_`.
+    init(_ record: MetricRecord) {
+        var bounds: [Double]?
+        if case .histogram(let given, _, _) = record.value { bounds = given }
+        var values = [Labels.metricName: record.name, "job": record.origin.service, "instance": record.origin.instance]
+        for label in record.labels.prefix(Self.maximumLabels + 1) {
+            let isTaken = values[label.name] != nil || bounds != nil && label.name == "le"
+            values[isTaken ? "exported_\(label.name)" : label.name] = label.value
+        }
+        self.init(labels: Labels(values), bounds: bounds, isOfProcess: !record.isUp)
+    }
+
+    init(from reader: inout ByteReader) throws {
+        let flags = Array(try reader.read(raw: 2))
+        let bounds = try reader.readList { Double(bitPattern: try $0.read()) }
+        let pairs = try reader.readList { try ($0.readString(), $0.readString()) }
+        self.init(
+            labels: Labels(Dictionary(pairs) { first, _ in first }), bounds: flags[1] == 1 ? bounds : nil,
+            isOfProcess: flags[0] == 1)
+    }
+}
+
+extension MetricRecord {
+    /// What a scraper says of its target.
+    var isUp: Bool { name == "up" && labels.isEmpty }
+
+    var row: SampleRow {
+        let values =
+            switch value {
+            case .counter(let value), .gauge(let value): [value]
+            case .histogram(_, let counts, let sum): counts.map { Double($0) } + [sum]
+            }
+        return SampleRow(time: unixNanoseconds / 1_000_000, values: values)
+    }
+}

@@ -1,0 +1,142 @@
+import ApusObservability
+import ApusPromQL
+
+/// All streams of samples, within bounds on their number and their bytes. Times are Unix milliseconds.
+struct StreamTable: Sendable {
+    /// A row that was added, for the files.
+    struct Change: Sendable {
+        let id: Int
+        let key: StreamKey
+        let row: SampleRow
+    }
+
+    /// A job, or one metric of it.
+    private struct Quota: Hashable {
+        let job: String
+        var metric: String?
+    }
+
+    /// Prometheus's lookback: after so long without a sample, no query sees a series.
+    static let staleAfter: Int64 = 300_000
+
+    private let settings: TelemetryStore.Settings
+    private var streams: [Int: SampleStream] = [:]
+    private var ids: [StreamKey: Int] = [:]
+    private var byMetric: [String: Set<Int>] = [:]
+    /// This and `used` leave out the streams that have ended, so that restarts use nothing up.
+    private var byProcess: [TelemetryOrigin: Set<Int>] = [:]
+    private var used: [Quota: Int] = [:]
+    private var nextID = 0
+    private var changes: [Change] = []
+
+    init(settings: TelemetryStore.Settings) { self.settings = settings }
+
+    var count: Int { streams.count }
+
+    func has(_ key: StreamKey) -> Bool { ids[key] != nil }
+
+    mutating func takeChanges() -> [Change] {
+        defer { changes = [] }
+        return changes
+    }
+
+    /// A row at the time of the last is a repeated export, and is ignored.
+    mutating func append(
+        _ row: SampleRow, to key: StreamKey, exemplars: [MetricRecord.Exemplar] = []
+    ) throws(DropReason) {
+        guard (row.values?.count ?? key.width) == key.width else { throw .malformed }
+        let known = ids[key]
+        let (wasEnded, lastTime) = known.flatMap { streams[$0] }.map { ($0.isEnded, $0.lastTime) } ?? (true, .min)
+        guard row.time != lastTime, !wasEnded || row.values != nil else { return }
+        guard row.time > lastTime else { throw .outOfOrder }
+        if wasEnded { try admit(key, isNew: known == nil) }
+        let id = known ?? add(key)
+        streams[id]?.append(row)
+        if !exemplars.isEmpty { streams[id]?.note(exemplars) }
+        if wasEnded || row.values == nil { account(id, key, isLive: wasEnded) }
+        changes.append(Change(id: id, key: key, row: row))
+    }
+
+    /// Ends the streams of a process that have no row from `time` on.
+    mutating func end(_ origin: TelemetryOrigin, at time: Int64) {
+        for id in byProcess[origin] ?? [] {
+            if let key = streams[id]?.key { try? append(SampleRow(time: time), to: key) }
+        }
+    }
+
+    mutating func expire(now: Int64, horizon: Int64) {
+        for id in Array(streams.keys) {
+            guard let (key, last) = streams[id].map({ ($0.key, $0.lastTime) }) else { continue }
+            if last < max(now - Self.staleAfter, horizon) {
+                try? append(SampleRow(time: min(now, last + Self.staleAfter)), to: key)
+            }
+            if last < horizon { remove(id) } else { streams[id]?.removeChunks(before: horizon) }
+        }
+        makeRoomForStreams()
+        makeRoomForSamples(now: now)
+    }
+
+    /// In the order in which they began.
+    func streams(named names: [String]?) -> [SampleStream] {
+        let candidates = names?.flatMap { byMetric[$0] ?? [] } ?? Array(streams.keys)
+        return candidates.sorted().compactMap { streams[$0] }
+    }
+
+    /// Histories of streams that have ended give way to new ones.
+    private mutating func makeRoomForStreams() {
+        let excess = streams.count - settings.maximumSeries * 9 / 10
+        guard excess > 0 else { return }
+        let ended = streams.filter(\.value.isEnded).map { ($0.value.lastTime, $0.key) }.sorted(by: <)
+        for (_, id) in ended.prefix(excess) { remove(id) }
+    }
+
+    private mutating func makeRoomForSamples(now: Int64) {
+        var horizon: Int64?
+        for partsLeft in (1...16).reversed() {
+            guard streams.values.reduce(0, { $0 + $1.bytes }) > settings.maximumSampleMemoryBytes else { return }
+            let oldest = horizon ?? streams.values.map(\.firstTime).min() ?? now
+            let next = oldest + (now - oldest) / Int64(partsLeft)
+            for id in Array(streams.keys) { streams[id]?.removeChunks(before: next) }
+            horizon = next
+        }
+    }
+
+    private func quotas(_ key: StreamKey) -> (job: Quota, metric: Quota) {
+        (Quota(job: key.labels["job"]), Quota(job: key.labels["job"], metric: key.labels.name))
+    }
+
+    private func admit(_ key: StreamKey, isNew: Bool) throws(DropReason) {
+        guard key.isWithinBounds else { throw .malformed }
+        let (job, metric) = quotas(key)
+        guard used[metric, default: 0] < settings.maximumSeriesOfMetric,
+            used[job, default: 0] < settings.maximumSeries / 2, !isNew || streams.count < settings.maximumSeries
+        else { throw .tooManySeries }
+    }
+
+    private mutating func add(_ key: StreamKey) -> Int {
+        nextID += 1
+        (streams[nextID], ids[key]) = (SampleStream(key: key), nextID)
+        byMetric[key.labels.name, default: []].insert(nextID)
+        return nextID
+    }
+
+    private mutating func remove(_ id: Int) {
+        guard let stream = streams.removeValue(forKey: id) else { return }
+        if !stream.isEnded { account(id, stream.key, isLive: false) }
+        let name = stream.key.labels.name
+        ids[stream.key] = nil
+        byMetric[name]?.remove(id)
+        if byMetric[name]?.isEmpty == true { byMetric[name] = nil }
+    }
+
+    private mutating func account(_ id: Int, _ key: StreamKey, isLive: Bool) {
+        let (job, metric) = quotas(key)
+        for quota in [job, metric] {
+            let count = used[quota, default: 0] + (isLive ? 1 : -1)
+            used[quota] = count == 0 ? nil : count
+        }
+        guard key.isOfProcess else { return }
+        if isLive { byProcess[key.origin, default: []].insert(id) } else { byProcess[key.origin]?.remove(id) }
+        if byProcess[key.origin]?.isEmpty == true { byProcess[key.origin] = nil }
+    }
+}

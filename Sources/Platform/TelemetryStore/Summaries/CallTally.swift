@@ -1,0 +1,54 @@
+/// Adds up what streams have counted in a window of time.
+struct CallTally {
+    private var calls = 0.0
+    private var errors = 0.0
+    /// The calls in each bucket alone, by its upper bound; streams may differ in their bounds.
+    private var buckets: [Double: Double] = [:]
+
+    mutating func add(_ increase: [Double], of stream: CallStream) {
+        let count = increase.sum(of: 0..<(stream.bounds?.count ?? 0) + 1)
+        if stream.countsCalls {
+            calls += count
+            if stream.isError { errors += count }
+        }
+        guard let bounds = stream.bounds else { return }
+        for (bound, count) in zip(bounds + [.infinity], increase) { buckets[bound, default: 0] += count }
+    }
+
+    func summary(seconds: Double) -> CallSummary {
+        CallSummary(
+            calls: calls, errors: errors, callsPerSecond: calls / seconds, p50Seconds: quantile(0.5),
+            p99Seconds: quantile(0.99))
+    }
+
+    private func quantile(_ share: Double) -> Double? {
+        let sorted = buckets.sorted { $0.key < $1.key }
+        var (rank, lower) = (share * sorted.reduce(0) { $0 + $1.value }, 0.0)
+        for (upper, count) in sorted {
+            if count > 0, count >= rank { return upper.isFinite ? lower + (upper - lower) * (rank / count) : lower }
+            (rank, lower) = (rank - count, upper)
+        }
+        return nil
+    }
+}
+
+extension SampleStream {
+    /// By how much each column grew from the last row before `from` on, across restarts, and between which times.
+    func increase(from: Int64, to: Int64) -> (columns: [Double], times: ClosedRange<Int64>)? {
+        let rows = rows(from: from - MetricKeeper.firstPatience, to: to).compactMap { row in
+            row.values.map { (time: row.time, values: $0) }
+        }
+        let window = rows[(rows.lastIndex { $0.time <= from } ?? 0)...]
+        guard let first = window.first, let last = window.last, last.time > from else { return nil }
+        var columns = [Double](repeating: 0, count: key.width)
+        for (before, after) in zip(window, window.dropFirst()) where before.values != after.values {
+            let isReset = zip(before.values, after.values).contains { $1 < $0 }
+            for column in columns.indices {
+                columns[column] += after.values[column] - (isReset ? 0 : before.values[column])
+            }
+        }
+        // No count is that high; what is not finite has no JSON.
+        return columns.dropLast(key.bounds == nil ? 0 : 1).allSatisfy { (0...1e20).contains($0) }
+            ? (columns, first.time...last.time) : nil
+    }
+}

@@ -1,0 +1,35 @@
+/// How full a `TelemetryStore` is, and what it has dropped since it was opened.
+public struct TelemetryStatistics: Hashable, Sendable, Codable {
+    /// Records that were not kept. The store's metric `apus_console_dropped_total` has the same labels.
+    public struct Drop: Hashable, Sendable, Codable {
+        /// `spans`, `logs` or `samples`.
+        public var signal: String
+        /// `disk`, `too_old`, `future`, `out_of_order`, `too_many_series` or `malformed`.
+        public var reason: String
+        public var count: Int
+    }
+
+    public var bytesOnDisk = 0
+    /// Of torn or damaged writes, found when the store was opened.
+    public var damagedBytes = 0
+    /// A histogram counts as one.
+    public var series = 0
+    /// By signal, then by reason.
+    public var dropped: [Drop] = []
+
+    mutating func drop(_ count: Int, of signal: String, _ reason: DropReason) {
+        if let known = dropped.firstIndex(where: { $0.signal == signal && $0.reason == reason.rawValue }) {
+            dropped[known].count += count
+        } else {
+            dropped.append(Drop(signal: signal, reason: reason.rawValue, count: count))
+            dropped.sort { ($0.signal, $0.reason) < ($1.signal, $1.reason) }
+        }
+    }
+}
+
+enum DropReason: String, Error {
+    case disk, future, malformed
+    case tooOld = "too_old"
+    case outOfOrder = "out_of_order"
+    case tooManySeries = "too_many_series"
+}

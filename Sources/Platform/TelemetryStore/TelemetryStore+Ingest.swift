@@ -1,0 +1,151 @@
+public import ApusObservability
+import ApusPrimitives
+public import ApusPromQL
+import ApusStorage
+import Logging
+
+extension TelemetryStore {
+    /// How far a sender's clock may be ahead.
+    static let futureNanoseconds: Int64 = 600_000_000_000
+    /// A query waits for the lock on the metrics no longer than so many records take.
+    private static let recordsUnderLock = 500
+
+    /// Keeps a batch; when it returns, queries find it, and it outlives the process though not a loss of power.
+    ///
+    /// What is beyond a bound is cut off or dropped, and counted in `statistics`; so is what a full disk refuses.
+    ///
+    /// - Throws: `TelemetryStoreError.Code.behind` and `closed`.
+    public func ingest(_ batch: TelemetryBatch) async throws(TelemetryStoreError) {
+        let isTaken = contents.withLock {
+            guard $0.waitingRecords == 0 || $0.waitingRecords + batch.count <= settings.maximumWaitingRecords else {
+                return false
+            }
+            $0.waitingRecords += batch.count
+            return true
+        }
+        guard isTaken else { throw TelemetryStoreError(.behind, "the store is behind with writing") }
+        defer { contents.withLock { $0.waitingRecords -= batch.count } }
+        guard await writing.perform({ self.write(batch) }) else {
+            throw TelemetryStoreError(.closed, "the store has stopped")
+        }
+    }
+
+    /// Keeps what rules have recorded. Queries find it at once; the files get it with the next write.
+    public func append(_ series: [Series]) {
+        let now = nowUnixNanoseconds
+        var drops: [DropReason] = []
+        metrics.withLock { keeper in
+            for one in series {
+                for sample in one.samples {
+                    do throws(DropReason) {
+                        let (time, overflow) = sample.time.multipliedReportingOverflow(by: 1_000_000)
+                        try check(overflow ? .max : time, now: now)
+                        let row = SampleRow(time: sample.time, values: sample.isStale ? nil : [sample.value])
+                        try keeper.table.append(row, to: StreamKey(labels: one.labels))
+                    } catch {
+                        drops.append(error)
+                    }
+                }
+            }
+        }
+        count(drops, of: "samples")
+    }
+
+    /// What `run` does every five seconds.
+    package func upkeep() async {
+        // Outside the queue: alerts on `up` go on while the disk hangs.
+        let now = nowUnixNanoseconds
+        metrics.withLock { $0.tick(now: now / 1_000_000) }
+        append(
+            statistics.dropped.map { drop in
+                let labels = ["job": "apus-console", "signal": drop.signal, "reason": drop.reason]
+                return Series(
+                    labels: Labels(name: "apus_console_dropped_total", labels),
+                    samples: [Sample(time: now / 1_000_000, value: Double(drop.count))])
+            })
+        await writing.perform { self.expire(now: now) }
+    }
+
+    func expire(now: Int64) {
+        metrics.withLock { $0.table.expire(now: now / 1_000_000, horizon: (now - retentionNanoseconds) / 1_000_000) }
+        let services = files.withLock { files -> Set<String> in
+            files?.expire(now: now)
+            return files.map { $0.spans.services.union($0.logs.services) } ?? []
+        }
+        contents.withLock { $0.services = services }
+        _ = write(TelemetryBatch())
+    }
+
+    /// - Returns: whether the store is open.
+    private func write(_ batch: TelemetryBatch) -> Bool {
+        let now = nowUnixNanoseconds
+        let (spans, logs) = (entries(batch.spans, "spans", now: now), entries(batch.logs, "logs", now: now))
+        add(batch.metrics, now: now)
+        let changes = metrics.withLock { $0.table.takeChanges() }
+        return files.withLock { files in
+            guard var open = files.take() else { return false }
+            if !spans.isEmpty { note(open.spans.append(spans, now: now), of: "spans") }
+            if !logs.isEmpty { note(open.logs.append(logs, now: now), of: "logs") }
+            if !changes.isEmpty { note(open.samples.append(changes, now: now), of: "samples") }
+            let bytes = open.bytes
+            contents.withLock { $0.statistics.bytesOnDisk = bytes }
+            files = open
+            return true
+        }
+    }
+
+    private func entries(_ records: [some StoredRecord], _ signal: String, now: Int64) -> [RecordLog.Entry] {
+        var (entries, drops) = ([RecordLog.Entry](), [DropReason]())
+        for record in records {
+            do {
+                try check(record.unixNanoseconds, now: now)
+                entries.append(record.bounded.entry)
+            } catch {
+                drops.append(error)
+            }
+        }
+        count(drops, of: signal)
+        return entries
+    }
+
+    private func add(_ records: [MetricRecord], now: Int64) {
+        var drops: [DropReason] = []
+        for start in stride(from: 0, to: records.count, by: Self.recordsUnderLock) {
+            metrics.withLock { keeper in
+                for record in records[start...].prefix(Self.recordsUnderLock) {
+                    do throws(DropReason) {
+                        try check(record.unixNanoseconds, now: now)
+                        try keeper.add(record, now: now / 1_000_000)
+                    } catch {
+                        drops.append(error)
+                    }
+                }
+            }
+        }
+        count(drops, of: "samples")
+    }
+
+    private func check(_ time: Int64, now: Int64) throws(DropReason) {
+        guard time >= now - retentionNanoseconds else { throw .tooOld }
+        guard time <= now + Self.futureNanoseconds else { throw .future }
+    }
+
+    private func count(_ drops: [DropReason], of signal: String) {
+        guard !drops.isEmpty else { return }
+        let counts = Dictionary(drops.lazy.map { ($0, 1) }, uniquingKeysWith: +)
+        contents.withLock { for (reason, count) in counts { $0.statistics.drop(count, of: signal, reason) } }
+    }
+
+    /// Logs at most once a minute: in the process that it watches, each line comes back as a batch that fails too.
+    private func note(_ failure: (count: Int, cause: DiskError)?, of signal: String) {
+        guard let failure else { return }
+        let now = nowUnixNanoseconds
+        let isNews = contents.withLock { contents in
+            contents.statistics.drop(failure.count, of: signal, .disk)
+            guard now - contents.lastComplaint > 60_000_000_000 else { return false }
+            contents.lastComplaint = now
+            return true
+        }
+        if isNews { logger.error("dropping telemetry that the disk refuses", metadata: ["error": "\(failure.cause)"]) }
+    }
+}

@@ -1,0 +1,31 @@
+extension TelemetryStore {
+    /// How much a store keeps.
+    public struct Settings: Hashable, Sendable {
+        /// A minute to 30 days. Files go whole, so records stay for up to a sixteenth longer.
+        public var retention = Duration.seconds(6 * 3600)
+        /// Of all files, at least 1 MiB: three eighths each for spans and log lines, a quarter for samples.
+        public var maximumBytes = 512 << 20
+        /// Queries read samples from memory; beyond this, the oldest go.
+        public var maximumSampleMemoryBytes = 128 << 20
+        /// A histogram counts as one series. One job may have half of them.
+        public var maximumSeries = 50_000
+        /// For one metric of one job: where a label with too many values is cut off.
+        public var maximumSeriesOfMetric = 5000
+        /// Records that wait for the disk; beyond them, `ingest` refuses.
+        public var maximumWaitingRecords = 100_000
+
+        public init() {}
+
+        func check() throws(TelemetryStoreError) {
+            guard (.seconds(60) ... .seconds(30 * 86_400)).contains(retention) else {
+                throw TelemetryStoreError(.cannotOpen, "the retention must be between a minute and 30 days")
+            }
+            guard maximumBytes >= 1 << 20 else {
+                throw TelemetryStoreError(.cannotOpen, "the bound on the files must be at least 1 MiB")
+            }
+            guard (1...1 << 30).contains(maximumSeries) else {
+                throw TelemetryStoreError(.cannotOpen, "the bound on series must be between 1 and 2^30")
+            }
+        }
+    }
+}
