@@ -21,14 +21,11 @@ struct ConsolePages {
         var sections: [any ConsoleSection] = []
         if let telemetry = sources.telemetry {
             sections += [
-                OverviewSection(telemetry: telemetry, alerts: sources.alerts),
+                OverviewSection(telemetry: telemetry),
                 RoutesSection(telemetry: telemetry, timeline: timeline),
                 TracesSection(telemetry: telemetry, timeline: timeline), LogsSection(telemetry: telemetry),
                 MetricsSection(telemetry: telemetry), SagasSection(telemetry: telemetry), QueuesSection(telemetry: telemetry),
             ]
-            if let alerts = sources.alerts {
-                sections.insert(AlertsSection(alerts: alerts, telemetry: telemetry, timeline: timeline), at: 1)
-            }
         }
         if let store = sources.store {
             let directory = ServiceDirectory(store: store, logger: logger)
@@ -56,7 +53,6 @@ extension AuditTimeline {
     init(_ sources: ConsoleSources, logger: Logger) {
         let own: [(any AuditSource)?] = [
             LiveSettingsHistory(sources, logger: logger), sources.config.map(FileHistory.init),
-            sources.alerts.map(SilenceHistory.init),
         ]
         self.init(sources: own.compactMap(\.self) + sources.additions.auditSources)
     }

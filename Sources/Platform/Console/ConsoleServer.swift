@@ -17,21 +17,20 @@ public struct ConsoleServer: Service {
         store: any CoordinationStore, config: ConfigManager, settings: ConsoleSettings = ConsoleSettings(),
         logger: Logger
     ) {
-        let directory = ServiceDirectory(store: store, logger: logger)
-        let sections: [any ConsoleSection] = [
-            InstancesSection(directory: directory), SettingsSection(),
-            LocksSection(store: store, consulLocks: settings.consulLocks),
-        ]
+        self.init(ConsoleSources(store: store, config: config), settings: settings, logger: logger)
+    }
+
+    public init(_ sources: ConsoleSources, settings: ConsoleSettings = ConsoleSettings(), logger: Logger) {
+        let pages = ConsolePages(sources, settings: settings, logger: logger)
         var hosting = HostSettings()
         (hosting.host, hosting.port, hosting.maxBodyBytes) = (settings.host, settings.port, Self.maximumFormBytes)
         hosting.deregistrationDelay = .zero
+        let services: [(any Service)?] = [sources.telemetry]
         // Without the store: the console is no instance for others to call.
-        host = ServiceHost("apus-console", settings: hosting, logger: logger, services: [directory]) { router in
-            router.add(middleware: BrowserGuard(hostNames: settings.hostNames.union([settings.host])))
-            let routes = PageRoutes(router: router, layout: PageLayout(tabs: sections.map(\.tab)), config: config)
-            for section in sections { section.addRoutes(to: routes) }
-            SignIn(config: config).addRoutes(to: routes)
-            routes.addHomeAndAssets()
+        host = ServiceHost(
+            "apus-console", settings: hosting, logger: logger, services: services.compactMap(\.self) + pages.services
+        ) { router in
+            pages.addRoutes(to: router)
         }
     }
 

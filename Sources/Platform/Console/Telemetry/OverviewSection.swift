@@ -1,4 +1,3 @@
-import ApusAlerting
 import ApusTelemetryStore
 import Foundation
 
@@ -6,15 +5,15 @@ import Foundation
 struct OverviewSection: ConsoleSection {
     let tab = ConsoleTab(title: "Overview", path: "/overview")
     let telemetry: TelemetryStore
-    let alerts: AlertService?
 
     func addRoutes(to routes: PageRoutes) {
         routes.get(tab.path) { visit in
             let period = try Period(visit, standard: "5m", in: telemetry)
-            let graph = telemetry.serviceGraph(last: period.length)
+            var graph = telemetry.serviceGraph(last: period.length)
+            graph.edges.removeAll { $0.calls.calls == 0 }
             return ConsolePage(
                 title: tab.title, subtitle: "Who called whom in \(period.text).", tools: period.choices(at: tab.path),
-                refresh: period.refresh, content: "\(alerts?.firingCard())\(content(graph, period))\(losses())")
+                refresh: period.refresh, content: "\(content(graph, period))\(losses())")
         }
     }
 
@@ -46,7 +45,7 @@ struct OverviewSection: ConsoleSection {
         }
         let drops = telemetry.statistics.dropped
         let dropped = HTML.table(["What", "Why", "How many"], drops, whenEmpty: "") {
-            ["\(String(describing: $0.signal))", "\(String(describing: $0.reason))", .number(String($0.count))]
+            ["\($0.signal)", "\($0.reason.replacing("_", with: " "))", .number(String($0.count))]
         }
         return """
             \(if: !silent.isEmpty, .card("Processes that have fallen silent", processes))
