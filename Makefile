@@ -4,6 +4,8 @@ SHELL := /bin/bash
 
 PORT ?= 8080
 DATA ?= shop-data
+# The port of the console; auto takes 4318 if it is free, and empty starts none.
+CONSOLE ?= auto
 # release is faster, and takes twice as long to build.
 CONFIGURATION ?= debug
 
@@ -24,7 +26,7 @@ TSAN_SECONDS ?= 20
 .PHONY: help run run-cluster flash-sale profile-orders package test prove prove-package attack simulate resilience-figures tsan bench bench-cache bench-channels bench-gateway bench-grpc bench-kv bench-log bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql bench-transactions smoke soak format lint tidy clean
 
 help:
-	@echo 'make run      build and start the order platform;  PORT=8080 DATA=shop-data CONFIGURATION=debug'
+	@echo 'make run      build and start the order platform;  PORT=8080 CONSOLE=auto DATA=shop-data CONFIGURATION=debug'
 	@echo 'make run-cluster  the same as 21 processes: three control-plane nodes, two of each service;  PORT=8080 (and 8081) DATA=shop-cluster-data'
 	@echo 'make flash-sale  10,000 buyers for 100 pieces, with a page to watch;  PORT=8080'
 	@echo 'make profile-orders  where the time of an order goes, as root'
@@ -44,7 +46,8 @@ help:
 run:
 	@scripts/prepare
 	scripts/build --configuration $(CONFIGURATION) --product shop
-	@exec "$$(swift build --configuration $(CONFIGURATION) --show-bin-path)/shop" run --port $(PORT) --data "$(DATA)"
+	@exec "$$(swift build --configuration $(CONFIGURATION) --show-bin-path)/shop" run --port $(PORT) --data "$(DATA)" \
+		$(if $(CONSOLE),--console $(CONSOLE))
 
 # Its data are not those of `make run`, which has a registry of its own.
 run-cluster:
@@ -52,6 +55,7 @@ run-cluster:
 	scripts/build --configuration $(CONFIGURATION) --product apus
 	scripts/build --configuration $(CONFIGURATION) --product shop
 	@exec "$$(swift build --configuration $(CONFIGURATION) --show-bin-path)/shop" cluster --port $(PORT) \
+		$(if $(CONSOLE),--console $(CONSOLE)) \
 		--data "$(if $(filter file,$(origin DATA)),shop-cluster-data,$(DATA))"
 
 # A debug build would take a quarter of an hour to sign the buyers up.

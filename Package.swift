@@ -258,9 +258,9 @@ house.platform(
     "Console",
     on: [
         "Primitives", "Resilience", "KV", "PromQL", "Observability", "Coordination", "RPC", "Hosting", "Config",
-        "TelemetryStore",
+        "TelemetryStore", "Text", "GRPC", "OTLP",
     ],
-    using: [.crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .nioCore])
+    using: [.asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .nioCore, .nioHTTP1])
 
 house.adapter(
     "Etcd", on: ["Primitives", "Channels", "Resilience", "KV", "GRPC", "EtcdAPI", "Coordination"],

@@ -13,6 +13,7 @@ struct ApusCommand: AsyncParsableCommand {
             """,
         subcommands: [
             ServerCommand.self, DialectsCommand.self, GatewayCommand.self, CtlCommand.self, BrokerCommand.self,
+            ConsoleCommand.self, TopCommand.self, TraceCommand.self, LogsCommand.self,
             BenchCommand.self, LearnCommand.self,
         ])
 

@@ -1,16 +1,24 @@
 public import ApusConfig
 public import ApusCoordination
+import ApusGRPC
 public import ApusHosting
+public import ApusObservability
+import ApusTelemetryStore
 import Hummingbird
 public import Logging
+import NIOCore
 public import ServiceLifecycle
 
-/// The platform's web pages, on a port of their own; see docs/console.md.
+/// The platform's web pages on a port of their own, where it also receives telemetry; see docs/console.md and
+/// docs/telemetry-store.md.
 public struct ConsoleServer: Service {
+    static let name = "apus-console"
     /// A form spells a byte of a file with up to six.
     private static let maximumFormBytes = 4 << 20
 
     private let host: ServiceHost
+    private let telemetry: TelemetryStore?
+    private let grpc: GRPCServer?
 
     /// The caller runs `store` and `config`.
     public init(
@@ -20,18 +28,47 @@ public struct ConsoleServer: Service {
         self.init(ConsoleSources(store: store, config: config), settings: settings, logger: logger)
     }
 
+    /// A console with the pages that its sources allow.
     public init(_ sources: ConsoleSources, settings: ConsoleSettings = ConsoleSettings(), logger: Logger) {
         let pages = ConsolePages(sources, settings: settings, logger: logger)
         var hosting = HostSettings()
         (hosting.host, hosting.port, hosting.maxBodyBytes) = (settings.host, settings.port, Self.maximumFormBytes)
         hosting.deregistrationDelay = .zero
-        let services: [(any Service)?] = [sources.telemetry]
-        // Without the store: the console is no instance for others to call.
+        let access = ProgramAccess(gate: pages.gate, settings: settings)
+        let receiver = sources.telemetry.map { OTLPReceiver(store: $0, access: access) }
+        telemetry = sources.telemetry
+        grpc = settings.grpcPort.flatMap { receiver?.grpcServer(host: settings.host, port: $0, logger: logger) }
+        var services: [any Service] = []
+        if let store = sources.telemetry {
+            let interval = min(max(settings.scrapeInterval, .seconds(1)), .seconds(60))
+            services = [store] + settings.scrapeTargets.map { Scraper(target: $0, interval: interval, store: store, logger: logger) }
+        }
+        if let grpc { services.append(grpc) }
+        // Without the store: the console is no instance for others to call. With metrics of its own, it is not among
+        // the services of a process that it watches.
         host = ServiceHost(
-            "apus-console", settings: hosting, logger: logger, services: services.compactMap(\.self) + pages.services
+            Self.name, settings: hosting, metrics: sources.telemetry.map { _ in PrometheusRegistry() }, logger: logger,
+            services: services + pages.services
         ) { router in
+            receiver?.addRoutes(to: router)
+            if let store = sources.telemetry {
+                PrometheusAPI(store: store, access: access).addRoutes(to: router)
+                TelemetryAPI(store: store, access: access).addRoutes(to: router)
+            }
             pages.addRoutes(to: router)
         }
+    }
+
+    /// The sink for a `TelemetryExporter` in the console's own process.
+    public func receive(_ batch: TelemetryBatch) async {
+        try? await telemetry?.ingest(batch.withoutConsole)
+    }
+
+    /// Waits until the console listens for gRPC; nil if it has no such port.
+    ///
+    /// - Throws: what kept it from listening, or `CancellationError`.
+    public var boundGRPCPort: Int? {
+        get async throws { try await grpc?.boundAddress.port }
     }
 
     /// Waits until the console listens.

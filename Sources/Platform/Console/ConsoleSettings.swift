@@ -1,5 +1,8 @@
 /// The settings of a `ConsoleServer`.
 public struct ConsoleSettings: Sendable {
+    /// That of OTLP over HTTP, so that programs with OpenTelemetry find the console as they are.
+    public static let usualPort = 4318
+
     /// The address to listen on.
     public var host: String
     /// 0 takes any free port.
@@ -10,6 +13,13 @@ public struct ConsoleSettings: Sendable {
     /// The secret of a console with telemetry that is open beyond the loopback: programs send it as a bearer token, and
     /// people sign in with it.
     public var token: String?
+    /// A token that may only send telemetry. With one, senders need a token on the loopback too.
+    public var ingestToken: String?
+    /// For OTLP over gRPC; 0 takes any free port. This and the next two need a console with telemetry.
+    public var grpcPort: Int?
+    public var scrapeTargets: [ScrapeTarget] = []
+    /// A second to a minute.
+    public var scrapeInterval = Duration.seconds(5)
     /// Lists the keys that Consul's sessions hold, whose format only the dialects know.
     package var consulLocks: @Sendable () async throws -> [(key: String, holder: String)] = { [] }
 
@@ -18,4 +28,7 @@ public struct ConsoleSettings: Sendable {
         self.port = port
         self.hostNames = hostNames
     }
+
+    /// Whether other machines can reach the console. A name is how a proxy in front of the loopback shows.
+    public var isOpen: Bool { !Gate.isLoopback(host) || !hostNames.isEmpty }
 }

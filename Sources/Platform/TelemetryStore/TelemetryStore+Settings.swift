@@ -1,6 +1,8 @@
 extension TelemetryStore {
     /// How much a store keeps.
     public struct Settings: Hashable, Sendable {
+        public static let retentions = Duration.seconds(60) ... .seconds(30 * 86_400)
+
         /// A minute to 30 days. Files go whole, so records stay for up to a sixteenth longer.
         public var retention = Duration.seconds(6 * 3600)
         /// Of all files, at least 1 MiB: three eighths each for spans and log lines, a quarter for samples.
@@ -17,7 +19,7 @@ extension TelemetryStore {
         public init() {}
 
         func check() throws(TelemetryStoreError) {
-            guard (.seconds(60) ... .seconds(30 * 86_400)).contains(retention) else {
+            guard Self.retentions.contains(retention) else {
                 throw TelemetryStoreError(.cannotOpen, "the retention must be between a minute and 30 days")
             }
             guard maximumBytes >= 1 << 20 else {

@@ -40,6 +40,9 @@ struct ClusterCommand: AsyncParsableCommand {
     @Option(help: PublicURL.help)
     var publicURL: String?
 
+    @Option(help: ShopConsole.help)
+    var console: String?
+
     @Option(
         help: ArgumentHelp(
             "The data folder; created if missing.",
@@ -93,7 +96,7 @@ struct ClusterCommand: AsyncParsableCommand {
         try ClusterSettings(
             flags: .init(
                 host: host, port: port, publicURL: publicURL, data: data, logLevel: logLevel, corsOrigins: corsOrigins,
-                controlPlane: controlPlane.given, database: database.given, broker: events.broker, cache: caches.cache),
+                controlPlane: controlPlane.given, database: database.given, broker: events.broker, cache: caches.cache, console: console),
             apus: apus, environment: ProcessInfo.processInfo.environment)
     }
 }

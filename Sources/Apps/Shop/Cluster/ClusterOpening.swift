@@ -14,13 +14,14 @@ struct ClusterOpening: Service {
     let directory: ServiceDirectory
     let board: ClusterBoard
     let logs: URL
+    let console: ShopConsole?
 
     func run() async throws {
         do {
             try await cancelWhenGracefulShutdown {
                 let urls = try await waitUntilReady()
                 board.open()
-                ClusterProcess.write(announcement(urls))
+                ClusterProcess.write(announcement(urls, console: try await console?.announcement()))
             }
         } catch is CancellationError {}
         try? await gracefulShutdown()
@@ -71,7 +72,7 @@ struct ClusterOpening: Service {
         return text.split(separator: "\n").last.map { String($0.prefix(1000)) } ?? "its log is empty"
     }
 
-    private func announcement(_ urls: [String: String]) -> String {
+    private func announcement(_ urls: [String: String], console: String?) -> String {
         let width = plan.members.map(\.name.count).max() ?? 0
         func list(_ members: [ClusterMember]) -> String {
             members.map { member in
@@ -98,7 +99,7 @@ struct ClusterOpening: Service {
             Gateways:
             \(list(plan.gateways))
             \(orphans)
-            The shop is open at \(doors.joined(separator: " and "))
+            The shop is open at \(doors.joined(separator: " and "))\(console.map { "\n\($0)" } ?? "")
 
             Paste this to place an order, and watch its saga at \(doors.first ?? ""):
 

@@ -1,3 +1,4 @@
+import ApusConsole
 import ApusCoordination
 import ApusEtcd
 import ApusObservability
@@ -20,7 +21,9 @@ enum ClusterProcess {
         let lock = try await lock(common.data)
         defer { withExtendedLifetime(lock) {} }
         let logs = common.data.appending(path: "logs")
-        let plan = try await plan(settings)
+        var consolePort: Int?
+        if let port = common.console { consolePort = try await ShopConsole.choose(port, besides: [common.port, common.port + 1]) }
+        let plan = try await plan(settings, consolePort: consolePort)
         if common.database != nil {
             // A mistake is told here once, and not in twelve logs.
             let opened = try await ServiceData.open(common, logger: logger)
@@ -43,10 +46,14 @@ enum ClusterProcess {
         }
         let store = try plan.controlPlane.openStore(logger: logger)
         let directory = ServiceDirectory(store: store, logger: logger)
-        let opening = ClusterOpening(plan: plan, settings: common, directory: directory, board: board, logs: logs)
+        let console = try consolePort.map {
+            try ShopConsole(port: $0, data: common.data, store: store, additions: ConsoleAdditions(), logger: logger)
+        }
+        let opening = ClusterOpening(plan: plan, settings: common, directory: directory, board: board, logs: logs, console: console)
+        let ground: [any Service] = [keepers(plan.nodes), store, directory]
         // It ends in the opposite order: the services while there is a control plane.
         var configuration = ServiceGroupConfiguration(
-            services: [keepers(plan.nodes), store, directory, keepers(plan.services + plan.gateways), opening],
+            services: ground + (console?.services ?? []) + [keepers(plan.services + plan.gateways), opening],
             gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
         configuration.maximumGracefulShutdownDuration = shutdownLimit
         configuration.maximumCancellationDuration = .seconds(10)
@@ -57,7 +64,7 @@ enum ClusterProcess {
         FileHandle.standardOutput.write(Data((line + "\n").utf8))
     }
 
-    private static func plan(_ settings: ClusterSettings) async throws -> ShopCluster {
+    private static func plan(_ settings: ClusterSettings, consolePort: Int?) async throws -> ShopCluster {
         let common = settings.common
         let ports =
             common.port == 0
@@ -78,9 +85,10 @@ enum ClusterProcess {
             nodePorts = try await ClusterPorts.kept(
                 in: common.data.appending(path: "control-plane"), count: ShopCluster.nodeCount)
         }
+        let environment = ProcessInfo.processInfo.environment
         return ShopCluster(
             common, programs: .init(shop: shop, apus: apus), nodePorts: nodePorts, gatewayPorts: ports,
-            environment: ProcessInfo.processInfo.environment)
+            environment: consolePort.map { ShopConsole.environment(environment, port: $0) } ?? environment)
     }
 
     private static func lock(_ data: URL) async throws -> FileLock {

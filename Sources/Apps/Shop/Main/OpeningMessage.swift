@@ -3,16 +3,17 @@ import Foundation
 
 /// What `shop run` prints once it takes requests: where it is, and an order that works when it is pasted.
 enum OpeningMessage {
-    static func text(url: String, instances: [(id: String, url: String)], mail: String?, isWhole: Bool) -> String {
+    static func text(url: String, instances: [(id: String, url: String)], mail: String?, console: String? = nil, isWhole: Bool) -> String {
+        let console = console.map { "\n\($0)" } ?? ""
         let width = instances.map(\.id.count).max() ?? 0
         var list = instances.map { "  " + $0.id.padded(to: width) + "  \($0.url)" }.joined(separator: "\n")
         if let mail { list += "\n\n\(mail)" }
-        guard isWhole else { return "Part of the shop is running:\n\(list)" }
+        guard isWhole else { return "Part of the shop is running:\n\(list)\(console)" }
         return """
             Services:
             \(list)
 
-            The shop is open at \(url)
+            The shop is open at \(url)\(console)
 
             Open that page, then paste this to place an order and watch its saga:
 

@@ -49,6 +49,9 @@ struct RunCommand: AsyncParsableCommand {
     @Option(help: PublicURL.help)
     var publicURL: String?
 
+    @Option(help: ShopConsole.help)
+    var console: String?
+
     @Option(
         help: ArgumentHelp(
             "The data folder; created if missing.", discussion: "Environment: SHOP_DATA. Default: ./shop-data.",
@@ -158,7 +161,7 @@ struct RunCommand: AsyncParsableCommand {
                 logLevel: logLevel, corsOrigins: corsOrigins, controlPlane: controlPlane.given,
                 database: database.given, broker: events.broker, cache: caches.cache, internalHost: internalHost,
                 internalPort: internalPort,
-                name: name),
+                name: name, console: console),
             environment: ProcessInfo.processInfo.environment)
     }
 }

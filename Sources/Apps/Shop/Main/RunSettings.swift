@@ -40,6 +40,7 @@ struct RunSettings: Sendable, Equatable {
     var corsOrigins: [String] = []
     /// Whether faults can be switched on, for tests of what the shop bears.
     var allowsFaults = false
+    var console: ShopConsole.Port?
 
     /// The text of each setting as it came; nil where it was not given.
     struct Given: Sendable {
@@ -59,6 +60,7 @@ struct RunSettings: Sendable, Equatable {
         var internalHost: String?
         var internalPort: String?
         var name: String?
+        var console: String?
     }
 
     init() {}
@@ -79,6 +81,7 @@ struct RunSettings: Sendable, Equatable {
             port = number
         }
         publicURL = try Self.pick(flags.publicURL, "--public-url", environment, "SHOP_PUBLIC_URL").map(PublicURL.origin)
+        console = try Self.pick(flags.console, "--console", environment, "SHOP_CONSOLE").map(ShopConsole.Port.init)
         if let (text, name) = Self.pick(flags.data, "--data", environment, "SHOP_DATA", exactly: true) {
             guard !text.isEmpty else { throw ValidationError("\(name): the path of a folder is missing") }
             data = URL(filePath: text, directoryHint: .isDirectory)

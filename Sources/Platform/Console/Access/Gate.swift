@@ -36,8 +36,7 @@ struct Gate: Sendable {
         self.config = config
         self.isPlain = isPlain && settings.token == nil
         tokenDigest = settings.token.flatMap { $0.isEmpty ? nil : Self.digest($0) }
-        // A name is how a proxy in front of the loopback shows.
-        isOpen = !Self.isLoopback(settings.host) || !settings.hostNames.isEmpty
+        isOpen = settings.isOpen
     }
 
     var hasOwnToken: Bool { tokenDigest != nil }
@@ -105,7 +104,7 @@ struct Gate: Sendable {
 
     private static func digest(_ token: String) -> SHA256.Digest { SHA256.hash(data: Array(token.utf8)) }
 
-    private static func isLoopback(_ host: String) -> Bool {
+    static func isLoopback(_ host: String) -> Bool {
         guard let address = (try? SocketAddress(ipAddress: host, port: 0))?.ipAddress else { return host == "localhost" }
         return address == "::1" || address.hasPrefix("127.")
     }

@@ -34,7 +34,7 @@ struct BrowserGuard: RouterMiddleware {
         return response
     }
 
-    private func isOurs(_ authority: String) -> Bool {
+    func isOurs(_ authority: String) -> Bool {
         let host =
             authority.hasPrefix("[") ? authority.dropFirst().prefix { $0 != "]" } : authority.prefix { $0 != ":" }
         return hostNames.contains(String(host)) || (try? SocketAddress(ipAddress: String(host), port: 0)) != nil

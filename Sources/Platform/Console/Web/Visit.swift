@@ -16,11 +16,7 @@ public struct Visit: Sendable {
     init(_ request: Request, _ context: ServiceContext, from visitor: Visitor) async throws {
         self.visitor = visitor
         isHTTPS = request.headers[.origin]?.hasPrefix("https:") ?? false
-        let form = String(buffer: try await request.body.collect(upTo: context.maxUploadSize))
-        for pair in [request.uri.query ?? "", form].flatMap({ $0.utf8.split(separator: UInt8(ascii: "&")) }) {
-            let name = pair.prefix { $0 != UInt8(ascii: "=") }
-            fields[try Self.decoded(name)] = try Self.decoded(pair.dropFirst(name.count + 1))
-        }
+        for (name, value) in try await QueryFields(request, context).pairs { fields[name] = value }
         for (name, value) in context.parameters { fields[String(name)] = String(value) }
     }
 
@@ -35,12 +31,6 @@ public struct Visit: Sendable {
             guard let access = visitor.access else { throw Problem.notFound("This console has no config center.") }
             return access
         }
-    }
-
-    private static func decoded(_ bytes: Substring.UTF8View) throws -> String {
-        let spaced = String(decoding: bytes.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }, as: UTF8.self)
-        guard let text = spaced.removingPercentEncoding else { throw Problem.badRequest("A field is not valid UTF-8.") }
-        return text
     }
 
     /// Empty if absent.

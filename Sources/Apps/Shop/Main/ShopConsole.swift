@@ -1,0 +1,103 @@
+import ApusConfig
+import ApusConsole
+import ApusCoordination
+import ApusOTLP
+import ApusObservability
+import ApusTelemetryStore
+import ArgumentParser
+import Foundation
+import Logging
+import ServiceLifecycle
+
+/// The console of a shop, on the loopback, with its files in the shop's data folder.
+struct ShopConsole: Sendable {
+    enum Port: Sendable, Equatable {
+        /// The usual one if it is free, otherwise any.
+        case auto
+        case number(Int)
+
+        /// - Throws: `ValidationError`.
+        init(_ text: String, from name: String) throws {
+            if text == "auto" {
+                self = .auto
+            } else if let number = Int(text), (0...65535).contains(number) {
+                self = .number(number)
+            } else {
+                throw ValidationError("\(name): '\(text)' is not a port; use auto, or 0 (any free one) to 65535")
+            }
+        }
+    }
+
+    static let help = ArgumentHelp(
+        "Serve the console on this port of the loopback: traces, logs, metrics, alerts and settings.",
+        discussion: """
+            auto takes \(ConsoleSettings.usualPort) if it is free, otherwise any. Every request is traced unless \
+            OTEL_TRACES_SAMPLER_ARG names a share. Environment: SHOP_CONSOLE. Default: no console.
+            """, valueName: "port")
+    private static let host = "127.0.0.1"
+    private static let samplerVariable = "OTEL_TRACES_SAMPLER_ARG"
+
+    let url: String
+    private let server: ConsoleServer
+    private let config: ConfigManager
+
+    /// - Parameter port: from `choose`.
+    /// - Throws: `StartFailure`.
+    init(port: Int, data: URL, store: any CoordinationStore, additions: ConsoleAdditions, logger: Logger) throws {
+        url = Self.url(port: port)
+        config = ConfigManager(store: store, logger: logger)
+        do {
+            let folder = data.appending(path: "console").path(percentEncoded: false)
+            let telemetry = try TelemetryStore(folder: folder, logger: logger)
+            let sources = ConsoleSources(store: store, config: config, telemetry: telemetry, additions: additions)
+            server = ConsoleServer(sources, settings: ConsoleSettings(host: Self.host, port: port), logger: logger)
+        } catch {
+            throw StartFailure(description: "cannot start the console: \(error)")
+        }
+    }
+
+    /// - Parameter taken: what the shop will listen on.
+    /// - Throws: `StartFailure` for a port that was asked for by its number and cannot be had.
+    static func choose(_ port: Port, besides taken: [Int]) async throws -> Int {
+        func isFree(_ number: Int) async -> Bool {
+            guard !taken.contains(number) else { return false }
+            return (try? await ShopProcess.checkAddress(host, number)) != nil
+        }
+        if port == .auto, await isFree(ConsoleSettings.usualPort) { return ConsoleSettings.usualPort }
+        guard case .number(let number) = port, number != 0 else { return try await ClusterPorts.free(1)[0] }
+        guard await isFree(number) else {
+            throw StartFailure(
+                description: "port \(number) on \(host) is in use or not allowed; choose another one with --console, or auto")
+        }
+        return number
+    }
+
+    /// With what makes a process send its telemetry to the console on this port, and nowhere else.
+    static func environment(_ inherited: [String: String], port: Int) -> [String: String] {
+        var environment = tracingAll(inherited).filter { !$0.key.hasPrefix("OTEL_EXPORTER_OTLP_") }
+        environment["OTEL_EXPORTER_OTLP_ENDPOINT"] = url(port: port)
+        return environment
+    }
+
+    /// They need the store, and come before what they watch.
+    var services: [any Service] { [config, server] }
+
+    /// Feeds the console from its own process.
+    var exporter: TelemetryExporter {
+        let settings = TelemetrySettings(environment: Self.tracingAll(ProcessInfo.processInfo.environment))
+        return TelemetryExporter(settings: settings) { [server] in await server.receive($0) }
+    }
+
+    /// For the opening message, once it listens.
+    func announcement() async throws -> String {
+        let flag = try await server.boundAddress.port == ConsoleSettings.usualPort ? "" : " --console \(url)"
+        return "The console is at \(url): traces, logs, alerts and settings. In a terminal: apus top\(flag)"
+    }
+
+    private static func url(port: Int) -> String { OpeningMessage.url(host: host, port: port) }
+
+    /// Who tries the shop looks for the one order that they have placed.
+    private static func tracingAll(_ environment: [String: String]) -> [String: String] {
+        environment.merging([samplerVariable: "1"]) { given, all in given.isEmpty ? all : given }
+    }
+}

@@ -1,0 +1,154 @@
+import ApusConfig
+import ApusConsole
+import ApusControlPlane
+import ApusDialects
+import ApusEtcd
+import ApusGRPC
+import ApusHosting
+import ApusObservability
+import ApusTelemetryStore
+import ApusText
+import ArgumentParser
+import Foundation
+import Logging
+import ServiceLifecycle
+import UnixSignals
+
+struct ConsoleCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "console", abstract: "Receive traces, logs and metrics, raise alerts, and show it all in a browser.",
+        discussion: """
+            It needs no other server. Services send to it with OTEL_EXPORTER_OTLP_ENDPOINT=http://127.0.0.1:4318. With \
+            --endpoints it also shows the instances, settings and locks of that control plane.
+
+            Open beyond the loopback, it asks for a token: the one of --token-file or APUS_CONSOLE_TOKEN, or else one \
+            that it makes and keeps in its folder.
+
+            Exit status: 0 after SIGINT or SIGTERM; 1 if the folder, a port or a file cannot be used; 64 for an invalid flag.
+
+            Examples:
+              apus console
+              apus console --endpoints 127.0.0.1:2379 --scrape etcd=127.0.0.1:2379
+              apus console --listen 0.0.0.0:4318 --rules rules/ --receivers receivers.yml
+            """)
+
+    @Option(name: [.long, .customLong("port")], help: ArgumentHelp("For the pages, OTLP over HTTP and the API; a port alone is on the loopback.", valueName: "host:port"))
+    var listen = "127.0.0.1:\(ConsoleSettings.usualPort)"
+    @Option(help: ArgumentHelp("Also receive OTLP over gRPC, usually on 4317.", valueName: "port"))
+    var grpcPort: UInt16?
+    @Option(name: [.long, .customLong("data")], help: ArgumentHelp("Its folder; created if missing.", valueName: "folder"))
+    var dataDir = "apus-console-data"
+    @Option(help: ArgumentHelp("How long telemetry is kept, 1m to 720h.", valueName: "duration"))
+    var retention = "6h"
+    @Option(help: ArgumentHelp("The most that its files take, in MiB.", valueName: "number"))
+    var maxMegabytes = UInt32(TelemetryStore.Settings().maximumBytes >> 20)
+    @Option(help: ArgumentHelp("Fetch Prometheus's text from a program; may be repeated.", valueName: "job=URL"))
+    var scrape: [String] = []
+    @Option(help: ArgumentHelp("How often, 1s to 1m.", valueName: "duration"))
+    var scrapeInterval = "5s"
+    @Option(help: ArgumentHelp("The host names that browsers may use, as behind a proxy.", valueName: "name,…"))
+    var consoleNames = ""
+    @Option(help: ArgumentHelp("A file with the token for people and programs.", valueName: "path"))
+    var tokenFile: String?
+    @Option(help: ArgumentHelp("A file with a token that may only send telemetry.", discussion: "Or the token itself in APUS_CONSOLE_INGEST_TOKEN.", valueName: "path"))
+    var ingestTokenFile: String?
+    @Option(help: ArgumentHelp("The keys of the config center's secrets.", valueName: "path"))
+    var configKeyFile: String?
+    @Option(help: "Of its own log, which is JSON on standard error.")
+    var logLevel = "notice"
+    @OptionGroup(title: "Control plane (only with --endpoints)") var connection: GlobalOptions
+
+    func validate() throws {
+        guard !dataDir.isEmpty else { throw ValidationError("--data-dir: the path of a folder is missing") }
+        _ = try (consoleSettings(), storeSettings(), LogsCommand.level(logLevel, flag: "--log-level"))
+    }
+
+    /// It starts no exporter, whatever the environment says: it would send to itself what it has received.
+    func run() async throws {
+        ApusObservability.bootstrap(service: "apus-console", logLevel: try LogsCommand.level(logLevel, flag: "--log-level"))
+        let logger = Logger(label: "apus.console")
+        FileLimit.raise()
+        var settings = try consoleSettings()
+        settings.token = try ConsoleAccessOptions.token(file: tokenFile, variable: "APUS_CONSOLE_TOKEN")
+        settings.ingestToken = try ConsoleAccessOptions.token(file: ingestTokenFile, variable: "APUS_CONSOLE_INGEST_TOKEN")
+        // What the services log is for nobody else on this machine. The store says why a folder cannot be made.
+        try? FileManager.default.createDirectory(
+            atPath: dataDir, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
+        var sources = ConsoleSources(telemetry: try TelemetryStore(folder: dataDir, settings: storeSettings(), logger: logger))
+        var (services, remarks) = ([any Service](), [String]())
+        if settings.token == nil, settings.isOpen {
+            let path = "\(dataDir)/token"
+            settings.token = try Self.keptToken(at: path)
+            remarks.append("token in \(path)")
+        }
+        if connection.endpoints != nil {
+            let store = EtcdStore(try DialectOptions.client(connection, logger: logger), logger: logger)
+            let keyring = try configKeyFile.map { try ConfigKeyring(file: $0) }
+            let config = ConfigManager(store: store, keyring: keyring, logger: logger)
+            settings.consulLocks = { try await store.consulLocks() }
+            (sources.store, sources.config, services) = (store, config, [store, config])
+        }
+        let console = ConsoleServer(sources, settings: settings, logger: logger)
+        var group = ServiceGroupConfiguration(
+            services: services + [console], gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
+        group.maximumGracefulShutdownDuration = ServerProcess.shutdownLimit
+        group.maximumCancellationDuration = ServerProcess.shutdownLimit
+        let lastLines = remarks
+        async let _ = Self.announce(console, remarks: lastLines)
+        try await ServiceGroup(configuration: group).run()
+    }
+
+    private static func announce(_ console: ConsoleServer, remarks: [String]) async throws {
+        let (url, grpc) = (try await console.boundAddress.url, try await console.boundGRPCPort)
+        try ConsoleAccessOptions.print(["console \(url)"] + (grpc.map { ["grpc \($0)"] } ?? []) + remarks)
+    }
+
+    private static func keptToken(at path: String) throws -> String? {
+        if !FileManager.default.fileExists(atPath: path) {
+            let token = (0..<32).map { _ in String(Int.random(in: 0..<16), radix: 16) }.joined()
+            guard FileManager.default.createFile(atPath: path, contents: Data("\(token)\n".utf8), attributes: [.posixPermissions: 0o600])
+            else { throw ServerFlaw("cannot write a token to \(path)") }
+        }
+        return try ConsoleAccessOptions.token(file: path, variable: "")
+    }
+
+    private func consoleSettings() throws -> ConsoleSettings {
+        let prefix = listen.hasPrefix("http://") ? "" : Int(listen) == nil ? "http://" : "http://127.0.0.1:"
+        guard let address = try? ServiceURL(prefix + listen) else {
+            throw ValidationError("--listen: '\(listen)' is not a port or an address such as 127.0.0.1:4318")
+        }
+        let names = try consoleNames.split(separator: ",").map { text in
+            guard let name = HostName.canonical(text.trimmed) else {
+                throw ValidationError("--console-names: '\(text)' is not a domain name")
+            }
+            return name
+        }
+        var settings = ConsoleSettings(host: address.host, port: address.port, hostNames: Set(names))
+        settings.grpcPort = grpcPort.map { Int($0) }
+        settings.scrapeInterval = try ConsoleAccessOptions.duration(scrapeInterval, flag: "--scrape-interval")
+        guard (.seconds(1) ... .seconds(60)).contains(settings.scrapeInterval) else {
+            throw ValidationError("--scrape-interval: use 1s to 1m")
+        }
+        for text in scrape {
+            guard let target = ScrapeTarget(text) else {
+                throw ValidationError("--scrape: expected job=URL without a password, such as etcd=http://127.0.0.1:2379/metrics")
+            }
+            guard !settings.scrapeTargets.contains(where: { ($0.job, $0.instance) == (target.job, target.instance) }) else {
+                throw ValidationError("--scrape: the job \(target.job) has \(target.instance) twice")
+            }
+            settings.scrapeTargets.append(target)
+        }
+        return settings
+    }
+
+    private func storeSettings() throws -> TelemetryStore.Settings {
+        var settings = TelemetryStore.Settings()
+        settings.retention = try ConsoleAccessOptions.duration(retention, flag: "--retention")
+        guard TelemetryStore.Settings.retentions.contains(settings.retention) else {
+            throw ValidationError("--retention: use 1m to 720h")
+        }
+        guard maxMegabytes > 0 else { throw ValidationError("--max-megabytes: use at least 1") }
+        settings.maximumBytes = Int(maxMegabytes) << 20
+        return settings
+    }
+}

@@ -1,0 +1,89 @@
+import ApusGRPC
+import ApusHosting
+import ApusOTLP
+import ApusObservability
+import ApusRPC
+import ApusTelemetryStore
+import HTTPTypes
+import Hummingbird
+import Logging
+import NIOCore
+
+/// Takes spans, log lines and metrics by OTLP, over HTTP and gRPC.
+struct OTLPReceiver: Sendable {
+    /// Of one request after gzip; before it, the host's bound on bodies holds.
+    static let maximumBytes = 8 << 20
+    private static let encodings: [(type: String, encoding: OTLPEncoding)] = [
+        ("application/x-protobuf", .protobuf), ("application/json", .json),
+    ]
+
+    let store: TelemetryStore
+    let access: ProgramAccess
+    private let decoding = BoundedWork("apus.console.otlp", maximumWaiting: 32)
+
+    func addRoutes(to router: Router<ServiceContext>) {
+        for signal in OTLPSignal.allCases {
+            router.post(RouterPath(signal.path)) { request, context in
+                try access.check(request, toSend: true)
+                return try await receive(signal, request, context)
+            }
+        }
+    }
+
+    func grpcServer(host: String, port: Int, logger: Logger) -> GRPCServer {
+        var settings = GRPCServerSettings(host: host, port: port)
+        settings.maxReceiveBytes = Self.maximumBytes
+        let services = GRPCService.otlpCollector(
+            admit: { call in
+                guard access.admits(authorization: call.head.metadata["authorization"], toSend: true) else {
+                    throw GRPCError(.unauthenticated, "the console needs its token as `authorization: Bearer …`")
+                }
+            },
+            { batch in
+                do { try await store.ingest(batch.withoutConsole) } catch { throw GRPCError(.unavailable, "\(error)") }
+            })
+        return GRPCServer(services: services, settings: settings, logger: logger)
+    }
+
+    private func receive(_ signal: OTLPSignal, _ request: Request, _ context: ServiceContext) async throws -> Response {
+        let given = request.headers[.contentType]
+        let plain = given?.prefix { $0 != ";" && $0 != " " }.lowercased()
+        guard let (type, encoding) = Self.encodings.first(where: { $0.type == plain }) else {
+            throw Problem.unsupportedMediaType(given, accepted: Self.encodings.map(\.type))
+        }
+        let compression = request.headers[.contentEncoding]?.lowercased() ?? "identity"
+        guard ["gzip", "identity"].contains(compression) else {
+            throw Problem(status: 415, detail: "The Content-Encoding must be gzip, or none.")
+        }
+        let body = try await request.body.collect(upTo: context.maxUploadSize)
+        let batch = try await decoding.perform {
+            do {
+                let bytes = compression == "gzip" ? try Gzip.decompress(body, limit: Self.maximumBytes) : body
+                return try TelemetryBatch(otlp: Array(buffer: bytes), signal: signal, encoding: encoding)
+            } catch let error as GRPCError {
+                throw error.code == .resourceExhausted
+                    ? Problem.payloadTooLarge(limit: Self.maximumBytes) : Problem.badRequest("The body is not gzip.")
+            } catch {
+                throw Problem.badRequest("The body is not OTLP: \(error).")
+            }
+        }
+        do {
+            try await store.ingest(batch.withoutConsole)
+        } catch {
+            throw error.code == .behind
+                ? Problem.tooManyRequests("The console is behind with writing.", retryAfter: .seconds(1))
+                : Problem.unavailable("The console is stopping.", retryAfter: .seconds(1))
+        }
+        let answer = ByteBuffer(bytes: batch.otlpResponse(signal, encoding: encoding))
+        return Response(status: .ok, headers: [.contentType: type], body: ResponseBody(byteBuffer: answer))
+    }
+}
+
+extension TelemetryBatch {
+    /// In a process that exports to its own console, the spans of receiving and of looking would crowd out the rest.
+    var withoutConsole: TelemetryBatch {
+        var batch = self
+        batch.spans.removeAll { $0.origin.service == ConsoleServer.name }
+        return batch
+    }
+}

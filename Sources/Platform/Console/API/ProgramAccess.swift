@@ -1,0 +1,38 @@
+import ApusHosting
+import ApusRPC
+import Crypto
+import HTTPTypes
+import Hummingbird
+
+/// Which programs may send telemetry and read it: whoever the pages admit, and senders with the token for that alone.
+struct ProgramAccess: Sendable {
+    private let gate: Gate
+    private let browsers: BrowserGuard
+    private let senderDigest: SHA256.Digest?
+
+    init(gate: Gate, settings: ConsoleSettings) {
+        self.gate = gate
+        browsers = BrowserGuard(hostNames: settings.hostNames.union([settings.host]))
+        senderDigest = settings.ingestToken.map { SHA256.hash(data: Array($0.utf8)) }
+    }
+
+    /// - Throws: `Problem` 401 or 403.
+    func check(_ request: Request, toSend: Bool = false) throws {
+        // Where no token is asked for, a foreign site could point its own name at the console.
+        guard gate.asks || browsers.isOurs(request.head.authority?.lowercased() ?? "") else {
+            throw Problem.forbidden("Without a token, the console answers only under localhost and its addresses.")
+        }
+        guard admits(authorization: request.headers[.authorization], toSend: toSend) else {
+            throw Problem.unauthorized("The console needs a token, as `Authorization: Bearer …`.")
+        }
+    }
+
+    func admits(authorization: String?, toSend: Bool) -> Bool {
+        let words = authorization?.split(separator: " ") ?? []
+        let token = words.count == 2 && words[0].lowercased() == "bearer" ? String(words[1]) : nil
+        if toSend, let token, SHA256.hash(data: Array(token.utf8)) == senderDigest { return true }
+        let visitor = gate.visitor(token: token, at: nil)
+        guard toSend else { return visitor.isAdmitted }
+        return visitor.mayChange && (gate.asks || senderDigest == nil)
+    }
+}

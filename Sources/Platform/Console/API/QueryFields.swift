@@ -1,0 +1,46 @@
+import ApusHosting
+import ApusRPC
+import Foundation
+import HTTPTypes
+import Hummingbird
+import NIOCore
+
+/// The fields of a request's query and form, of which a name may have several.
+struct QueryFields: Sendable {
+    private(set) var pairs: [(name: String, value: String)] = []
+
+    init(_ request: Request, _ context: ServiceContext) async throws {
+        let form = String(buffer: try await request.body.collect(upTo: context.maxUploadSize))
+        for pair in [request.uri.query ?? "", form].flatMap({ $0.utf8.split(separator: UInt8(ascii: "&")) }) {
+            let name = pair.prefix { $0 != UInt8(ascii: "=") }
+            pairs.append((try Self.decoded(name), try Self.decoded(pair.dropFirst(name.count + 1))))
+        }
+    }
+
+    /// The last of that name; nil if there is none, or it is empty.
+    subscript(name: String) -> String? { pairs.last { $0.name == name }.flatMap { $0.value.isEmpty ? nil : $0.value } }
+
+    func all(_ name: String) -> [String] { pairs.filter { $0.name == name }.map(\.value) }
+
+    /// - Throws: `Problem` 400 if the field is there and `parse` makes nothing of it.
+    func value<Value>(_ name: String, as what: String, _ parse: (String) -> Value?) throws -> Value? {
+        guard let text = self[name] else { return nil }
+        guard let value = parse(text) else { throw Problem.badRequest("\(name) must be \(what).", field: name) }
+        return value
+    }
+
+    private static func decoded(_ bytes: Substring.UTF8View) throws -> String {
+        let spaced = String(decoding: bytes.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }, as: UTF8.self)
+        guard let text = spaced.removingPercentEncoding else { throw Problem.badRequest("A field is not valid UTF-8.") }
+        return text
+    }
+}
+
+extension Response {
+    init(json value: some Encodable, status: Int = 200) throws {
+        self.init(
+            status: HTTPResponse.Status(code: status),
+            headers: [.contentType: "application/json", .xContentTypeOptions: "nosniff", .cacheControl: "no-store"],
+            body: ResponseBody(byteBuffer: ByteBuffer(bytes: try JSONCoding.encode(value))))
+    }
+}

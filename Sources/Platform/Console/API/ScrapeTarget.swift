@@ -1,0 +1,23 @@
+import Foundation
+
+/// A program whose metrics the console fetches, as Prometheus would.
+public struct ScrapeTarget: Hashable, Sendable {
+    public let job: String
+    public let url: String
+    /// The host and the port of the URL.
+    public let instance: String
+
+    /// `etcd=http://127.0.0.1:2379/metrics`; `http://` and `/metrics` may be left out. Nil for anything else.
+    public init?(_ text: String) {
+        let job = text.prefix { $0 != "=" }
+        let address = text.dropFirst(job.count + 1)
+        guard !job.isEmpty, !job.contains("/"),
+            var parts = URLComponents(string: address.contains("://") ? String(address) : "http://\(address)"),
+            ["http", "https"].contains(parts.scheme), let host = parts.host, !host.isEmpty, parts.user == nil,
+            case let port = parts.port ?? (parts.scheme == "https" ? 443 : 80), (1...65_535).contains(port)
+        else { return nil }
+        if parts.path.isEmpty { parts.path = "/metrics" }
+        guard let url = parts.string else { return nil }
+        (self.job, self.url, instance) = (String(job), url, "\(host):\(port)")
+    }
+}

@@ -1,0 +1,75 @@
+import ApusHosting
+import ApusObservability
+import ApusRPC
+import ApusTelemetryStore
+import ApusText
+import Hummingbird
+import Logging
+
+/// Traces, log lines and summaries as JSON, for `apus top`, `apus trace` and `apus logs`.
+struct TelemetryAPI: Sendable {
+    let store: TelemetryStore
+    let access: ProgramAccess
+
+    func addRoutes(to router: Router<ServiceContext>) {
+        get("top", on: router) { fields, _ in
+            let window = try duration("window", in: fields) ?? .seconds(60)
+            return TopReport(
+                routes: store.routes(last: window), graph: store.serviceGraph(last: window), processes: store.processes,
+                store: store.statistics)
+        }
+        get("traces/:id", on: router) { _, text in
+            guard let id = TraceContext.TraceID(text.lowercased()) else {
+                throw Problem.badRequest("The ID of a trace has 32 hexadecimal digits.")
+            }
+            guard let trace = try await store.trace(id) else {
+                throw Problem.notFound("The console has nothing of trace \(id): it was not sampled, or is too old.")
+            }
+            return TraceReport(trace)
+        }
+        get("spans", on: router) { fields, _ in
+            let query = try SpanQuery(
+                service: fields["service"], name: fields["name"],
+                onlyFailed: fields.value("failed", as: "true or false") { Bool($0) } ?? false,
+                slowerThan: duration("slowerThan", in: fields), text: fields["text"] ?? "", time: time(fields),
+                limit: limit(fields))
+            return try await store.spans(query).map(SpanReport.init)
+        }
+        get("logs", on: router) { fields, _ in
+            let levels = Logger.Level.allCases.map(\.rawValue).joined(separator: ", ")
+            let query = try LogQuery(
+                service: fields["service"],
+                level: fields.value("level", as: "one of \(levels)") { Logger.Level(rawValue: $0.lowercased()) } ?? .trace,
+                traceID: fields.value("trace", as: "32 hexadecimal digits") { TraceContext.TraceID($0.lowercased()) },
+                text: fields["text"] ?? "", time: time(fields), limit: limit(fields))
+            let cursor = try fields.value("after", as: "the cursor of an earlier answer") { LogCursor($0) }
+            let page = try await store.logs(query, after: cursor)
+            return LogReport(lines: page.lines.map(LineReport.init), cursor: page.cursor.description)
+        }
+    }
+
+    private func get<Report: Encodable & Sendable>(
+        _ path: String, on router: Router<ServiceContext>,
+        _ report: @escaping @Sendable (QueryFields, _ id: String) async throws -> Report
+    ) {
+        router.get(RouterPath("/api/\(path)")) { request, context -> Response in
+            try access.check(request)
+            return try await Response(json: report(QueryFields(request, context), context.parameters.get("id") ?? ""))
+        }
+    }
+
+    private func duration(_ name: String, in fields: QueryFields) throws -> Duration? {
+        try fields.value(name, as: "a duration, such as 250ms or 5m", GoDuration.parse)
+    }
+
+    private func time(_ fields: QueryFields) throws -> ClosedRange<Int64> {
+        guard let since = try duration("since", in: fields) else { return 0 ... .max }
+        return store.nowUnixNanoseconds - Int64(since / .milliseconds(1)) * 1_000_000 ... .max
+    }
+
+    private func limit(_ fields: QueryFields) throws -> Int {
+        let most = TelemetryStore.maximumResults
+        return try fields.value("limit", as: "0 to \(most)") { Int($0).flatMap { (0...most).contains($0) ? $0 : nil } }
+            ?? 100
+    }
+}

@@ -1,0 +1,67 @@
+import Foundation
+
+/// How a command prints.
+package enum OutputFormat: String, CaseIterable, Sendable {
+    case text, json, csv
+}
+
+/// Lays out what others wrote so that it stays text.
+enum TerminalText {
+    /// Columns as wide as their widest cell, which is cut at 60 characters.
+    ///
+    /// - Parameter textColumns: so many stand to the left; the rest are figures.
+    static func table(_ rows: [[String]], textColumns: Int) -> [String] {
+        let rows = rows.map { $0.map { $0.visible.shortened(to: 60) } }
+        let widths = (rows.first ?? []).indices.map { column in rows.map { $0[column].count }.max() ?? 0 }
+        return rows.map { row in
+            row.enumerated().map { column, cell in
+                let padding = String(repeating: " ", count: widths[column] - cell.count)
+                return column >= textColumns ? padding + cell : column == row.count - 1 ? cell : cell + padding
+            }.joined(separator: "  ")
+        }
+    }
+
+    /// One row of RFC 4180. A spreadsheet would run a cell that begins like a formula, so it gets an apostrophe.
+    static func csv(_ cells: [String]) -> String {
+        cells.map { cell in
+            let text = cell.visible
+            let isFormula = text.unicodeScalars.first { !$0.properties.isWhitespace }
+                .map("=+-@＝＋－＠".unicodeScalars.contains) ?? false
+            var quoted = String.UnicodeScalarView((isFormula ? "\"'" : "\"").unicodeScalars)
+            for scalar in text.unicodeScalars { quoted.append(contentsOf: scalar == "\"" ? [scalar, scalar] : [scalar]) }
+            return String(quoted) + "\""
+        }.joined(separator: ",")
+    }
+
+    /// On one line. JSON itself leaves DEL, C1 and the marks of direction as they are.
+    static func json(_ value: some Encodable) throws -> String {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        return String(decoding: try encoder.encode(value), as: UTF8.self).visible
+    }
+
+    /// ` key=value`, by key; a value that could be taken for several is quoted.
+    static func pairs(_ attributes: [String: String]) -> String {
+        attributes.sorted { $0.key < $1.key }.map { key, value in
+            let isPlain = !value.isEmpty && !value.utf8.contains { $0 == 0x20 || $0 == 0x22 }
+            return " \(key)=\(isPlain ? value : "\"\(value.replacingOccurrences(of: "\"", with: "\\\""))\"")".visible
+        }.joined()
+    }
+}
+
+extension String {
+    /// With escapes for what would steer a terminal, begin a line or turn the direction of writing.
+    var visible: String {
+        var result = ""
+        for scalar in unicodeScalars {
+            switch scalar.value {
+            case 0x0A: result += "\\n"
+            case 0x0D: result += "\\r"
+            case 0x09: result += "\\t"
+            case 0..<0x20, 0x7F...0x9F, 0x2028...0x202E, 0x2066...0x2069: result += String(format: "\\u%04x", scalar.value)
+            default: result.unicodeScalars.append(scalar)
+            }
+        }
+        return result
+    }
+}
