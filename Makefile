@@ -55,7 +55,7 @@ run-cluster:
 	scripts/build --configuration $(CONFIGURATION) --product apus
 	scripts/build --configuration $(CONFIGURATION) --product shop
 	@exec "$$(swift build --configuration $(CONFIGURATION) --show-bin-path)/shop" cluster --port $(PORT) \
-		$(if $(CONSOLE),--console $(CONSOLE)) \
+		$(if $(OTEL_EXPORTER_OTLP_ENDPOINT),,$(if $(CONSOLE),--console $(CONSOLE))) \
 		--data "$(if $(filter file,$(origin DATA)),shop-cluster-data,$(DATA))"
 
 # A debug build would take a quarter of an hour to sign the buyers up.

@@ -436,8 +436,10 @@ house.tests(
     "TelemetryStore", on: ["Primitives", "PromQL", "Observability", "Storage", "TelemetryStore"],
     support: ["TestSupport"], using: [.logging])
 house.tests(
-    "Console", on: ["Channels", "Coordination", "Hosting", "Config", "Console"], support: ["TestSupport"],
-    using: [.logging])
+    "Console",
+    on: ["Channels", "Observability", "GRPC", "Coordination", "RPC", "OTLP", "Hosting", "Config", "TelemetryStore", "Console"],
+    support: ["TestSupport"], using: [.logging, .nioCore])
+house.tests("ConsoleProgram", on: ["apus", "shop"], support: ["TestSupport"])
 house.tests(
     "HTTP", on: ["Primitives", "HTTP"], support: ["TestSupport"], using: [.nioCore])
 house.tests(

@@ -84,7 +84,10 @@ struct ShopConsole: Sendable {
 
     /// Feeds the console from its own process.
     var exporter: TelemetryExporter {
-        let settings = TelemetrySettings(environment: Self.tracingAll(ProcessInfo.processInfo.environment))
+        let environment = ProcessInfo.processInfo.environment
+        var settings = TelemetrySettings(environment: environment)
+        // A process has one share of traces, and another collector is not to be flooded.
+        if settings.destinations.isEmpty { settings = TelemetrySettings(environment: Self.tracingAll(environment)) }
         return TelemetryExporter(settings: settings) { [server] in await server.receive($0) }
     }
 

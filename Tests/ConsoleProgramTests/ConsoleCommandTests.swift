@@ -1,0 +1,75 @@
+import Foundation
+import TestSupport
+import Testing
+
+/// `apus console` and the commands that ask it, as processes.
+struct ConsoleCommandTests {
+    let apus: String
+    let folder: TemporaryDirectory
+
+    init() throws { (apus, folder) = (try BuiltProgram.url("apus").path, try TemporaryDirectory()) }
+
+    func start(_ port: Int, _ flags: String...) async throws -> BackgroundProgram {
+        let console = try BackgroundProgram([apus, "console", "--listen", "\(port)", "--data-dir", folder.path] + flags)
+        try await console.wait(for: "console http://")
+        return console
+    }
+
+    func log(_ message: String, of service: String, to port: Int) async throws {
+        let json = """
+            {"resourceLogs":[{"resource":{"attributes":[{"key":"service.name","value":{"stringValue":"\(service)"}}]},
+            "scopeLogs":[{"logRecords":[{"timeUnixNano":"\(Int64(Date().timeIntervalSince1970 * 1e9))",
+            "severityNumber":9,"body":{"stringValue":"\(message)"}}]}]}]}
+            """
+        let head = "POST /v1/logs HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
+        let answer = try await RawConnection.exchange(
+            "\(head)Content-Length: \(json.utf8.count)\r\n\r\n\(json)", port: port, within: .seconds(120))
+        try #require(answer.status == 200)
+    }
+
+    @Test func `logs -f goes on over a kill of the console, which has kept what it acknowledged`() async throws {
+        let port = try await freePorts(1)[0]
+        let first = try await start(port)
+        try await log("one", of: "order", to: port)
+        let follower = try BackgroundProgram([apus, "logs", "-f", "--service", "order", "--console", "\(port)"])
+        try await follower.wait(for: "order: one")
+        try await log("other", of: "cart", to: port)
+        try await log("two", of: "order", to: port)
+        try await first.end(9)
+        try await follower.wait(for: "is away")
+        let second = try await start(port)
+        try await log("three", of: "order", to: port)
+        try await follower.wait(for: "order: three")
+        #expect(follower.output.matches(of: /INFO +\w+: (\w+)/).map(\.1) == ["one", "two", "three"])
+        #expect(try await second.end() == 0)
+    }
+
+    @Test func `an open console makes a token, which the commands need`() async throws {
+        let port = try await freePorts(1)[0]
+        let console = try await start(port, "--console-names", "console.test")
+        let top = [apus, "top", "--console", "\(port)"]
+        let refused = try await ForeignProgram(top).outcome()
+        #expect(refused.status == 1 && refused.output.contains("needs its token"))
+        #expect(try await ForeignProgram(top + ["--token-file", folder.file("token")]).run().hasPrefix("Processes:"))
+        #expect(try FileManager.default.attributesOfItem(atPath: folder.file("token"))[.posixPermissions] as? Int == 0o600)
+        try await console.end()
+    }
+
+    @Test func `mistakes are named`() async throws {
+        let ports = try await freePorts(2)
+        let console = try await start(ports[0])
+        let elsewhere = ["console", "--data-dir", folder.file("other"), "--listen"]
+        let cases: [(words: [String], status: Int32, reason: String)] = [
+            (["console", "--data-dir", folder.path, "--listen", "0"], 1, "in use by another console"),
+            (elsewhere + ["\(ports[0])"], 1, "in use"), (elsewhere + ["0", "--retention", "1s"], 64, "--retention"),
+            (elsewhere + ["0", "--scrape", "etcd"], 64, "job=URL"), (["trace", "12"], 64, "32 hexadecimal digits"),
+            (["logs", "--level", "loud"], 64, "not a log level"),
+            (["top", "--console", "\(ports[1])"], 1, "no answer from a console"),
+        ]
+        for (words, status, reason) in cases {
+            let outcome = try await ForeignProgram([apus] + words).outcome()
+            #expect(outcome.status == status && outcome.output.contains(reason), "\(words): \(outcome)")
+        }
+        try await console.end()
+    }
+}

@@ -1,0 +1,39 @@
+import Foundation
+import TestSupport
+import Testing
+
+struct ShopConsoleTests {
+    @Test func `the order of the opening message is found from a terminal`() async throws {
+        let (apus, shop) = (try BuiltProgram.url("apus").path, try BuiltProgram.url("shop").path)
+        let folder = try TemporaryDirectory()
+        let running = try BackgroundProgram([
+            "OTEL_METRIC_EXPORT_INTERVAL=1000", shop, "--port", "0", "--console", "0", "--data", folder.path,
+        ])
+        try await running.wait(for: "Ctrl-C")
+        let url = try #require(running.output.firstMatch(of: /The console is at (http:\S+):/)?.1)
+        func ask(_ words: String...) async throws -> String {
+            try await ForeignProgram([apus] + words + ["--console", String(url)]).run()
+        }
+        let journey = try #require(running.output.firstMatch(of: /(?s)SHOP=.*\/orders\/\$ORDER[^\n]*/)?.0)
+        let order = try await ForeignProgram(["sh", "-c", "(\(journey)\necho; echo $ORDER) | tail -1"]).run()
+
+        var trace = ""
+        try await eventually {
+            let all = try await ask("trace", "--text", order)
+            for id in Set(all.matches(of: /[0-9a-f]{32}/).map { String($0.0) }) {
+                trace = try await ask("trace", id)
+                if trace.contains("payment: ") && trace.contains("gateway: ") { return true }
+            }
+            return false
+        }
+        #expect(trace.contains("order: POST /orders"))
+        try await eventually { try await ask("top").contains(/order +payment/) }
+        let top = try await ask("top")
+        #expect(top.contains(/order +POST \/orders/) && top.contains(/gateway +order/) && !top.contains("apus-console"))
+
+        let port = try #require(url.split(separator: ":").last)
+        let second = try await ForeignProgram([shop, "--port", "0", "--console", String(port), "--data", folder.file("b")]).outcome()
+        #expect(second.status == 1 && second.output.contains("choose another one with --console"))
+        #expect(try await running.end() == 0)
+    }
+}

@@ -1,0 +1,106 @@
+import ApusGRPC
+import ApusOTLP
+import ApusObservability
+import ApusRPC
+import ApusTelemetryStore
+import Foundation
+import NIOCore
+import TestSupport
+import Testing
+
+@testable import ApusConsole
+
+struct OTLPReceiverTests {
+    @Test func `protobuf, gzip and JSON arrive, and the console's own spans do not`() async throws {
+        try await APIBench.run { bench in
+            let spans = [bench.span("plain"), bench.span("POST /v1/traces", id: 9, service: "apus-console")]
+            #expect(try await bench.post("/v1/traces", TelemetryBatch(spans: spans).otlp(.traces)).status == 200)
+            let zipped = try Gzip.compress(ByteBuffer(bytes: TelemetryBatch(logs: [bench.line("zipped")]).otlp(.logs)))
+            #expect(try await bench.post("/v1/logs", Array(buffer: zipped), "Content-Encoding: gzip").status == 200)
+            let now = bench.store.nowUnixNanoseconds
+            let json = """
+                {"resourceSpans":[{"scopeSpans":[{"spans":[{"traceId":"\(APIBench.trace)","spanId":"0000000000000002",
+                "parentSpanId":"0000000000000001","name":"json","startTimeUnixNano":"\(now)","endTimeUnixNano":"\(now)"}]}]}]}
+                """
+            let answer = try await bench.send("POST /v1/traces", ["Content-Type: application/json; charset=utf-8"], body: Array(json.utf8))
+            #expect(answer.bodyText == "{}" && answer.header("content-type") == "application/json")
+            let trace = try #require(try await bench.store.trace(APIBench.trace))
+            #expect(trace.rows.map(\.span.name) == ["plain", "json"] && trace.logs.map(\.message) == ["zipped"])
+        }
+    }
+
+    @Test func `what is not OTLP is refused with its reason`() async throws {
+        try await APIBench.run { bench in
+            let bomb = try Gzip.compress(ByteBuffer(repeating: 0, count: OTLPReceiver.maximumBytes + 1))
+            let answers = try await [
+                bench.post("/v1/traces", [0x0A, 0xFF]), bench.post("/v1/logs", [1, 2, 3], "Content-Encoding: gzip"),
+                bench.post("/v1/logs", Array(buffer: bomb), "Content-Encoding: gzip"),
+                bench.post("/v1/logs", [], "Content-Encoding: zstd"),
+                bench.send("POST /v1/metrics", ["Content-Type: text/plain"]),
+            ]
+            #expect(answers.map(\.status) == [400, 400, 413, 415, 415])
+            #expect(answers[0].bodyText.contains("not OTLP"))
+        }
+    }
+
+    @Test func `beyond its bound, work is refused with a time to try again`() async throws {
+        let (work, gate) = (BoundedWork("test", maximumWaiting: 1), DispatchSemaphore(value: 0))
+        let refusals = await withTaskGroup(of: (any Error)?.self) { group in
+            for _ in 0..<2 {
+                group.addTask {
+                    do { try await work.perform { gate.wait() } } catch { return error }
+                    return nil
+                }
+            }
+            let first = await group.next()
+            gate.signal()
+            return await [first, group.next()].compactMap { $0 as? Problem }
+        }
+        #expect(refusals.map(\.status) == [429] && refusals.first?.retryAfter == .seconds(1))
+    }
+
+    @Test func `an open console asks for a token, and the one of senders reads nothing`() async throws {
+        var settings = ConsoleSettings(hostNames: ["console.test"])
+        (settings.token, settings.ingestToken) = ("everything", "sending")
+        try await APIBench.run(settings) { bench in
+            for (token, sends, reads) in [("", 401, 401), ("wrong", 401, 401), ("sending", 200, 401), ("everything", 200, 200)] {
+                let header = "Authorization: Bearer \(token)"
+                #expect(try await bench.post("/v1/logs", [], header).status == sends)
+                for path in ["/api/logs", "/api/top", "/api/spans", "/api/v1/query?query=up", "/api/v1/labels"] {
+                    #expect(try await bench.send("GET \(path)", [header], host: "console:4318").status == reads)
+                }
+            }
+        }
+    }
+
+    @Test func `without a token, an open console admits nobody, and one on the loopback no foreign name`() async throws {
+        try await APIBench.run(ConsoleSettings(hostNames: ["console.test"])) { bench in
+            let answers = try await [bench.post("/v1/logs", []), bench.send("GET /api/logs")]
+            #expect(answers.map(\.status) == [401, 401])
+        }
+        try await APIBench.run { bench in
+            let answer = try await bench.send("GET /api/logs", host: "elsewhere.test")
+            #expect(answer.status == 403)
+        }
+    }
+
+    @Test func `gRPC arrives with the token, and not without`() async throws {
+        var settings = ConsoleSettings()
+        (settings.grpcPort, settings.ingestToken) = (0, "sending")
+        try await APIBench.run(settings) { bench in
+            let port = try #require(try await bench.server.boundGRPCPort)
+            let folder = try TemporaryDirectory()
+            for token in ["wrong", "sending"] {
+                let message = TelemetryBatch(logs: [bench.line(token)]).otlp(.logs)
+                try Data([0, 0, 0, UInt8(message.count >> 8), UInt8(message.count & 255)] + message).write(to: URL(filePath: folder.file("call")))
+                let head = try await ForeignProgram([
+                    "curl", "-sS", "--http2-prior-knowledge", "-D", "-", "-o", "/dev/null", "-H", "content-type: application/grpc",
+                    "-H", "te: trailers", "-H", "authorization: Bearer \(token)", "--data-binary", "@\(folder.file("call"))",
+                    "http://127.0.0.1:\(port)/opentelemetry.proto.collector.logs.v1.LogsService/Export",
+                ]).run()
+                #expect(head.contains("grpc-status: \(token == "wrong" ? 16 : 0)"))
+            }
+            #expect(try await bench.store.logs(LogQuery()).lines.map(\.message) == ["sending"])
+        }
+    }
+}
