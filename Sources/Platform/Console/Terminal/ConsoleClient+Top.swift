@@ -30,8 +30,8 @@ extension ConsoleClient {
         lines += down.map { "DOWN  \($0.job) \($0.instance)".visible }
         lines += report.store.dropped.map { "Dropped by the console: \($0.count) \($0.signal) (\($0.reason))".visible }
         let head = ["RATE", "ERRORS", "P50", "P99"]
-        let routes = report.routes.filter { $0.calls.calls > 0 }.map { [$0.service, $0.route] + $0.calls.cells }
-        let edges = report.graph.edges.filter { $0.calls.calls > 0 }.map { [$0.from, $0.to] + $0.calls.cells }
+        let routes = report.routes.filter { $0.calls.calls > 0 }.map { [$0.service, $0.route] + $0.calls.figures }
+        let edges = report.graph.edges.filter { $0.calls.calls > 0 }.map { [$0.from, $0.to] + $0.calls.figures }
         if routes.isEmpty && edges.isEmpty { return lines + ["", "None."] }
         for (names, rows) in [(["SERVICE", "ROUTE"], routes), (["CALLER", "PEER"], edges)] where !rows.isEmpty {
             lines += [""] + TerminalText.table([names + head] + rows, textColumns: 2)
@@ -43,7 +43,7 @@ extension ConsoleClient {
 extension CallSummary {
     fileprivate var weight: (Double, Double) { (errors, calls) }
 
-    fileprivate var cells: [String] {
+    fileprivate var figures: [String] {
         [
             Figures.rate(callsPerSecond), errors == 0 ? "0" : Figures.percent(errorShare),
             Figures.duration(seconds: p50Seconds), Figures.duration(seconds: p99Seconds),
