@@ -24,7 +24,8 @@ struct ConsolePages {
                 OverviewSection(telemetry: telemetry),
                 RoutesSection(telemetry: telemetry, timeline: timeline),
                 TracesSection(telemetry: telemetry, timeline: timeline), LogsSection(telemetry: telemetry),
-                MetricsSection(telemetry: telemetry), SagasSection(telemetry: telemetry), QueuesSection(telemetry: telemetry),
+                MetricsSection(telemetry: telemetry), SagasSection(telemetry: telemetry),
+                QueuesSection(telemetry: telemetry),
             ]
         }
         if let store = sources.store {

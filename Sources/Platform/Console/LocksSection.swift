@@ -12,7 +12,8 @@ struct LocksSection: ConsoleSection {
     func addRoutes(to routes: PageRoutes) {
         routes.get(tab.path) { visit in
             ConsolePage(
-                title: tab.title, subtitle: "Who holds what, and who is next.", tools: .filter(visit), refresh: .seconds(2),
+                title: tab.title, subtitle: "Who holds what, and who is next.", tools: .filter(visit),
+                refresh: .seconds(2),
                 content: try await content(visit))
         }
     }

@@ -1,5 +1,5 @@
-import ApusConsole
 import ApusChannels
+import ApusConsole
 
 /// What the bench does at the dashboard's own port.
 struct BenchOperator: Sendable {

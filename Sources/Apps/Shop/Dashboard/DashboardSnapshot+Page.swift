@@ -6,7 +6,8 @@ extension DashboardSnapshot {
     var page: ConsolePage {
         let list = orders.list ?? []
         let problem = orders.problem.map { why in
-            "The order service is not responding: \(why)" + (orders.list == nil ? "" : ". Showing the last known orders")
+            "The order service is not responding: \(why)"
+                + (orders.list == nil ? "" : ". Showing the last known orders")
         }
         let tiles = HTML.tiles(
             "Last orders", list.map { $0.tile(now: takenAt) },
@@ -24,7 +25,8 @@ extension DashboardSnapshot {
     private var summary: HTML {
         let instances = services.flatMap(\.instances)
         let up = instances.count { if case .up = $0.health { true } else { false } }
-        let health = up == instances.count ? "All \(up) instances are ready" : "\(up) of \(instances.count) instances are ready"
+        let health =
+            up == instances.count ? "All \(up) instances are ready" : "\(up) of \(instances.count) instances are ready"
         let list = orders.list ?? []
         let overdue = list.count { $0.notes?.contains { $0.overdueSince != nil } == true }
         let pending =
@@ -62,7 +64,8 @@ extension DashboardSnapshot.Messages {
         let length = outbox.map { HTML.facts([("waiting", String($0), .plain)]) } ?? .remark("No response.", .bad)
         let problem = HTML.remark("No instance of mail is running. Events wait in the outbox.", .bad)
         return [.tile("outbox", caption: "order service", length)]
-            + (brokers.isEmpty ? [.tile(OrderEvent.topic.name, caption: "no broker", problem)] : brokers.flatMap(\.tiles))
+            + (brokers.isEmpty
+                ? [.tile(OrderEvent.topic.name, caption: "no broker", problem)] : brokers.flatMap(\.tiles))
     }
 }
 
@@ -79,7 +82,8 @@ extension DashboardSnapshot.Broker {
                 ("consumers", String(group.consumers), group.consumers == 0 ? .bad : .plain),
             ])
             let expired = HTML.remark("Expired before they were consumed: \(group.expired).", .bad)
-            return .tile("\(OrderEvent.topic.name) → \(group.name)", caption: name, "\(facts)\(if: group.expired > 0, expired)")
+            return .tile(
+                "\(OrderEvent.topic.name) → \(group.name)", caption: name, "\(facts)\(if: group.expired > 0, expired)")
         }
     }
 }

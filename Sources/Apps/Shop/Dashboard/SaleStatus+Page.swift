@@ -9,10 +9,13 @@ extension SaleStatus {
         // The scarce ones first.
         let products: [HTML] = (stock ?? []).sorted { $0.available < $1.available }.map { stock in
             let counts = [("available", stock.available), ("reserved", stock.reserved), ("sold", stock.sold)]
-            let facts = HTML.facts(counts.map { ($0.0, String($0.1), .plain) } + [("in line", String(stock.waiting), .plain)])
+            let facts = HTML.facts(
+                counts.map { ($0.0, String($0.1), .plain) } + [("in line", String(stock.waiting), .plain)])
             let total = stock.available.adding(stock.reserved).adding(stock.sold)
             return .tile(
-                stock.name, "<meter aria-label='available' max='\(String(total))' value='\(String(stock.available))'></meter>\(facts)")
+                stock.name,
+                "<meter aria-label='available' max='\(String(total))' value='\(String(stock.available))'></meter>\(facts)"
+            )
         }
         let orders = orders.map { Self.html($0, now: now) } ?? .notice("The order service is not responding", .bad)
         return ConsolePage(
@@ -37,7 +40,9 @@ extension SaleStatus {
         ])
         let tiles: [HTML] = [
             .tile("Queue", caption: "at most \(orders.limit) open orders", queue),
-            .tile("Rate", caption: "confirmed or cancelled", .facts([("orders a second", String(orders.perSecond), .plain)])),
+            .tile(
+                "Rate", caption: "confirmed or cancelled",
+                .facts([("orders a second", String(orders.perSecond), .plain)])),
             .tile("Auditor", caption: "since this instance started", audit),
         ]
         return "\(summary)\(breaches)\(HTML.tiles("Orders", tiles, whenEmpty: ""))"

@@ -36,7 +36,8 @@ struct LoginPage: Sendable {
             </html>
             """
         return Response(
-            status: .init(code: status), headers: Self.headers, body: ResponseBody(byteBuffer: ByteBuffer(string: page.text)))
+            status: .init(code: status), headers: Self.headers,
+            body: ResponseBody(byteBuffer: ByteBuffer(string: page.text)))
     }
 
     private static func alert(_ text: String) -> HTML { #"<p role="alert">\#(text)</p>"# }

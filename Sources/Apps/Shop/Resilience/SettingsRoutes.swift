@@ -28,7 +28,8 @@ struct SettingsRoutes: Sendable {
         router.delete("/internal/settings/:namespace/:key") { _, context in
             try Response.json(
                 try await desk.reset(
-                    try context.parameters.require("key"), in: try context.parameters.require("namespace"), by: author(context)))
+                    try context.parameters.require("key"), in: try context.parameters.require("namespace"),
+                    by: author(context)))
         }
     }
 

@@ -71,7 +71,8 @@ struct Gate: Sendable {
             let name = Self.plain(name)
             let author = "\(name.isEmpty ? "somebody" : name) (\(place))"
             return Visitor(
-                holder: name.isEmpty ? "operator" : name, author: author, access: config?.access(token: nil, name: author),
+                holder: name.isEmpty ? "operator" : name, author: author,
+                access: config?.access(token: nil, name: author),
                 isAdmitted: true, mayChange: true)
         }
         let (access, asks) = (config?.access(token: token, name: place), asks)
@@ -106,7 +107,9 @@ struct Gate: Sendable {
     private static func digest(_ token: String) -> SHA256.Digest { SHA256.hash(data: Array(token.utf8)) }
 
     private static func isLoopback(_ host: String) -> Bool {
-        guard let address = (try? SocketAddress(ipAddress: host, port: 0))?.ipAddress else { return host == "localhost" }
+        guard let address = (try? SocketAddress(ipAddress: host, port: 0))?.ipAddress else {
+            return host == "localhost"
+        }
         return address == "::1" || address.hasPrefix("127.")
     }
 }

@@ -55,7 +55,8 @@ struct SignIn {
             !gate.asks
             ? "Protected namespaces need a token from <code>apus ctl config grant</code>."
             : "This console needs a token. Ask whoever runs it."
-        let name = HTML.input("Your name, for the list of changes", name: "name", "maxlength='\(Gate.maximumNameLength)'")
+        let name = HTML.input(
+            "Your name, for the list of changes", name: "name", "maxlength='\(Gate.maximumNameLength)'")
         return ConsolePage(
             title: "Sign in", subtitle: why,
             content: """

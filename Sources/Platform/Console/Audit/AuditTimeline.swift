@@ -59,11 +59,14 @@ extension AuditEntry {
 extension AuditTimeline.Reading {
     /// - Parameter moment: each row says how long before it the change was made.
     func table(before moment: Date? = nil, whenEmpty: String) -> HTML {
-        let warning = HTML.remark("No answer from: \(missing.joined(separator: ", ")). Changes may be missing.", .warning)
+        let warning = HTML.remark(
+            "No answer from: \(missing.joined(separator: ", ")). Changes may be missing.", .warning)
         let table = HTML.table(["When", "What", "Change", "By", "Reason", ""], entries, whenEmpty: whenEmpty) { entry in
             let lead = moment.map { Figures.age(seconds: max(0, $0.timeIntervalSince(entry.time))) }
             let subject: HTML = entry.link.map { .link(entry.subject, to: $0) } ?? "\(entry.subject)"
-            let (old, new): (HTML?, HTML?) = (entry.old.map { "<del>\($0)</del>" }, entry.new.map { "<ins>\($0)</ins>" })
+            let (old, new): (HTML?, HTML?) = (
+                entry.old.map { "<del>\($0)</del>" }, entry.new.map { "<ins>\($0)</ins>" }
+            )
             return [
                 "\(lead.map { "<b class='lead'>\($0) before</b> " as HTML })\(HTML.time(entry.time))",
                 "\(HTML.badge(entry.action))<span class='long'>\(subject)</span>", "\(old)\(new)", "\(entry.author)",

@@ -32,7 +32,9 @@ struct GraphDrawing {
 
     private func top(_ point: GraphLayout.Point) -> Int { point.row * Self.rowHeight + 1 }
 
-    private func line(_ edge: ServiceGraph.Edge, _ points: [GraphLayout.Point], to end: GraphLayout.Point, height: Int) -> HTML {
+    private func line(_ edge: ServiceGraph.Edge, _ points: [GraphLayout.Point], to end: GraphLayout.Point, height: Int)
+        -> HTML
+    {
         guard let first = points.first else { return "" }
         let moves: [HTML] = zip(points, points.dropFirst()).map { upper, lower in
             let (from, to) = (top(upper) + Self.nodeHeight, top(lower))
@@ -53,7 +55,9 @@ struct GraphDrawing {
         let calls = node.calls
         let detail =
             calls.calls == 0
-            ? "" : calls.tone == .plain ? "p99 \(Figures.duration(seconds: calls.p99Seconds))" : "\(Figures.percent(calls.errorShare)) fail"
+            ? ""
+            : calls.tone == .plain
+                ? "p99 \(Figures.duration(seconds: calls.p99Seconds))" : "\(Figures.percent(calls.errorShare)) fail"
         return """
             <a class='\(calls.tone.rawValue)' href='\(link(node.name))'><title>\(node.name): \(calls.text)</title>
             <svg x='\(at: point.x)%' y='\(top(point))'>

@@ -26,7 +26,9 @@ struct GraphLayout {
     init(count: Int, edges: [(from: Int, to: Int)]) {
         rows = Array(repeating: -1, count: count)
         assignRows(edges.filter { $0.from != $0.to })
-        let downward = edges.filter { $0.from != $0.to }.map { rows[$0.from] < rows[$0.to] ? $0 : (from: $0.to, to: $0.from) }
+        let downward = edges.filter { $0.from != $0.to }.map {
+            rows[$0.from] < rows[$0.to] ? $0 : (from: $0.to, to: $0.from)
+        }
         for row in 0..<rowCount { places.append(place(row, downward)) }
     }
 
@@ -61,11 +63,16 @@ struct GraphLayout {
         let lanes = passing.map { (slot: Slot.lane($0), wish: above($0), width: Self.laneWidth) }
         let nodes = rows.indices.filter { rows[$0] == row }.map { node in
             let sources = edges.filter { $0.to == node }.map { above($0.from) }
-            return (slot: Slot.node(node), wish: sources.isEmpty ? 100 : sources.reduce(0, +) / Double(sources.count), width: 1.0)
+            return (
+                slot: Slot.node(node), wish: sources.isEmpty ? 100 : sources.reduce(0, +) / Double(sources.count),
+                width: 1.0
+            )
         }
         // Lanes get narrower before nodes do.
         let squeeze = min(1, 3 / Double(max(lanes.count, 1)))
-        let slots = (lanes.map { (slot: $0.slot, wish: $0.wish, width: $0.width * squeeze) } + nodes).sorted { $0.wish < $1.wish }
+        let slots = (lanes.map { (slot: $0.slot, wish: $0.wish, width: $0.width * squeeze) } + nodes).sorted {
+            $0.wish < $1.wish
+        }
         let total = slots.map(\.width).reduce(0, +)
         var (found, used) = ([Slot: Double](), 0.0)
         for slot in slots {

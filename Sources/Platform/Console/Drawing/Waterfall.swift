@@ -11,16 +11,17 @@ struct Waterfall {
     let trace: Trace
 
     var html: HTML {
-        let services = Set(trace.rows.map(\.span.service)).sorted()
+        let services = Set(trace.rows.map(\.span.origin.service)).sorted()
         var room = Self.maximumLines
         func lines(_ all: [LogRecord]) -> [HTML] {
             defer { room -= min(room, all.count) }
             return all.prefix(room).map { $0.html(linksToTrace: false) }
         }
         let rows: [HTML] = trace.rows.prefix(Self.maximumSpans).map {
-            "\(row($0, colour: (services.firstIndex(of: $0.span.service) ?? 0) % Chart.colours))\(lines($0.logs))"
+            "\(row($0, colour: (services.firstIndex(of: $0.span.origin.service) ?? 0) % Chart.colours))\(lines($0.logs))"
         }
-        let ruler = HTML.axis("", [0, trace.durationNanoseconds / 2, trace.durationNanoseconds].map(Figures.duration(nanoseconds:)))
+        let ruler = HTML.axis(
+            "", [0, trace.durationNanoseconds / 2, trace.durationNanoseconds].map(Figures.duration(nanoseconds:)))
         let figures = HTML.figures([
             .figure(Figures.duration(nanoseconds: trace.durationNanoseconds), "from first to last"),
             .figure(trace.rows.count, "spans"), .figure(trace.rows.count { $0.span.error != nil }, "failed", .bad),
@@ -28,7 +29,8 @@ struct Waterfall {
         ])
         let spans: HTML = "\(figures)<section class='card waterfall'><div class='ruler'>\(ruler)</div>\(rows)</section>"
         let others = HTML.card("Log lines whose span was not kept", "<div>\(lines(trace.logsWithoutSpan))</div>")
-        return "\(gaps.map { HTML.notice($0, .warning) })\(if: !rows.isEmpty, spans)\(if: !trace.logsWithoutSpan.isEmpty, others)"
+        return
+            "\(gaps.map { HTML.notice($0, .warning) })\(if: !rows.isEmpty, spans)\(if: !trace.logsWithoutSpan.isEmpty, others)"
     }
 
     /// Why this may not be the whole story.
@@ -41,7 +43,9 @@ struct Waterfall {
                 "This trace was not sampled. These are single spans, kept because they failed or were slow; "
                     + "what went well is missing.")
         } else if trace.rows.contains(where: \.isOrphan) {
-            gaps.append("Spans are missing: they have not arrived yet, were dropped, or are of a caller that does not report here.")
+            gaps.append(
+                "Spans are missing: they have not arrived yet, were dropped, or are of a caller that does not report here."
+            )
         }
         if trace.isTruncated || trace.rows.count > Self.maximumSpans || trace.logs.count > Self.maximumLines {
             gaps.append("Only the first \(Self.maximumSpans) spans and \(Self.maximumLines) log lines are shown.")
@@ -57,7 +61,7 @@ struct Waterfall {
         let width = min(max(Double(span.durationNanoseconds) / whole * 100, 0.5), 100 - x)
         let indent = "d\(min(row.depth, Self.deepestIndent))"
         return """
-            <details class='span'><summary><span class='\(indent)'><span class='service c\(colour)'>\(span.service)</span>
+            <details class='span'><summary><span class='\(indent)'><span class='service c\(colour)'>\(span.origin.service)</span>
             \(span.name.shortened(to: 120)) \(if: row.isOrphan, .badge("parent missing"))</span>
             <svg class='bar \(span.error == nil ? "c\(colour)" : "bad")' aria-hidden='true'>
             <rect x='\(at: x)%' width='\(at: width)%' height='12' rx='2'/></svg>

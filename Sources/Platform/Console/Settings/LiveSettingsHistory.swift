@@ -68,7 +68,9 @@ struct LiveSettingsHistory: AuditSource {
         _ change: ConfigVersion.Change, of version: ConfigVersion, in scope: ConfigScope, isLast: Bool
     ) -> AuditEntry {
         let known = declared?.center(of: scope)?.entry(for: change.key)
-        let standard = known.flatMap { $0.defaultValue.text.isEmpty ? nil : "default (\($0.shown($0.defaultValue.text)))" }
+        let standard = known.flatMap {
+            $0.defaultValue.text.isEmpty ? nil : "default (\($0.shown($0.defaultValue.text)))"
+        }
         func shown(_ text: String?) -> String {
             text.map { known?.shown($0) ?? $0.masked(ifSecretKey: change.key) } ?? standard ?? "default"
         }
@@ -123,7 +125,8 @@ extension ConfigCenter.Entry {
 
 extension Visit {
     func may(_ permissions: [ConfigPermission], in namespace: String) -> Bool {
-        (permissions == [.read] || mayChange) && permissions.allSatisfy { visitor.access?.may($0, in: namespace) == true }
+        (permissions == [.read] || mayChange)
+            && permissions.allSatisfy { visitor.access?.may($0, in: namespace) == true }
     }
 
     func require(_ permissions: [ConfigPermission], in namespace: String) throws {

@@ -20,7 +20,9 @@ struct LiveSettingsPages {
             center.entries.map { (application: center.namespace, entry: $0) }
         }
         let shown = visit.filter(all) { [$0.application, $0.entry.key] }
-        let rows = shown.filter { $0.entry.value != $0.entry.defaultValue } + shown.filter { $0.entry.value == $0.entry.defaultValue }
+        let rows =
+            shown.filter { $0.entry.value != $0.entry.defaultValue }
+            + shown.filter { $0.entry.value == $0.entry.defaultValue }
         let table = HTML.table(["Setting", "Value", "Default"], rows, whenEmpty: "No setting matches the filter.") {
             application, entry in
             let isChanged = entry.value != entry.defaultValue

@@ -47,7 +47,8 @@ public final class OperatorSettings: Sendable {
     }
 
     /// - Throws: `Problem`: 404 for a setting that is not declared, 422 for a value that cannot be; or what the store throws.
-    public func set(_ key: String, in namespace: String, to value: JSONValue, by author: String) async throws -> Setting {
+    public func set(_ key: String, in namespace: String, to value: JSONValue, by author: String) async throws -> Setting
+    {
         try await write(Self.text(of: value), to: key, in: namespace, note: SignedNote(reason: "", author: author))
     }
 

@@ -36,11 +36,14 @@ struct LogsSection: ConsoleSection {
     }
 
     private func content(_ lines: [LogRecord], _ visit: Visit, _ period: Period) -> HTML {
-        guard let oldest = lines.first else { return "<section class='card'>\(HTML.empty("No line matches."))</section>" }
+        guard let oldest = lines.first else {
+            return "<section class='card'>\(HTML.empty("No line matches."))</section>"
+        }
         // To the end of that millisecond, so that no line is skipped, but always further back than this page.
         let until = min(oldest.unixNanoseconds / 1_000_000 + 1, period.milliseconds.upperBound - 1)
         let older = tab.path.with([
-            "service": visit["service"], "level": visit["level"], "q": visit["q"], "last": period.name, "until": String(until),
+            "service": visit["service"], "level": visit["level"], "q": visit["q"], "last": period.name,
+            "until": String(until),
         ])
         return """
             <section class='card'>\(lines.reversed().map { $0.html(linksToTrace: true) })</section>
@@ -56,9 +59,9 @@ extension LogRecord {
         let time = Date(unixNanoseconds: unixNanoseconds)
         let tone: HTML.Tone = level >= .error ? .bad : level == .warning ? .warning : .plain
         let trace = linksToTrace ? traceID.map { HTML.link("Trace", to: TracesSection.link(to: $0)) } : nil
-        let facts = attributes.filter { $0.key != "service" }.text
+        let facts = attributes.text
         return """
-            <div class='log \(tone.rawValue)'>\(HTML.clock(time, length: 12))\(HTML.badge(level.rawValue, tone))<b>\(service.shortened(to: 40))</b>
+            <div class='log \(tone.rawValue)'>\(HTML.clock(time, length: 12))\(HTML.badge(level.rawValue, tone))<b>\(origin.service.shortened(to: 40))</b>
             <span class='long'>\(message.shortened(to: Self.maximumShownLength)) <small>\(facts.shortened(to: Self.maximumShownLength))</small></span>
             \(trace)\(HTML.link("Changes before", to: ChangesSection.link(before: time)))</div>
             """

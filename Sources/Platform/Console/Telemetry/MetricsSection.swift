@@ -20,7 +20,8 @@ struct MetricsSection: ConsoleSection {
             let field = HTML.input("PromQL", name: "query", value: query, "spellcheck='false' autocapitalize='none'")
             var page = ConsolePage(
                 title: tab.title, subtitle: "A query over \(period.text).",
-                controls: "<form class='card row query'>\(field)\(period.fields)<button class='primary'>Run</button></form>",
+                controls:
+                    "<form class='card row query'>\(field)\(period.fields)<button class='primary'>Run</button></form>",
                 content: "")
             do {
                 page.content = query.isEmpty ? examples : try result(of: query, in: period)

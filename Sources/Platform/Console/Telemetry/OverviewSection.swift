@@ -28,7 +28,8 @@ struct OverviewSection: ConsoleSection {
         let services = HTML.table(["Service", "Rate", "Errors", "p99"], graph.nodes, whenEmpty: "") {
             ["<span class='long'>\(HTML.link($0.name, to: link($0.name)))</span>"] + $0.calls.cells
         }
-        let calls = HTML.table(["Call", "Rate", "Errors", "p99"], graph.edges, whenEmpty: "No service called another.") {
+        let calls = HTML.table(["Call", "Rate", "Errors", "p99"], graph.edges, whenEmpty: "No service called another.")
+        {
             ["<span class='long'>\($0.from) → \($0.to)</span>"] + $0.calls.cells
         }
         return """
@@ -41,7 +42,10 @@ struct OverviewSection: ConsoleSection {
     private func losses() -> HTML {
         let silent = telemetry.processes.filter { !$0.isUp }
         let processes = HTML.table(["Job", "Instance", "Last heard"], silent, whenEmpty: "") {
-            ["<b>\($0.job)</b>", "<code>\($0.instance)</code>", .time(Date(unixNanoseconds: $0.lastHeardUnixNanoseconds))]
+            [
+                "<b>\($0.job)</b>", "<code>\($0.instance)</code>",
+                .time(Date(unixNanoseconds: $0.lastHeardUnixNanoseconds)),
+            ]
         }
         let drops = telemetry.statistics.dropped
         let dropped = HTML.table(["What", "Why", "How many"], drops, whenEmpty: "") {

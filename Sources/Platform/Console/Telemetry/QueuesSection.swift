@@ -13,9 +13,11 @@ struct QueuesSection: ConsoleSection {
             let period = try Period(visit, in: telemetry)
             let spans = try await telemetry.spans(
                 SpanQuery(text: "messaging.destination.name=", time: period.nanoseconds, limit: 200))
-            let traces = TracesSection.table(spans, limit: Self.recentMessages, whenEmpty: "None was recorded in this time.")
+            let traces = TracesSection.table(
+                spans, limit: Self.recentMessages, whenEmpty: "None was recorded in this time.")
             return ConsolePage(
-                title: tab.title, subtitle: "What waits for each group of consumers.", tools: period.choices(at: tab.path),
+                title: tab.title, subtitle: "What waits for each group of consumers.",
+                tools: period.choices(at: tab.path),
                 refresh: period.refresh,
                 content: "<section class='card'>\(try groups(period))</section>\(HTML.card("Latest traces", traces))")
         }
@@ -25,15 +27,23 @@ struct QueuesSection: ConsoleSection {
     private func groups(_ period: Period) throws -> HTML {
         func query(_ name: String) -> String { "max by (topic, group, job, instance) (apus_messages_\(name))" }
         func values(_ name: String) throws -> [Labels: Double] {
-            Dictionary(try telemetry.instant(query(name), in: period).map { ($0.labels, $0.value) }) { first, _ in first }
+            Dictionary(try telemetry.instant(query(name), in: period).map { ($0.labels, $0.value) }) { first, _ in first
+            }
         }
         let (lags, dead, expired) = try (values("lag"), values("dead_letters"), values("expired"))
-        let history = Dictionary(try telemetry.range(query("lag"), in: period).map { ($0.labels, $0.samples) }) { first, _ in first }
+        let history = Dictionary(try telemetry.range(query("lag"), in: period).map { ($0.labels, $0.samples) }) {
+            first, _ in first
+        }
         let rows = lags.sorted { ($1.value, $0.key) < ($0.value, $1.key) }
-        return .table(["Topic and group", "Lag", "Dead letters", "Expired", "Reported by"], rows, whenEmpty: "No broker reports a group.") {
+        return .table(
+            ["Topic and group", "Lag", "Dead letters", "Expired", "Reported by"], rows,
+            whenEmpty: "No broker reports a group."
+        ) {
             group, lag in
             let chart = Chart(period: period, lines: [Chart.Line(name: "", samples: history[group] ?? [])]).small
-            let losses = [dead[group] ?? 0, expired[group] ?? 0].map { HTML.number(Figures.count($0), $0 > 0 ? .bad : .plain) }
+            let losses = [dead[group] ?? 0, expired[group] ?? 0].map {
+                HTML.number(Figures.count($0), $0 > 0 ? .bad : .plain)
+            }
             return [
                 "<span class='long'><b>\(group["topic"])</b> → \(group["group"])</span>",
                 "<span class='number'>\(chart)\(Figures.count(lag))</span>",

@@ -25,7 +25,8 @@ struct RouteSeries {
             counter: "rpc_server_call_duration_seconds_count", histogram: "rpc_server_call_duration_seconds",
             labels: ["method"]),
         Family(
-            counter: "apus_gateway_requests_total", histogram: "apus_gateway_request_duration_seconds", labels: ["route"],
+            counter: "apus_gateway_requests_total", histogram: "apus_gateway_request_duration_seconds",
+            labels: ["route"],
             isGateway: true),
     ]
 
@@ -48,9 +49,12 @@ struct RouteSeries {
         }
     }
 
-    private func series(_ matchers: [String], query: (Family, _ by: String, _ selector: String) -> String) throws -> [Key: [Sample]] {
+    private func series(_ matchers: [String], query: (Family, _ by: String, _ selector: String) -> String) throws
+        -> [Key: [Sample]]
+    {
         var found: [Key: [Sample]] = [:]
-        for family in Self.families where !family.isGateway || (service ?? ServiceGraph.gateway) == ServiceGraph.gateway {
+        for family in Self.families where !family.isGateway || (service ?? ServiceGraph.gateway) == ServiceGraph.gateway
+        {
             let own = family.isGateway ? nil : service.map { LabelMatcher("service", equals: $0).description }
             let selector = "{\((matchers + [own].compactMap(\.self)).joined(separator: ","))}[\(period.rateWindow)]"
             let by = (family.labels + (family.isGateway ? [] : ["service"])).joined(separator: ",")

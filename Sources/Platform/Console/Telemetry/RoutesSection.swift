@@ -21,14 +21,18 @@ struct RoutesSection: ConsoleSection {
     /// The failing first, then the slowest.
     private func list(_ visit: Visit) throws -> ConsolePage {
         let (period, service) = (try Period(visit, standard: "5m", in: telemetry), visit.optional("service"))
-        let shown = telemetry.routes(last: period.length).filter { $0.calls.calls > 0 && (service ?? $0.service) == $0.service }
-            .sorted { ($0.calls.errorShare, $0.calls.p99Seconds ?? 0) > ($1.calls.errorShare, $1.calls.p99Seconds ?? 0) }
+        let shown = telemetry.routes(last: period.length).filter {
+            $0.calls.calls > 0 && (service ?? $0.service) == $0.service
+        }
+        .sorted { ($0.calls.errorShare, $0.calls.p99Seconds ?? 0) > ($1.calls.errorShare, $1.calls.p99Seconds ?? 0) }
         let series = RouteSeries(telemetry: telemetry, period: period, service: service)
         // With too many series for a query, the numbers are still there.
         let charts = [try? series.rates(), try? series.rates(onlyFailed: true), try? series.quantile(0.99)]
-        let table = HTML.table(["Route", "Rate", "Errors", "p99", "p50"], shown, whenEmpty: "No calls in this time.") { route in
+        let table = HTML.table(["Route", "Rate", "Errors", "p99", "p50"], shown, whenEmpty: "No calls in this time.") {
+            route in
             let key = RouteSeries.Key(service: route.service, route: route.route)
-            let cells: [HTML] = zip(route.calls.cells, zip(charts, [HTML.Tone.accent, .bad, .accent])).map { cell, chart in
+            let cells: [HTML] = zip(route.calls.cells, zip(charts, [HTML.Tone.accent, .bad, .accent])).map {
+                cell, chart in
                 let line = Chart.Line(name: "", samples: chart.0?[key] ?? [], tone: chart.1)
                 return "<span class='number'>\(Chart(period: period, lines: [line]).small)\(cell)</span>"
             }
@@ -46,9 +50,11 @@ struct RoutesSection: ConsoleSection {
     private func route(_ visit: Visit) async throws -> ConsolePage {
         let period = try Period(visit, standard: "5m", in: telemetry)
         let key = RouteSeries.Key(service: visit["service"], route: visit["route"])
-        let calls = telemetry.routes(last: period.length).first { $0.service == key.service && $0.route == key.route }?.calls
+        let calls = telemetry.routes(last: period.length).first { $0.service == key.service && $0.route == key.route }?
+            .calls
         let exemplars = Array(
-            telemetry.exemplars(service: key.service, route: key.route, last: period.length).prefix(Self.maximumExemplars))
+            telemetry.exemplars(service: key.service, route: key.route, last: period.length).prefix(
+                Self.maximumExemplars))
         let traces = HTML.table(["Trace", "Took", "When"], exemplars, whenEmpty: "No recorded trace in this time.") {
             [
                 "<code>\(HTML.link($0.traceID.description, to: TracesSection.link(to: $0.traceID)))</code>",
@@ -72,8 +78,10 @@ struct RoutesSection: ConsoleSection {
 
     private func figures(_ calls: CallSummary) -> HTML {
         .figures([
-            .figure(Figures.rate(calls.callsPerSecond), "calls"), .figure(Figures.percent(calls.errorShare), "errors", calls.tone),
-            .figure(Figures.duration(seconds: calls.p50Seconds), "p50"), .figure(Figures.duration(seconds: calls.p99Seconds), "p99"),
+            .figure(Figures.rate(calls.callsPerSecond), "calls"),
+            .figure(Figures.percent(calls.errorShare), "errors", calls.tone),
+            .figure(Figures.duration(seconds: calls.p50Seconds), "p50"),
+            .figure(Figures.duration(seconds: calls.p99Seconds), "p99"),
         ])
     }
 
@@ -85,14 +93,17 @@ struct RoutesSection: ConsoleSection {
             Chart.Line(name: "all", samples: try series.rates()[key] ?? []),
             Chart.Line(name: "failed", samples: try series.rates(onlyFailed: true)[key] ?? [], tone: .bad),
         ]
-        let times = try [("p99", 0.99), ("p50", 0.5)].map { Chart.Line(name: $0, samples: try series.quantile($1)[key] ?? []) }
+        let times = try [("p99", 0.99), ("p50", 0.5)].map {
+            Chart.Line(name: $0, samples: try series.quantile($1)[key] ?? [])
+        }
         let dots = exemplars.map {
             Chart.Dot(
                 sample: Sample(time: $0.unixNanoseconds / 1_000_000, value: $0.value),
                 title: "A trace of \(Figures.duration(seconds: $0.value))", link: TracesSection.link(to: $0.traceID))
         }
         let rate = Chart(period: period, lines: rates, format: Figures.rate, marks: marks)
-        let time = Chart(period: period, lines: times, format: { Figures.duration(seconds: $0) }, dots: dots, marks: marks)
+        let time = Chart(
+            period: period, lines: times, format: { Figures.duration(seconds: $0) }, dots: dots, marks: marks)
         return """
             <div class='beside'>\(HTML.card("Rate and errors", rate.html("Calls a second")))
             \(HTML.card("Time", time.html("Duration of calls")))</div>

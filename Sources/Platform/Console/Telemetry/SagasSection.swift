@@ -20,15 +20,18 @@ struct SagasSection: ConsoleSection {
 
     /// - Parameter kind: in the names of the metrics, their label, and the attributes of the spans.
     private func part(_ kind: String, _ heading: String, _ period: Period) async throws -> HTML {
-        let ended = try telemetry.range("sum by (\(kind), outcome) (rate(apus_\(kind)_total[\(period.rateWindow)]))", in: period)
+        let ended = try telemetry.range(
+            "sum by (\(kind), outcome) (rate(apus_\(kind)_total[\(period.rateWindow)]))", in: period)
         // Every instance counts the troubles in the database that its job shares.
         let gauges = try [
-            "sum(apus_\(kind)_active)", "sum(max by (job) (apus_\(kind)_overdue))", "sum(max by (job) (apus_\(kind)_stuck))",
+            "sum(apus_\(kind)_active)", "sum(max by (job) (apus_\(kind)_overdue))",
+            "sum(max by (job) (apus_\(kind)_stuck))",
         ].map { try telemetry.instant($0, in: period).first?.value }
         guard !ended.isEmpty || gauges.contains(where: { $0 != nil }) else {
             return .card(heading, .empty("No service reports any."))
         }
-        let figures = zip(gauges, [("running", HTML.Tone.plain), ("overdue", .bad), ("stuck", .bad)]).map { value, kind in
+        let figures = zip(gauges, [("running", HTML.Tone.plain), ("overdue", .bad), ("stuck", .bad)]).map {
+            value, kind in
             HTML.figure(Figures.count(value ?? 0), kind.0, value ?? 0 > 0 ? kind.1 : .plain)
         }
         let lines = ended.map { Chart.Line(name: "\($0.labels[kind]) \($0.labels["outcome"])", samples: $0.samples) }
@@ -43,20 +46,23 @@ struct SagasSection: ConsoleSection {
 
     private func steps(_ kind: String, _ period: Period) throws -> HTML {
         let (metric, by) = ("apus_\(kind)_step_duration_seconds", "\(kind), step, kind")
-        let counts = try telemetry.instant("sum by (\(by), outcome) (increase(\(metric)_count[\(period.name)])) > 0", in: period)
+        let counts = try telemetry.instant(
+            "sum by (\(by), outcome) (increase(\(metric)_count[\(period.name)])) > 0", in: period)
         let times = try telemetry.instant(
             "histogram_quantile(0.99, sum by (le, \(by)) (rate(\(metric)_bucket[\(period.name)])))", in: period)
         let steps = Dictionary(grouping: counts) { $0.labels.filter { $0 != "outcome" } }.sorted {
             ($0.key[kind], $0.key) < ($1.key[kind], $1.key)
         }
-        return .table(["Step", "Attempts, about", "p99"], steps, whenEmpty: "No step ran in this time.") { step, outcomes in
+        return .table(["Step", "Attempts, about", "p99"], steps, whenEmpty: "No step ran in this time.") {
+            step, outcomes in
             let badges = outcomes.sorted { $0.value > $1.value }.map {
                 let outcome = $0.labels["outcome"]
                 return HTML.badge("\(Figures.count($0.value)) \(outcome)", outcome == "succeeded" ? .good : .warning)
             }
             let isPlain = ["", "action"].contains(step["kind"])
             return [
-                "<span class='long'><b>\(step[kind])</b> \(step["step"])</span> \(if: !isPlain, .badge(step["kind"]))", "\(badges)",
+                "<span class='long'><b>\(step[kind])</b> \(step["step"])</span> \(if: !isPlain, .badge(step["kind"]))",
+                "\(badges)",
                 .number(Figures.duration(seconds: times.first { $0.labels == step }?.value)),
             ]
         }

@@ -17,14 +17,20 @@ struct TracesSection: ConsoleSection {
     static func link(to id: TraceContext.TraceID) -> String { "\(path)/\(id)" }
 
     /// Of each trace, the longest of these spans.
-    static func table(_ spans: [SpanRecord], slowestFirst: Bool = false, limit: Int = maximumTraces, whenEmpty: String) -> HTML {
+    static func table(_ spans: [SpanRecord], slowestFirst: Bool = false, limit: Int = maximumTraces, whenEmpty: String)
+        -> HTML
+    {
         var seen = Set<TraceContext.TraceID>()
-        var rows = spans.sorted { $0.durationNanoseconds > $1.durationNanoseconds }.filter { seen.insert($0.traceID).inserted }
+        var rows = spans.sorted { $0.durationNanoseconds > $1.durationNanoseconds }.filter {
+            seen.insert($0.traceID).inserted
+        }
         if !slowestFirst { rows.sort { $0.startUnixNanoseconds > $1.startUnixNanoseconds } }
         return .table(["Span", "Took", "Outcome", "Began"], Array(rows.prefix(limit)), whenEmpty: whenEmpty) { span in
-            let error = span.error.map { "\(HTML.badge("failed", .bad))<small class='long'>\($0.shortened(to: 120))</small> " as HTML }
+            let error = span.error.map {
+                "\(HTML.badge("failed", .bad))<small class='long'>\($0.shortened(to: 120))</small> " as HTML
+            }
             return [
-                "<span class='long'><b>\(span.service)</b> \(HTML.link(span.name.shortened(to: 120), to: link(to: span.traceID)))</span>",
+                "<span class='long'><b>\(span.origin.service)</b> \(HTML.link(span.name.shortened(to: 120), to: link(to: span.traceID)))</span>",
                 .number(Figures.duration(nanoseconds: span.durationNanoseconds)),
                 "\(error ?? .badge("ok", .good))\(if: !span.isSampled, .badge("not sampled"))",
                 .clock(Date(unixNanoseconds: span.startUnixNanoseconds)),
@@ -56,7 +62,8 @@ struct TracesSection: ConsoleSection {
         let traces = Set(spans.map(\.traceID)).count
         let bounds = [
             traces > Self.maximumTraces ? "Showing \(Self.maximumTraces) of \(traces) traces." : "",
-            spans.count < query.limit ? "" : "Only the latest \(query.limit) matching spans were looked at: narrow the search.",
+            spans.count < query.limit
+                ? "" : "Only the latest \(query.limit) matching spans were looked at: narrow the search.",
         ].filter { !$0.isEmpty }
         let kinds = [("", "the latest"), ("slowest", "the slowest"), ("failed", "the failed")]
         return ConsolePage(
@@ -69,13 +76,15 @@ struct TracesSection: ConsoleSection {
                 \(HTML.select("Show", name: "show", kinds, chosen: visit["show"]))\(period.fields)
                 <button class='primary'>Search</button></form>
                 """,
-            content: "<section class='card'>\(table)\(if: !bounds.isEmpty, .empty(bounds.joined(separator: " ")))</section>")
+            content:
+                "<section class='card'>\(table)\(if: !bounds.isEmpty, .empty(bounds.joined(separator: " ")))</section>")
     }
 
     private func trace(_ id: TraceContext.TraceID, _ visit: Visit) async throws -> ConsolePage {
         guard let trace = try await telemetry.trace(id) else {
             throw Problem.notFound(
-                "There is nothing of trace \(id). It was not sampled, is older than what is kept, or has not arrived yet.")
+                "There is nothing of trace \(id). It was not sampled, is older than what is kept, or has not arrived yet."
+            )
         }
         let start = Date(unixNanoseconds: trace.startUnixNanoseconds)
         let changes = await timeline.read(for: visit.visitor).card(before: start)

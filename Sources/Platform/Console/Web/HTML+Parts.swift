@@ -68,13 +68,17 @@ extension HTML {
 
     /// Numbers side by side, each under its label.
     public static func facts(_ facts: [(label: String, value: String, tone: Tone)]) -> HTML {
-        let items: [HTML] = facts.map { "<div class='\($0.tone.rawValue)'><dt>\($0.label)</dt><dd>\($0.value)</dd></div>" }
+        let items: [HTML] = facts.map {
+            "<div class='\($0.tone.rawValue)'><dt>\($0.label)</dt><dd>\($0.value)</dd></div>"
+        }
         return "<dl class='facts'>\(items)</dl>"
     }
 
     /// The steps of a process, from left to right.
     public static func steps(_ steps: [(name: String, state: String, tone: Tone)]) -> HTML {
-        let items: [HTML] = steps.map { "<li class='\($0.tone.rawValue)'><b>\($0.name)</b> <span>\($0.state)</span></li>" }
+        let items: [HTML] = steps.map {
+            "<li class='\($0.tone.rawValue)'><b>\($0.name)</b> <span>\($0.state)</span></li>"
+        }
         return "<ol class='steps'>\(items)</ol>"
     }
 

@@ -50,7 +50,8 @@ public struct PageRoutes {
             let visitor = gate.visitor(request, context)
             guard visitor.isAdmitted || path == SignIn.path || path == SignIn.signOutPath else {
                 let page = SignIn(gate: gate).page(next: method == .get ? request.uri.description : "")
-                var response = Response(text: layout.render(page, at: path, for: visitor).text, type: "text/html", status: 401)
+                var response = Response(
+                    text: layout.render(page, at: path, for: visitor).text, type: "text/html", status: 401)
                 response.headers[.wwwAuthenticate] = "Bearer"
                 return response
             }
