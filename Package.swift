@@ -436,8 +436,9 @@ house.tests(
     "TelemetryStore", on: ["Primitives", "PromQL", "Observability", "Storage", "TelemetryStore"],
     support: ["TestSupport"], using: [.logging])
 house.tests(
-    "Console", on: ["Channels", "Coordination", "Hosting", "Config", "Console"], support: ["TestSupport"],
-    using: [.logging])
+    "Console",
+    on: ["Primitives", "Channels", "PromQL", "Observability", "Coordination", "RPC", "Hosting", "Config", "TelemetryStore", "Console"],
+    support: ["TestSupport"], using: [.hummingbird, .logging])
 house.tests(
     "HTTP", on: ["Primitives", "HTTP"], support: ["TestSupport"], using: [.nioCore])
 house.tests(

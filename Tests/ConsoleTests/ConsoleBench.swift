@@ -19,16 +19,22 @@ struct ConsoleBench {
     let port: Int
     var token = ""
 
-    static func run(_ body: (inout ConsoleBench) async throws -> Void) async throws {
+    /// - Parameter prepare: adds to what the console shows, or takes from it.
+    static func run(
+        _ settings: ConsoleSettings = ConsoleSettings(hostNames: ["Console.test"]),
+        prepare: (inout ConsoleSources) async throws -> Void = { _ in }, _ body: (inout ConsoleBench) async throws -> Void
+    ) async throws {
         let store = EmbeddedStore(time: ManualTime().source, logger: logger)
         let config = ConfigManager(
             store: store, keyring: try ConfigKeyring(keys: [ConfigKeyring.newKey()]), logger: logger)
         try await config.refresh()
-        let server = ConsoleServer(
-            store: store, config: config, settings: ConsoleSettings(hostNames: ["Console.test"]), logger: logger)
+        var sources = ConsoleSources(store: store, config: config)
+        try await prepare(&sources)
+        let server = ConsoleServer(sources, settings: settings, logger: logger)
         try await withThrowingTaskGroup(of: Void.self) { group in
             defer { group.cancelAll() }
             group.addTask { try await server.run() }
+            group.addTask { try await config.run() }
             var bench = ConsoleBench(
                 store: store, admin: config.administrator("grace"), port: try await server.boundAddress.port)
             try await bench.admin.publish(text, to: file, ConfigWrite(note: "first release"))
@@ -58,10 +64,28 @@ struct ConsoleBench {
     func post(_ action: String, _ fields: [String: String], header: String = "Origin: http://localhost") async throws
         -> RawResponse
     {
+        try await post(to: Self.file.link(action), fields, header: header)
+    }
+
+    @discardableResult
+    func post(to target: String, _ fields: [String: String] = [:], header: String = "Origin: http://localhost") async throws -> RawResponse {
         let form = fields.map { "\($0)=\($1.addingPercentEncoding(withAllowedCharacters: .alphanumerics) ?? "")" }
         return try await send(
-            "POST \(Self.file.link(action)) HTTP/1.1\r\nHost: localhost\r\n\(header)", body: form.joined(separator: "&")
+            "POST \(target) HTTP/1.1\r\nHost: localhost\r\n\(header)", body: form.joined(separator: "&")
         )
+    }
+
+    /// The words of a page, with one space between them.
+    func text(_ target: String, status: Int = 200, sourceLocation: SourceLocation = #_sourceLocation) async throws -> String {
+        let response = try await get(target)
+        #expect(response.status == status, "\(target)", sourceLocation: sourceLocation)
+        let parts = response.bodyText.split(separator: "<").map { $0.drop { $0 != ">" }.dropFirst() }
+        return parts.flatMap { $0.split(whereSeparator: \.isWhitespace) }.joined(separator: " ")
+    }
+
+    /// The targets of a page's links, or of its forms, that begin with `prefix`.
+    func targets(on page: String, _ prefix: String) async throws -> [String] {
+        try await get(page).bodyText.split(separator: "'").filter { $0.hasPrefix(prefix) }.map { String($0).replacing("&#38;", with: "&") }
     }
 
     private func send(_ head: String, body: String) async throws -> RawResponse {

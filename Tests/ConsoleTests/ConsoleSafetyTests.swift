@@ -78,6 +78,6 @@ struct ConsoleSafetyTests {
 
     @Test func `a long table says what it leaves out`() {
         let table = HTML.table(["n"], Array(0...HTML.maximumRows), whenEmpty: "") { ["\($0)"] }.text
-        #expect(table.contains("<td>499</td></tr></tbody>") && table.contains("Showing 500 of 501."))
+        #expect(table.contains(">499</td></tr></tbody>") && table.contains("Showing 500 of 501."))
     }
 }

@@ -16,6 +16,8 @@ from concurrent.futures import ThreadPoolExecutor
 PATIENCE_SECONDS = 120
 DRIVER_PORT = 9515
 CLONE_NEWNET = 0x40000000
+TAB, ENTER = "\ue004", "\ue007"
+MAXIMUM_TABS = 200
 
 
 class DriverError(Exception):
@@ -114,7 +116,35 @@ class Browser:
             assert all(phrase in text for phrase in phrases), f"{phrases} not in: {text}"
         eventually(look)
 
+    def press(self, *keys):
+        actions = [{"type": kind, "value": key} for key in keys for kind in ("keyDown", "keyUp")]
+        self.call("/actions", actions=[{"type": "key", "id": "keyboard", "actions": actions}])
+
+    def reach(self, label):
+        """As `click`, with Tab and Enter alone. The label may also be an aria-label."""
+        self.element(f"(//a|//button|//summary)[normalize-space()='{label}' or @aria-label='{label}']")
+        for _ in range(MAXIMUM_TABS):
+            self.press(TAB)
+            if label == self.evaluate("(e => e.ariaLabel || e.textContent.trim())(document.activeElement)"):
+                return self.press(ENTER)
+        raise AssertionError(f"the keyboard does not reach {label}")
+
+    def devtools(self, command, **parameters):
+        return self.call("/goog/cdp/execute", cmd=command, params=parameters)
+
+    def emulate(self, width, scheme="light", height=800):
+        self.devtools("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1, mobile=False)
+        self.devtools("Emulation.setScrollbarsHidden", hidden=True)
+        self.devtools("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
+
+    def complaints(self):
+        """What the browser has refused or failed to run since the last call."""
+        return [entry["message"] for entry in self.call("/se/log", type="browser") if entry["source"] != "network"]
+
     def screenshot(self, name):
+        """Of the whole page."""
         if folder := os.environ.get("APUS_SCREENSHOTS"):
+            width, height = self.evaluate("[innerWidth, Math.min(document.body.scrollHeight, 4000)]")
+            clip = {"x": 0, "y": 0, "width": width, "height": height, "scale": 1}
             with open(f"{folder}/{name}.png", "wb") as file:
-                file.write(base64.b64decode(self.call("/screenshot", "GET")))
+                file.write(base64.b64decode(self.devtools("Page.captureScreenshot", clip=clip, captureBeyondViewport=True)["data"]))

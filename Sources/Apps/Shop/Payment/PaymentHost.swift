@@ -10,7 +10,7 @@ enum PaymentHost {
         let vault = CardVault(key: SymmetricKey(data: platform.data.key))
         let service = PaymentService(
             database: platform.data.database, vault: vault,
-            tunables: Tunables(config), clock: platform.clock)
+            tunables: Tunables(config), clock: platform.clock, logger: platform.logger)
         let services: [any Service] = [config] + service.upkeep(time: .continuous, logger: platform.logger)
         return platform.host(services: services, rpc: PaymentRPC.serving(service)) {
             PaymentRoutes(service: service).add(to: $0)

@@ -3,6 +3,7 @@ import ApusRPC
 import ApusResilience
 import ApusSQL
 import ApusSecurity
+import Logging
 
 /// Takes and gives back the money of orders at the test bank; each at most once for an order.
 struct PaymentService: Sendable {
@@ -13,23 +14,27 @@ struct PaymentService: Sendable {
     static let maxCardTokenLength = 64
     /// Cards that one sweep forgets in one transaction.
     static let sweepBatch = 500
+    /// A bank that takes longer is worth a line in the log.
+    static let slowBank = Duration.seconds(1)
 
     let store: PaymentStore
     let clock: WallClock
     let tunables: Tunables
     private let vault: CardVault
     private let time: TimeSource
+    private let logger: Logger
     private let inFlight = Locked(Int64(0))
 
     init(
         database: any SQLDatabase, vault: CardVault, tunables: Tunables = .defaults, clock: WallClock = .system,
-        time: TimeSource = .continuous
+        time: TimeSource = .continuous, logger: Logger = Logger(label: "payment")
     ) {
         store = PaymentStore(database: database)
         self.vault = vault
         self.tunables = tunables
         self.clock = clock
         self.time = time
+        self.logger = logger
     }
 
     /// Exchanges a card number for a token that stands for it for a short while.
@@ -59,7 +64,11 @@ struct PaymentService: Sendable {
         let begun = try await store.begin(order, now: clock.milliseconds)
         guard case .ask(let card) = begun else { return try Self.charge(order, begun) }
         return try await askingBank {
+            let start = time.now()
             let verdict = try await verdict(on: card)
+            if case let took = time.now() - start, took > Self.slowBank {
+                logger.warning("the bank was slow to answer", metadata: ["milliseconds": "\(took.nanoseconds / 1_000_000)"])
+            }
             return try Self.charge(
                 order,
                 try await store.settle(

@@ -63,6 +63,11 @@ struct Period: Sendable {
     }
 }
 
+extension BoundedWork {
+    /// For the parts of pages that run queries.
+    static let pages = BoundedWork("apus-console-pages", maximumWaiting: 32)
+}
+
 extension TelemetryStore {
     /// The values at the end of the period.
     func instant(_ query: String, in period: Period) throws -> [InstantSample] {

@@ -15,11 +15,12 @@ struct QueuesSection: ConsoleSection {
                 SpanQuery(text: "messaging.destination.name=", time: period.nanoseconds, limit: 200))
             let traces = TracesSection.table(
                 spans, limit: Self.recentMessages, whenEmpty: "None was recorded in this time.")
+            let groups = try await BoundedWork.pages.perform { try self.groups(period) }
             return ConsolePage(
                 title: tab.title, subtitle: "What waits for each group of consumers.",
                 tools: period.choices(at: tab.path),
                 refresh: period.refresh,
-                content: "<section class='card'>\(try groups(period))</section>\(HTML.card("Latest traces", traces))")
+                content: "<section class='card'>\(groups)</section>\(HTML.card("Latest traces", traces))")
         }
     }
 

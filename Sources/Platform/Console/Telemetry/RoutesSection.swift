@@ -14,7 +14,7 @@ struct RoutesSection: ConsoleSection {
     let timeline: AuditTimeline
 
     func addRoutes(to routes: PageRoutes) {
-        routes.get(tab.path) { try list($0) }
+        routes.get(tab.path) { visit in try await BoundedWork.pages.perform { try list(visit) } }
         routes.get(Self.routePath) { try await route($0) }
     }
 
@@ -65,7 +65,8 @@ struct RoutesSection: ConsoleSection {
         let search = TracesSection.path.with([
             "service": key.service, "name": key.service == ServiceGraph.gateway ? "" : key.route, "last": period.name,
         ])
-        let charts = try charts(key, period, exemplars, marks: await timeline.read(for: visit.visitor).entries)
+        let changes = await timeline.read(for: visit.visitor).entries
+        let charts = try await BoundedWork.pages.perform { try self.charts(key, period, exemplars, marks: changes) }
         return ConsolePage(
             title: key.route, subtitle: "A route of <b>\(key.service)</b>, in \(period.text).",
             tools: """

@@ -1,3 +1,4 @@
+import ApusObservability
 import ApusPromQL
 import ApusTelemetryStore
 
@@ -20,6 +21,12 @@ struct SagasSection: ConsoleSection {
 
     /// - Parameter kind: in the names of the metrics, their label, and the attributes of the spans.
     private func part(_ kind: String, _ heading: String, _ period: Period) async throws -> HTML {
+        let query = SpanQuery(text: "\(kind).name=", time: period.nanoseconds, limit: 200)
+        let spans = try await telemetry.spans(query)
+        return try await BoundedWork.pages.perform { try content(kind, heading, period, spans: spans) }
+    }
+
+    private func content(_ kind: String, _ heading: String, _ period: Period, spans: [SpanRecord]) throws -> HTML {
         let ended = try telemetry.range(
             "sum by (\(kind), outcome) (rate(apus_\(kind)_total[\(period.rateWindow)]))", in: period)
         // Every instance counts the troubles in the database that its job shares.
@@ -35,7 +42,6 @@ struct SagasSection: ConsoleSection {
             HTML.figure(Figures.count(value ?? 0), kind.0, value ?? 0 > 0 ? kind.1 : .plain)
         }
         let lines = ended.map { Chart.Line(name: "\($0.labels[kind]) \($0.labels["outcome"])", samples: $0.samples) }
-        let spans = try await telemetry.spans(SpanQuery(text: "\(kind).name=", time: period.nanoseconds, limit: 200))
         return """
             <h2 class='over'>\(heading)</h2>\(HTML.figures(figures))
             \(HTML.card("Ended", Chart(period: period, lines: lines, format: Figures.rate).html("\(heading) that ended, a second")))

@@ -1,0 +1,93 @@
+import ApusConfig
+import ApusCoordination
+import ApusTelemetryStore
+import Foundation
+import TestSupport
+import Testing
+
+@testable import ApusConsole
+
+struct AccessTests {
+    private static let token = "a long; secret: tökén"
+    private static let pages = [
+        "/", "/overview", "/routes", "/traces", "/traces/\(String(repeating: "a", count: 32))", "/logs", "/query?query=up",
+        "/sagas", "/queues", "/changes", "/instances", "/settings", "/locks", "/unknown",
+    ]
+
+    private func withTelemetry(
+        _ settings: ConsoleSettings, controlPlane: Bool = true, _ body: (inout ConsoleBench) async throws -> Void
+    ) async throws {
+        let folder = try TemporaryDirectory()
+        try await ConsoleBench.run(settings) { sources in
+            sources.telemetry = try TelemetryStore(folder: folder.file("data"), logger: ConsoleBench.logger)
+            if !controlPlane { (sources.store, sources.config) = (nil, nil) }
+        } _: {
+            try await body(&$0)
+        }
+        withExtendedLifetime(folder) {}
+    }
+
+    @Test(arguments: [
+        ("127.0.0.1", false), ("localhost", false), ("::1", false), ("127.8.0.1", false), ("0.0.0.0", true), ("::", true),
+        ("192.0.2.1", true), ("127.example.com", true),
+    ])
+    func `a console asks when it listens beyond the loopback`(_ host: String, _ asks: Bool) {
+        let gate = Gate(settings: ConsoleSettings(host: host), config: nil, isPlain: false)
+        #expect(gate.visitor(token: nil, at: nil).isAdmitted != asks)
+        #expect(gate.visitor(token: "", at: nil).isAdmitted != asks)
+    }
+
+    @Test func `without a control plane, every page asks for the console's token`() async throws {
+        var settings = ConsoleSettings(hostNames: ["console.test"])
+        settings.token = Self.token
+        try await withTelemetry(settings, controlPlane: false) { bench in
+            for page in Self.pages {
+                let text = try await bench.text(page, status: 401)
+                #expect(text.contains("Your name") && !text.contains("Overview"))
+            }
+            #expect(try await bench.get("/console.css").status == 200)
+            #expect(try await bench.post(to: "/sign-in", ["token": "a long"]).status == 403)
+
+            let signedIn = try await bench.post(
+                to: "/sign-in", ["token": Self.token, "name": "Zoë:\n<b>", "next": "/logs?level=error"])
+            #expect(signedIn.header("location") == "/logs?level=error")
+            bench.token = String(try #require(signedIn.header("set-cookie")).drop { $0 != "=" }.dropFirst().prefix { $0 != ";" })
+            #expect(try await bench.text("/logs").contains("Zoë:&#60;b&#62; Sign out"))
+            #expect(try await bench.get("/settings").status == 404)
+
+            for next in ["//other.test", "/\\other.test", "https://other.test", "/\t/other.test"] {
+                #expect(try await bench.post(to: "/sign-in", ["token": Self.token, "next": next]).header("location") == "/")
+            }
+        }
+    }
+
+    @Test func `a grant in the namespace console admits, and the token of a service does not`() async throws {
+        try await withTelemetry(ConsoleSettings(hostNames: ["console.test"])) { bench in
+            #expect(try await bench.post("publish", ["version": "1", "text": "a: 1"]).status == 401)
+            try await bench.signIn("billing", [.read], in: "finance")
+            #expect(try await bench.get("/logs").status == 401)
+            #expect(try await bench.post(to: "/sign-in", ["token": bench.token]).bodyText.contains("billing has no grant"))
+
+            try await bench.signIn("ada", [.read], in: "console")
+            #expect(try await bench.get("/logs").status == 200)
+            #expect(try await bench.post("publish", ["version": "1", "text": "a: 1"]).status == 403)
+            try await bench.admin.revoke("ada", in: "console")
+            #expect(try await bench.get("/logs").status == 401)
+            #expect(try bench.published == ConsoleBench.text)
+        }
+    }
+
+    @Test func `the console of a control plane warns until there is a grant for everything, then asks`() async throws {
+        try await ConsoleBench.run { bench in
+            #expect(try await bench.text("/locks").contains("asks nobody who they are"))
+            _ = try await bench.admin.grant([.read], in: "*", to: "grace")
+            #expect(try await bench.get("/locks").status == 401)
+            try await bench.signIn("ada", [.read], in: "finance")
+            #expect(try await !bench.text("/locks").contains("asks nobody"))
+        }
+        try await ConsoleBench.run(ConsoleSettings()) { bench in
+            _ = try await bench.admin.grant([.read], in: "*", to: "grace")
+            #expect(try await !bench.text("/locks").contains("asks nobody"))
+        }
+    }
+}
