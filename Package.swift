@@ -437,8 +437,8 @@ house.tests(
     support: ["TestSupport"], using: [.logging])
 house.tests(
     "Console",
-    on: ["Channels", "Observability", "GRPC", "Coordination", "RPC", "OTLP", "Hosting", "Config", "TelemetryStore", "Console"],
-    support: ["TestSupport"], using: [.logging, .nioCore])
+    on: ["Primitives", "Channels", "PromQL", "Observability", "GRPC", "Coordination", "RPC", "OTLP", "Hosting", "Config", "TelemetryStore", "Console"],
+    support: ["TestSupport"], using: [.hummingbird, .logging, .nioCore])
 house.tests("ConsoleProgram", on: ["apus", "shop"], support: ["TestSupport"])
 house.tests(
     "HTTP", on: ["Primitives", "HTTP"], support: ["TestSupport"], using: [.nioCore])
