@@ -1,0 +1,39 @@
+public import ApusAlerting
+import ApusConfig
+import ApusTelemetryStore
+import Foundation
+public import Logging
+
+extension ConsoleSources {
+    /// Sets `alerts` to a service on `telemetry`, whose alerts name what was changed just before. Set the other sources first.
+    ///
+    /// - Parameter folder: for silences, and for the alerts that are active at a restart.
+    /// - Throws: `AlertingError`; `ConsoleError` without `telemetry`.
+    public mutating func addAlerts(
+        rules: RuleSet, routing: AlertRouting = .none, folder: String, settings: AlertSettings = AlertSettings(),
+        logger: Logger
+    ) throws {
+        guard let telemetry else { throw ConsoleError("alerts need a console with telemetry") }
+        let timeline = AuditTimeline(self, logger: logger)
+        alerts = try AlertService(
+            rules: rules, routing: routing, source: telemetry, folder: folder, settings: settings, logger: logger,
+            record: { telemetry.append($0) },
+            changes: { [config] from, to in
+                await timeline.entries(within: .milliseconds(1500)).entries
+                    .filter { from <= $0.time.unixMilliseconds && $0.time.unixMilliseconds <= to }
+                    .map { RecentChange($0, anybody: config?.access(token: nil)) }
+            })
+    }
+}
+
+extension RecentChange {
+    /// Notices leave the console, so they carry no value of a protected namespace.
+    fileprivate init(_ entry: AuditEntry, anybody: ConfigAccess?) {
+        var what = "\(entry.action) \(entry.subject)"
+        if entry.namespace.map({ anybody?.may(.read, in: $0) ?? false }) ?? true, let new = entry.new {
+            what += (entry.old.map { " from \($0.shortened(to: 100))" } ?? "") + " to \(new.shortened(to: 100))"
+        }
+        self.init(
+            time: entry.time.unixMilliseconds, who: entry.author, what: what, link: entry.link ?? ChangesSection.path)
+    }
+}
