@@ -258,9 +258,9 @@ house.platform(
     "Console",
     on: [
         "Primitives", "Resilience", "KV", "PromQL", "Observability", "Coordination", "RPC", "Hosting", "Config",
-        "TelemetryStore",
+        "TelemetryStore", "Text", "GRPC", "OTLP",
     ],
-    using: [.crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .nioCore])
+    using: [.asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .nioCore, .nioHTTP1])
 
 house.adapter(
     "Etcd", on: ["Primitives", "Channels", "Resilience", "KV", "GRPC", "EtcdAPI", "Coordination"],
@@ -437,8 +437,9 @@ house.tests(
     support: ["TestSupport"], using: [.logging])
 house.tests(
     "Console",
-    on: ["Primitives", "Channels", "PromQL", "Observability", "Coordination", "RPC", "Hosting", "Config", "TelemetryStore", "Console"],
-    support: ["TestSupport"], using: [.hummingbird, .logging])
+    on: ["Primitives", "Channels", "PromQL", "Observability", "GRPC", "Coordination", "RPC", "OTLP", "Hosting", "Config", "TelemetryStore", "Console"],
+    support: ["TestSupport"], using: [.hummingbird, .logging, .nioCore])
+house.tests("ConsoleProgram", on: ["apus", "shop"], support: ["TestSupport"])
 house.tests(
     "HTTP", on: ["Primitives", "HTTP"], support: ["TestSupport"], using: [.nioCore])
 house.tests(
