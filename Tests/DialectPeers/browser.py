@@ -33,7 +33,7 @@ def eventually(attempt):
         except (AssertionError, DriverError, ConnectionError):
             if time.monotonic() > end:
                 raise
-            time.sleep(0.05)
+            time.sleep(0.2)
 
 
 def isolate(port):
@@ -109,11 +109,17 @@ class Browser:
         self.call(field + "/clear")
         self.call(field + "/value", text=text)
 
+    def text(self):
+        return " ".join(self.evaluate("document.body.innerText").split())
+
+    def shows(self, *phrases):
+        text = self.text()
+        return all(phrase in text for phrase in phrases)
+
     def sees(self, *phrases):
         """Waits until the page shows them all, with any white space between their words."""
         def look():
-            text = " ".join(self.evaluate("document.body.innerText").split())
-            assert all(phrase in text for phrase in phrases), f"{phrases} not in: {text}"
+            assert self.shows(*phrases), f"{phrases} not in: {self.text()}"
         eventually(look)
 
     def press(self, *keys):
