@@ -1,3 +1,4 @@
+import ApusAlerting
 public import ApusConfig
 public import ApusCoordination
 import ApusGRPC
@@ -43,6 +44,7 @@ public struct ConsoleServer: Service {
             let interval = min(max(settings.scrapeInterval, .seconds(1)), .seconds(60))
             services = [store] + settings.scrapeTargets.map { Scraper(target: $0, interval: interval, store: store, logger: logger) }
         }
+        if let alerts = sources.alerts { services.append(alerts) }
         if let grpc { services.append(grpc) }
         // Without the store: the console is no instance for others to call. With metrics of its own, it is not among
         // the services of a process that it watches.

@@ -53,7 +53,6 @@ extension TelemetryStore {
 
     /// What `run` does every five seconds.
     package func upkeep() async {
-        // Outside the queue: alerts on `up` go on while the disk hangs.
         let now = nowUnixNanoseconds
         metrics.withLock { $0.tick(now: now / 1_000_000) }
         append(

@@ -27,7 +27,14 @@ struct AuditTimeline: Sendable {
 
     /// Without what the reader may not see, and without the buttons that they may not press.
     func read(for visitor: Visitor) async -> Reading {
-        let deadline = Deadline(after: Self.timeout, from: TimeSource.continuous.now())
+        var reading = await entries(within: Self.timeout)
+        reading.entries = reading.entries.compactMap { $0.seen(by: visitor) }
+        return reading
+    }
+
+    /// All of them, from the sources that answer in time.
+    func entries(within timeout: Duration) async -> Reading {
+        let deadline = Deadline(after: timeout, from: TimeSource.continuous.now())
         var reading = Reading()
         await withTaskGroup(of: (String, [AuditEntry]?).self) { group in
             for source in sources {
@@ -38,8 +45,7 @@ struct AuditTimeline: Sendable {
             }
         }
         reading.missing.sort()
-        reading.entries = reading.entries.compactMap { $0.seen(by: visitor) }
-            .sorted { ($1.time, $0.subject) < ($0.time, $1.subject) }
+        reading.entries.sort { ($1.time, $0.subject) < ($0.time, $1.subject) }
         return reading
     }
 }

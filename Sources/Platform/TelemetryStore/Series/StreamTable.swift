@@ -18,6 +18,8 @@ struct StreamTable: Sendable {
 
     /// Prometheus's lookback: after so long without a sample, no query sees a series.
     static let staleAfter: Int64 = 300_000
+    /// Rules go on recording while the disk hangs; rows beyond these stay in memory only.
+    private static let maximumChanges = 500_000
 
     private let settings: TelemetryStore.Settings
     private var streams: [Int: SampleStream] = [:]
@@ -54,7 +56,7 @@ struct StreamTable: Sendable {
         streams[id]?.append(row)
         if !exemplars.isEmpty { streams[id]?.note(exemplars) }
         if wasEnded || row.values == nil { account(id, key, isLive: wasEnded) }
-        changes.append(Change(id: id, key: key, row: row))
+        if changes.count < Self.maximumChanges { changes.append(Change(id: id, key: key, row: row)) }
     }
 
     /// Ends the streams of a process that have no row from `time` on.
