@@ -445,7 +445,10 @@ house.tests(
     support: ["TestSupport"], using: [.logging])
 house.tests(
     "Console",
-    on: ["Primitives", "Channels", "PromQL", "Observability", "GRPC", "Coordination", "RPC", "OTLP", "Hosting", "Config", "TelemetryStore", "Console"],
+    on: [
+        "Primitives", "Channels", "PromQL", "Observability", "GRPC", "Coordination", "RPC", "OTLP", "Hosting", "Config",
+        "TelemetryStore", "Console",
+    ],
     support: ["TestSupport"], using: [.hummingbird, .logging, .nioCore])
 house.tests("ConsoleProgram", on: ["apus", "shop"], support: ["TestSupport"])
 house.tests(

@@ -10,7 +10,8 @@ struct ConsoleCommandTests {
     init() throws { (apus, folder) = (try BuiltProgram.url("apus").path, try TemporaryDirectory()) }
 
     func start(_ port: Int, _ flags: String...) async throws -> BackgroundProgram {
-        let console = try BackgroundProgram([apus, "console", "--listen", "\(port)", "--data-dir", folder.path] + flags)
+        let console = try BackgroundProgram(
+            [apus, "console", "--listen", "\(port)", "--data-dir", folder.path] + flags)
         try await console.wait(for: "console http://")
         return console
     }
@@ -51,7 +52,8 @@ struct ConsoleCommandTests {
         let refused = try await ForeignProgram(top).outcome()
         #expect(refused.status == 1 && refused.output.contains("needs its token"))
         #expect(try await ForeignProgram(top + ["--token-file", folder.file("token")]).run().hasPrefix("Processes:"))
-        #expect(try FileManager.default.attributesOfItem(atPath: folder.file("token"))[.posixPermissions] as? Int == 0o600)
+        #expect(
+            try FileManager.default.attributesOfItem(atPath: folder.file("token"))[.posixPermissions] as? Int == 0o600)
         try await console.end()
     }
 
@@ -60,16 +62,17 @@ struct ConsoleCommandTests {
         let files = [
             "rules.yml": "groups:\n- name: own\n  interval: 1s\n  rules:\n  - {alert: Gone, expr: up == 0}\n",
             "receivers.yml": """
-                route: {receiver: file, group_wait: 1s}
-                receivers:
-                - name: file
-                  command_configs:
-                  - command: [sh, -c, 'cat >> \(folder.file("notices"))']
-                """, "order.yml": "limit: 1\n",
+            route: {receiver: file, group_wait: 1s}
+            receivers:
+            - name: file
+              command_configs:
+              - command: [sh, -c, 'cat >> \(folder.file("notices"))']
+            """, "order.yml": "limit: 1\n",
         ]
         for (name, text) in files { try text.write(toFile: folder.file(name), atomically: false, encoding: .utf8) }
         try await ForeignProgram([
-            apus, "ctl", "config", "publish", "order/order.yml", folder.file("order.yml"), "--endpoints", etcd.endpointList,
+            apus, "ctl", "config", "publish", "order/order.yml", folder.file("order.yml"), "--endpoints",
+            etcd.endpointList,
         ]).run()
         let console = try await start(
             ports[0], "--endpoints", etcd.endpointList, "--scrape", "away=127.0.0.1:\(ports[1])", "--rules",

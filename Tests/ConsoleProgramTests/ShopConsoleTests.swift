@@ -32,7 +32,9 @@ struct ShopConsoleTests {
         #expect(top.contains(/order +POST \/orders/) && top.contains(/gateway +order/) && !top.contains("apus-console"))
 
         let port = try #require(url.split(separator: ":").last)
-        let second = try await ForeignProgram([shop, "--port", "0", "--console", String(port), "--data", folder.file("b")]).outcome()
+        let second = try await ForeignProgram([
+            shop, "--port", "0", "--console", String(port), "--data", folder.file("b"),
+        ]).outcome()
         #expect(second.status == 1 && second.output.contains("choose another one with --console"))
         #expect(try await running.end() == 0)
     }

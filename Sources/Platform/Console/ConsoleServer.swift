@@ -42,7 +42,9 @@ public struct ConsoleServer: Service {
         var services: [any Service] = []
         if let store = sources.telemetry {
             let interval = min(max(settings.scrapeInterval, .seconds(1)), .seconds(60))
-            services = [store] + settings.scrapeTargets.map { Scraper(target: $0, interval: interval, store: store, logger: logger) }
+            services =
+                [store]
+                + settings.scrapeTargets.map { Scraper(target: $0, interval: interval, store: store, logger: logger) }
         }
         if let alerts = sources.alerts { services.append(alerts) }
         if let grpc { services.append(grpc) }

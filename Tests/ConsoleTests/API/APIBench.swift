@@ -14,7 +14,9 @@ struct APIBench {
     let server: ConsoleServer
     let port: Int
 
-    static func run(_ settings: ConsoleSettings = ConsoleSettings(), _ body: (APIBench) async throws -> Void) async throws {
+    static func run(_ settings: ConsoleSettings = ConsoleSettings(), _ body: (APIBench) async throws -> Void)
+        async throws
+    {
         let folder = try TemporaryDirectory()
         defer { withExtendedLifetime(folder) {} }
         let store = try TelemetryStore(folder: folder.path, logger: ConsoleBench.logger)
@@ -41,7 +43,9 @@ struct APIBench {
             message: message, traceID: Self.trace, spanID: TraceContext.SpanID(1))
     }
 
-    func send(_ start: String, _ headers: [String] = [], host: String = "localhost", body: [UInt8] = []) async throws -> RawResponse {
+    func send(_ start: String, _ headers: [String] = [], host: String = "localhost", body: [UInt8] = []) async throws
+        -> RawResponse
+    {
         let head = ["\(start) HTTP/1.1", "Host: \(host)", "Content-Length: \(body.count)"] + headers
         let connection = try await RawConnection.connect(port: port)
         try await connection.send(Array((head.joined(separator: "\r\n") + "\r\n\r\n").utf8) + body)

@@ -22,7 +22,8 @@ struct OTLPReceiverTests {
                 {"resourceSpans":[{"scopeSpans":[{"spans":[{"traceId":"\(APIBench.trace)","spanId":"0000000000000002",
                 "parentSpanId":"0000000000000001","name":"json","startTimeUnixNano":"\(now)","endTimeUnixNano":"\(now)"}]}]}]}
                 """
-            let answer = try await bench.send("POST /v1/traces", ["Content-Type: application/json; charset=utf-8"], body: Array(json.utf8))
+            let answer = try await bench.send(
+                "POST /v1/traces", ["Content-Type: application/json; charset=utf-8"], body: Array(json.utf8))
             #expect(answer.bodyText == "{}" && answer.header("content-type") == "application/json")
             let trace = try #require(try await bench.store.trace(APIBench.trace))
             #expect(trace.rows.map(\.span.name) == ["plain", "json"] && trace.logs.map(\.message) == ["zipped"])
@@ -63,7 +64,9 @@ struct OTLPReceiverTests {
         var settings = ConsoleSettings(hostNames: ["console.test"])
         (settings.token, settings.ingestToken) = ("everything", "sending")
         try await APIBench.run(settings) { bench in
-            for (token, sends, reads) in [("", 401, 401), ("wrong", 401, 401), ("sending", 200, 401), ("everything", 200, 200)] {
+            for (token, sends, reads) in [
+                ("", 401, 401), ("wrong", 401, 401), ("sending", 200, 401), ("everything", 200, 200),
+            ] {
                 let header = "Authorization: Bearer \(token)"
                 #expect(try await bench.post("/v1/logs", [], header).status == sends)
                 for path in ["/api/logs", "/api/top", "/api/spans", "/api/v1/query?query=up", "/api/v1/labels"] {
@@ -73,7 +76,8 @@ struct OTLPReceiverTests {
         }
     }
 
-    @Test func `without a token, an open console admits nobody, and one on the loopback no foreign name`() async throws {
+    @Test func `without a token, an open console admits nobody, and one on the loopback no foreign name`() async throws
+    {
         try await APIBench.run(ConsoleSettings(hostNames: ["console.test"])) { bench in
             let answers = try await [bench.post("/v1/logs", []), bench.send("GET /api/logs")]
             #expect(answers.map(\.status) == [401, 401])
@@ -92,10 +96,13 @@ struct OTLPReceiverTests {
             let folder = try TemporaryDirectory()
             for token in ["wrong", "sending"] {
                 let message = TelemetryBatch(logs: [bench.line(token)]).otlp(.logs)
-                try Data([0, 0, 0, UInt8(message.count >> 8), UInt8(message.count & 255)] + message).write(to: URL(filePath: folder.file("call")))
+                try Data([0, 0, 0, UInt8(message.count >> 8), UInt8(message.count & 255)] + message).write(
+                    to: URL(filePath: folder.file("call")))
                 let head = try await ForeignProgram([
-                    "curl", "-sS", "--http2-prior-knowledge", "-D", "-", "-o", "/dev/null", "-H", "content-type: application/grpc",
-                    "-H", "te: trailers", "-H", "authorization: Bearer \(token)", "--data-binary", "@\(folder.file("call"))",
+                    "curl", "-sS", "--http2-prior-knowledge", "-D", "-", "-o", "/dev/null", "-H",
+                    "content-type: application/grpc",
+                    "-H", "te: trailers", "-H", "authorization: Bearer \(token)", "--data-binary",
+                    "@\(folder.file("call"))",
                     "http://127.0.0.1:\(port)/opentelemetry.proto.collector.logs.v1.LogsService/Export",
                 ]).run()
                 #expect(head.contains("grpc-status: \(token == "wrong" ? 16 : 0)"))

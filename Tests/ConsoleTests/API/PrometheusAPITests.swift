@@ -12,7 +12,8 @@ struct PrometheusAPITests {
             let end = bench.store.nowUnixNanoseconds / 1_000_000_000 - 1
             let records = (0...2 as ClosedRange<Int64>).map {
                 MetricRecord(
-                    origin: TelemetryOrigin(service: "order", instance: "a"), name: "sold_total", labels: [.init("what", "n\"ö")],
+                    origin: TelemetryOrigin(service: "order", instance: "a"), name: "sold_total",
+                    labels: [.init("what", "n\"ö")],
                     value: .counter(Double($0) * 2.5), unixNanoseconds: (end - 20 + 10 * $0) * 1_000_000_000)
             }
             try await bench.store.ingest(TelemetryBatch(metrics: records))
@@ -20,12 +21,14 @@ struct PrometheusAPITests {
             #expect(try await bench.promtool("instant", "sold_total").hasPrefix("\(series) => 5 @"))
             #expect(try await bench.promtool("instant", "1 / 0").contains("+Inf"))
             #expect(
-                try await bench.promtool("range", "--start=\(end - 20)", "--end=\(end)", "--step=10s", "sum(sold_total)")
+                try await bench.promtool(
+                    "range", "--start=\(end - 20)", "--end=\(end)", "--step=10s", "sum(sold_total)")
                     == "{} =>\n0 @[\(end - 20)]\n2.5 @[\(end - 10)]\n5 @[\(end)]\n")
             #expect(try await bench.promtool("series", #"--match={what=~"n.*"}"#).contains(#"__name__="sold_total""#))
             #expect(try await bench.promtool("labels", "job") == "order\n")
             let then = Timestamp.text(unixMilliseconds: (end - 10) * 1000)
-            #expect(try await bench.send("GET /api/v1/query?query=sold_total&time=\(then)").bodyText.contains(#""2.5""#))
+            #expect(
+                try await bench.send("GET /api/v1/query?query=sold_total&time=\(then)").bodyText.contains(#""2.5""#))
         }
     }
 
@@ -48,8 +51,11 @@ struct PrometheusAPITests {
         settings.scrapeInterval = .seconds(1)
         try await APIBench.run(settings) { bench in
             func value(_ query: String) async throws -> String { try await bench.promtool("instant", query) }
-            try await eventually { try await value("etcd_server_has_leader and on (instance) up == 1").contains("=> 1 ") }
-            #expect(try await value(#"etcd_disk_wal_fsync_duration_seconds_bucket{le="0.001"}"#).contains("job=\"etcd\""))
+            try await eventually {
+                try await value("etcd_server_has_leader and on (instance) up == 1").contains("=> 1 ")
+            }
+            #expect(
+                try await value(#"etcd_disk_wal_fsync_duration_seconds_bucket{le="0.001"}"#).contains("job=\"etcd\""))
             #expect(bench.store.statistics.dropped.isEmpty)
             try await etcd.members[0].kill()
             try await eventually { try await value("up").contains("=> 0 ") }

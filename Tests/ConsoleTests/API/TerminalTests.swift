@@ -10,7 +10,9 @@ struct TerminalTests {
         try await APIBench.run { bench in
             let root = bench.span("POST /orders")
             var charge = bench.span("Payment.Charge", id: 2, parent: 1, service: "payment")
-            (charge.startUnixNanoseconds, charge.durationNanoseconds) = (root.startUnixNanoseconds + 60_000_000, 120_000_000)
+            (charge.startUnixNanoseconds, charge.durationNanoseconds) = (
+                root.startUnixNanoseconds + 60_000_000, 120_000_000
+            )
             charge.error = "declined"
             try await bench.store.ingest(TelemetryBatch(spans: [charge, root], logs: [bench.line("compensating")]))
             let lines = try await bench.client.trace("\(APIBench.trace)", showsAttributes: false, format: .text)
@@ -39,7 +41,8 @@ struct TerminalTests {
             let calls = [1, 2 as UInt64].map {
                 MetricRecord(
                     origin: span.origin, name: "rpc_server_call_duration_seconds", labels: [.init("method", text)],
-                    value: .histogram(bounds: [1], counts: [$0, 0], sum: 0), unixNanoseconds: span.startUnixNanoseconds + Int64($0) * 1_000_000)
+                    value: .histogram(bounds: [1], counts: [$0, 0], sum: 0),
+                    unixNanoseconds: span.startUnixNanoseconds + Int64($0) * 1_000_000)
             }
             try await bench.store.ingest(TelemetryBatch(spans: [span], logs: [line], metrics: calls))
             var logs: [String] = []
@@ -50,7 +53,8 @@ struct TerminalTests {
             ]
             for output in outputs.map({ $0.joined() }) {
                 #expect(output.contains(format == .csv ? #""'=SUM(A1)"",\u001b"# : "=SUM(A1)"))
-                #expect(!output.unicodeScalars.contains { [.control, .format].contains($0.properties.generalCategory) })
+                #expect(
+                    !output.unicodeScalars.contains { [.control, .format].contains($0.properties.generalCategory) })
                 #expect(format != .csv || !output.contains(",\"="))
             }
             guard format == .json else { return }

@@ -96,7 +96,8 @@ struct ClusterCommand: AsyncParsableCommand {
         try ClusterSettings(
             flags: .init(
                 host: host, port: port, publicURL: publicURL, data: data, logLevel: logLevel, corsOrigins: corsOrigins,
-                controlPlane: controlPlane.given, database: database.given, broker: events.broker, cache: caches.cache, console: console),
+                controlPlane: controlPlane.given, database: database.given, broker: events.broker, cache: caches.cache,
+                console: console),
             apus: apus, environment: ProcessInfo.processInfo.environment)
     }
 }

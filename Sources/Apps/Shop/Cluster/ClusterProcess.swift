@@ -22,7 +22,9 @@ enum ClusterProcess {
         defer { withExtendedLifetime(lock) {} }
         let logs = common.data.appending(path: "logs")
         var consolePort: Int?
-        if let port = common.console { consolePort = try await ShopConsole.choose(port, besides: [common.port, common.port + 1]) }
+        if let port = common.console {
+            consolePort = try await ShopConsole.choose(port, besides: [common.port, common.port + 1])
+        }
         let plan = try await plan(settings, consolePort: consolePort)
         if common.database != nil {
             // A mistake is told here once, and not in twelve logs.
@@ -49,7 +51,8 @@ enum ClusterProcess {
         let console = try consolePort.map {
             try ShopConsole(port: $0, data: common.data, store: store, additions: ConsoleAdditions(), logger: logger)
         }
-        let opening = ClusterOpening(plan: plan, settings: common, directory: directory, board: board, logs: logs, console: console)
+        let opening = ClusterOpening(
+            plan: plan, settings: common, directory: directory, board: board, logs: logs, console: console)
         let ground: [any Service] = [keepers(plan.nodes), store, directory]
         // It ends in the opposite order: the services while there is a control plane.
         var configuration = ServiceGroupConfiguration(

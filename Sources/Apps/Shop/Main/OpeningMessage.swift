@@ -3,7 +3,9 @@ import Foundation
 
 /// What `shop run` prints once it takes requests: where it is, and an order that works when it is pasted.
 enum OpeningMessage {
-    static func text(url: String, instances: [(id: String, url: String)], mail: String?, console: String? = nil, isWhole: Bool) -> String {
+    static func text(
+        url: String, instances: [(id: String, url: String)], mail: String?, console: String? = nil, isWhole: Bool
+    ) -> String {
         let console = console.map { "\n\($0)" } ?? ""
         let width = instances.map(\.id.count).max() ?? 0
         var list = instances.map { "  " + $0.id.padded(to: width) + "  \($0.url)" }.joined(separator: "\n")

@@ -69,7 +69,8 @@ struct ShopConsole: Sendable {
         guard case .number(let number) = port, number != 0 else { return try await ClusterPorts.free(1)[0] }
         guard await isFree(number) else {
             throw StartFailure(
-                description: "port \(number) on \(host) is in use or not allowed; choose another one with --console, or auto")
+                description:
+                    "port \(number) on \(host) is in use or not allowed; choose another one with --console, or auto")
         }
         return number
     }

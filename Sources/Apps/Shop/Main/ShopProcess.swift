@@ -27,10 +27,19 @@ enum ShopProcess {
         }
         do {
             let shop = try await ShopApplication(settings, logger: logger)
+            var (services, console) = (shop.services, ShopConsole?.none)
+            if let wish = settings.console {
+                let port = try await ShopConsole.choose(wish, besides: [settings.port] + settings.internalPorts)
+                let made = try ShopConsole(
+                    port: port, data: settings.data, store: shop.store, additions: shop.consoleAdditions, logger: logger
+                )
+                // After the store, and so there for the last spans of all else.
+                services.insert(contentsOf: made.services + [made.exporter as any Service], at: 1)
+                console = made
+            }
+            services.append(Announcer(shop: shop, console: console, settings: settings, logger: logger))
             var configuration = ServiceGroupConfiguration(
-                services: TelemetryExporter.fromEnvironment() + shop.services + [
-                    Announcer(shop: shop, settings: settings, logger: logger)
-                ],
+                services: TelemetryExporter.fromEnvironment() + services,
                 gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
             configuration.maximumGracefulShutdownDuration = shutdownLimit
             configuration.maximumCancellationDuration = .seconds(10)
@@ -65,6 +74,7 @@ enum ShopProcess {
 /// Says where the shop is once it is open.
 private struct Announcer: Service {
     let shop: ShopApplication
+    let console: ShopConsole?
     let settings: RunSettings
     let logger: Logger
 
@@ -97,6 +107,7 @@ private struct Announcer: Service {
         var logs: [ServiceInstance] = []
         for log in shop.eventLogs { logs.append(try await log.registration) }
         let mail = settings.parts.contains(.mail) ? OpeningMessage.mail(in: settings.data, logs: logs) : nil
-        return OpeningMessage.text(url: url, instances: instances, mail: mail, isWhole: isWhole)
+        return OpeningMessage.text(
+            url: url, instances: instances, mail: mail, console: try await console?.announcement(), isWhole: isWhole)
     }
 }

@@ -7,12 +7,14 @@ import Foundation
 struct ConsoleAccessOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "The console to ask.", discussion: "Environment: APUS_CONSOLE. Default: http://127.0.0.1:\(ConsoleSettings.usualPort).",
+            "The console to ask.",
+            discussion: "Environment: APUS_CONSOLE. Default: http://127.0.0.1:\(ConsoleSettings.usualPort).",
             valueName: "address"))
     var console: String?
     @Option(
         help: ArgumentHelp(
-            "A file with the console's token.", discussion: "Or the token itself in APUS_CONSOLE_TOKEN.", valueName: "path"))
+            "A file with the console's token.", discussion: "Or the token itself in APUS_CONSOLE_TOKEN.",
+            valueName: "path"))
     var tokenFile: String?
     @Option(name: [.long, .customShort("o")], help: "How to print.")
     var format = OutputFormat.text
@@ -44,7 +46,9 @@ struct ConsoleAccessOptions: ParsableArguments {
         do {
             try FileHandle.standardOutput.write(contentsOf: Data((lines.joined(separator: "\n") + "\n").utf8))
         } catch {
-            guard errno == EPIPE else { throw ServerFlaw("cannot write the output: \(String(cString: strerror(errno)))") }
+            guard errno == EPIPE else {
+                throw ServerFlaw("cannot write the output: \(String(cString: strerror(errno)))")
+            }
             throw ExitCode.success
         }
     }

@@ -17,7 +17,8 @@ import UnixSignals
 
 struct ConsoleCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "console", abstract: "Receive traces, logs and metrics, raise alerts, and show it all in a browser.",
+        commandName: "console",
+        abstract: "Receive traces, logs and metrics, raise alerts, and show it all in a browser.",
         discussion: """
             It needs no other server. Services send to it with OTEL_EXPORTER_OTLP_ENDPOINT=http://127.0.0.1:4318. With \
             --endpoints it also shows the instances, settings and locks of that control plane.
@@ -33,11 +34,15 @@ struct ConsoleCommand: AsyncParsableCommand {
               apus console --listen 0.0.0.0:4318 --rules rules/ --receivers receivers.yml
             """)
 
-    @Option(name: [.long, .customLong("port")], help: ArgumentHelp("For the pages, OTLP over HTTP and the API; a port alone is on the loopback.", valueName: "host:port"))
+    @Option(
+        name: [.long, .customLong("port")],
+        help: ArgumentHelp(
+            "For the pages, OTLP over HTTP and the API; a port alone is on the loopback.", valueName: "host:port"))
     var listen = "127.0.0.1:\(ConsoleSettings.usualPort)"
     @Option(help: ArgumentHelp("Also receive OTLP over gRPC, usually on 4317.", valueName: "port"))
     var grpcPort: UInt16?
-    @Option(name: [.long, .customLong("data")], help: ArgumentHelp("Its folder; created if missing.", valueName: "folder"))
+    @Option(
+        name: [.long, .customLong("data")], help: ArgumentHelp("Its folder; created if missing.", valueName: "folder"))
     var dataDir = "apus-console-data"
     @Option(help: ArgumentHelp("How long telemetry is kept, 1m to 720h.", valueName: "duration"))
     var retention = "6h"
@@ -53,13 +58,18 @@ struct ConsoleCommand: AsyncParsableCommand {
     var noDefaultRules = false
     @Option(help: ArgumentHelp("Who is told of alerts: a file of Alertmanager.", valueName: "path"))
     var receivers: String?
-    @Option(help: ArgumentHelp("Where the links in notices lead.", discussion: "Default: the address of --listen.", valueName: "url"))
+    @Option(
+        help: ArgumentHelp(
+            "Where the links in notices lead.", discussion: "Default: the address of --listen.", valueName: "url"))
     var externalUrl: String?
     @Option(help: ArgumentHelp("The host names that browsers may use, as behind a proxy.", valueName: "name,…"))
     var consoleNames = ""
     @Option(help: ArgumentHelp("A file with the token for people and programs.", valueName: "path"))
     var tokenFile: String?
-    @Option(help: ArgumentHelp("A file with a token that may only send telemetry.", discussion: "Or the token itself in APUS_CONSOLE_INGEST_TOKEN.", valueName: "path"))
+    @Option(
+        help: ArgumentHelp(
+            "A file with a token that may only send telemetry.",
+            discussion: "Or the token itself in APUS_CONSOLE_INGEST_TOKEN.", valueName: "path"))
     var ingestTokenFile: String?
     @Option(help: ArgumentHelp("The keys of the config center's secrets.", valueName: "path"))
     var configKeyFile: String?
@@ -74,18 +84,21 @@ struct ConsoleCommand: AsyncParsableCommand {
 
     /// It starts no exporter, whatever the environment says: it would send to itself what it has received.
     func run() async throws {
-        ApusObservability.bootstrap(service: "apus-console", logLevel: try LogsCommand.level(logLevel, flag: "--log-level"))
+        ApusObservability.bootstrap(
+            service: "apus-console", logLevel: try LogsCommand.level(logLevel, flag: "--log-level"))
         let logger = Logger(label: "apus.console")
         FileLimit.raise()
         let ruleSet = try RuleSet(files: rules, builtIn: !noDefaultRules)
         let routing = try receivers.map { try AlertRouting(file: $0) } ?? AlertRouting.none
         var settings = try consoleSettings()
         settings.token = try ConsoleAccessOptions.token(file: tokenFile, variable: "APUS_CONSOLE_TOKEN")
-        settings.ingestToken = try ConsoleAccessOptions.token(file: ingestTokenFile, variable: "APUS_CONSOLE_INGEST_TOKEN")
+        settings.ingestToken = try ConsoleAccessOptions.token(
+            file: ingestTokenFile, variable: "APUS_CONSOLE_INGEST_TOKEN")
         // What the services log is for nobody else on this machine. The store says why a folder cannot be made.
         try? FileManager.default.createDirectory(
             atPath: dataDir, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
-        var sources = ConsoleSources(telemetry: try TelemetryStore(folder: dataDir, settings: storeSettings(), logger: logger))
+        var sources = ConsoleSources(
+            telemetry: try TelemetryStore(folder: dataDir, settings: storeSettings(), logger: logger))
         var (services, remarks) = ([any Service](), [String]())
         if settings.token == nil, settings.isOpen {
             let path = "\(dataDir)/token"
@@ -99,7 +112,9 @@ struct ConsoleCommand: AsyncParsableCommand {
             settings.consulLocks = { try await store.consulLocks() }
             (sources.store, sources.config, services) = (store, config, [store, config])
         }
-        try sources.addAlerts(rules: ruleSet, routing: routing, folder: "\(dataDir)/alerts", settings: alertSettings(settings), logger: logger)
+        try sources.addAlerts(
+            rules: ruleSet, routing: routing, folder: "\(dataDir)/alerts", settings: alertSettings(settings),
+            logger: logger)
         let console = ConsoleServer(sources, settings: settings, logger: logger)
         var group = ServiceGroupConfiguration(
             services: services + [console], gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
@@ -118,7 +133,9 @@ struct ConsoleCommand: AsyncParsableCommand {
     private static func keptToken(at path: String) throws -> String? {
         if !FileManager.default.fileExists(atPath: path) {
             let token = (0..<32).map { _ in String(Int.random(in: 0..<16), radix: 16) }.joined()
-            guard FileManager.default.createFile(atPath: path, contents: Data("\(token)\n".utf8), attributes: [.posixPermissions: 0o600])
+            guard
+                FileManager.default.createFile(
+                    atPath: path, contents: Data("\(token)\n".utf8), attributes: [.posixPermissions: 0o600])
             else { throw ServerFlaw("cannot write a token to \(path)") }
         }
         return try ConsoleAccessOptions.token(file: path, variable: "")
@@ -143,9 +160,11 @@ struct ConsoleCommand: AsyncParsableCommand {
         }
         for text in scrape {
             guard let target = ScrapeTarget(text) else {
-                throw ValidationError("--scrape: expected job=URL without a password, such as etcd=http://127.0.0.1:2379/metrics")
+                throw ValidationError(
+                    "--scrape: expected job=URL without a password, such as etcd=http://127.0.0.1:2379/metrics")
             }
-            guard !settings.scrapeTargets.contains(where: { ($0.job, $0.instance) == (target.job, target.instance) }) else {
+            guard !settings.scrapeTargets.contains(where: { ($0.job, $0.instance) == (target.job, target.instance) })
+            else {
                 throw ValidationError("--scrape: the job \(target.job) has \(target.instance) twice")
             }
             settings.scrapeTargets.append(target)
@@ -156,8 +175,10 @@ struct ConsoleCommand: AsyncParsableCommand {
     private func alertSettings(_ console: ConsoleSettings) throws -> AlertSettings {
         var settings = AlertSettings()
         if let externalUrl {
-            guard externalUrl.hasPrefix("http://") || externalUrl.hasPrefix("https://"), URL(string: externalUrl) != nil else {
-                throw ValidationError("--external-url: '\(externalUrl)' is not a URL such as https://console.example.com")
+            guard externalUrl.hasPrefix("http://") || externalUrl.hasPrefix("https://"), URL(string: externalUrl) != nil
+            else {
+                throw ValidationError(
+                    "--external-url: '\(externalUrl)' is not a URL such as https://console.example.com")
             }
             settings.externalURL = externalUrl.hasSuffix("/") ? String(externalUrl.dropLast()) : externalUrl
         } else if console.port != 0 {

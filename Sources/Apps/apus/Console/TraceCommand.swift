@@ -15,7 +15,8 @@ struct TraceCommand: AsyncParsableCommand {
               apus trace 4bf92f3577b34da6a3ce929d0e0e4736
             """)
 
-    @Argument(help: "32 hexadecimal digits; also the urn:trace:… of an error's answer, or a traceparent.") var id: String?
+    @Argument(help: "32 hexadecimal digits; also the urn:trace:… of an error's answer, or a traceparent.") var id:
+        String?
     @Flag(name: .shortAndLong, help: "Show the attributes of each span.") var attributes = false
     @Option(help: ArgumentHelp("Spans of this service.", valueName: "name")) var service: String?
     @Option(help: "Spans of this name, such as 'POST /orders'.") var name: String?
@@ -47,16 +48,19 @@ struct TraceCommand: AsyncParsableCommand {
     func run() async throws {
         let (client, format) = (try access.client(), access.format)
         if let id {
-            try ConsoleAccessOptions.print(await client.trace(Self.traceID(id), showsAttributes: attributes, format: format))
+            try ConsoleAccessOptions.print(
+                await client.trace(Self.traceID(id), showsAttributes: attributes, format: format))
         } else {
-            try ConsoleAccessOptions.print(await client.spans(search.merging(["limit": "\(limit)"]) { $1 }, format: format))
+            try ConsoleAccessOptions.print(
+                await client.spans(search.merging(["limit": "\(limit)"]) { $1 }, format: format))
         }
     }
 
     static func traceID(_ text: String) throws -> String {
         let words = text.split { !$0.isLetter && !$0.isNumber }
         guard let id = words.first(where: { $0.utf8.count == 32 && $0.allSatisfy(\.isHexDigit) }) else {
-            throw ValidationError("'\(text)' is not the ID of a trace, which has 32 hexadecimal digits; see apus trace --text")
+            throw ValidationError(
+                "'\(text)' is not the ID of a trace, which has 32 hexadecimal digits; see apus trace --text")
         }
         return String(id)
     }

@@ -81,7 +81,9 @@ struct PrometheusAPI: Sendable {
             throw Problem.badRequest("match[] may be given at most \(Self.maximumSelectors) times.")
         }
         let selectors = try fields.all("match[]").map { text in
-            guard let selector = try Query(text).selector else { throw Problem.badRequest("match[] must be a selector.") }
+            guard let selector = try Query(text).selector else {
+                throw Problem.badRequest("match[] must be a selector.")
+            }
             return selector
         }
         return Set((selectors.isEmpty ? [[]] : selectors).flatMap { store.labels(matching: $0, from: start, to: end) })
@@ -90,8 +92,11 @@ struct PrometheusAPI: Sendable {
 
     private func time(_ name: String, in fields: QueryFields) throws -> Int64? {
         try fields.value(name, as: "seconds since 1970, or a time such as 2026-01-31T12:00:00Z") { text in
-            let dates = [true, false].lazy.map { try? Date.ISO8601FormatStyle(includingFractionalSeconds: $0).parse(text) }
-            return Self.milliseconds(seconds: dates.compactMap(\.self).first.map { "\($0.timeIntervalSince1970)" } ?? text)
+            let dates = [true, false].lazy.map {
+                try? Date.ISO8601FormatStyle(includingFractionalSeconds: $0).parse(text)
+            }
+            return Self.milliseconds(
+                seconds: dates.compactMap(\.self).first.map { "\($0.timeIntervalSince1970)" } ?? text)
         }
     }
 

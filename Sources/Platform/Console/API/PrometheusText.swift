@@ -23,7 +23,8 @@ enum PrometheusText {
         var histograms: [HistogramName: (buckets: [Double: Double], sum: Double)] = [:]
         func add(_ name: String, _ labels: [MetricRecord.Label], _ value: MetricRecord.Value) {
             records.append(
-                MetricRecord(origin: origin, name: name, labels: labels, value: value, unixNanoseconds: unixNanoseconds))
+                MetricRecord(origin: origin, name: name, labels: labels, value: value, unixNanoseconds: unixNanoseconds)
+            )
         }
         var (rest, number) = (text[...], 0)
         while !rest.isEmpty {
@@ -48,7 +49,9 @@ enum PrometheusText {
             let key = HistogramName(name: String(line.name[..<cut]), labels: line.labels.filter { $0.name != "le" })
             if suffix == "_sum" {
                 histograms[key, default: ([:], 0)].sum = line.value
-            } else if let bound = suffix == "_count" ? .infinity : line.labels.first(where: { $0.name == "le" }).flatMap({ Double($0.value) }), !bound.isNaN {
+            } else if let bound = suffix == "_count"
+                ? .infinity : line.labels.first(where: { $0.name == "le" }).flatMap({ Double($0.value) }), !bound.isNaN
+            {
                 histograms[key, default: ([:], 0)].buckets[bound] = line.value
             }
         }
@@ -80,13 +83,16 @@ enum PrometheusText {
             }
         }
         let words = rest.split(maxSplits: 2, whereSeparator: isBlank).map(string)
-        guard let value = words.first.flatMap({ Double($0) }), words.count == 1 || words.count == 2 && Int64(words[1]) != nil
+        guard let value = words.first.flatMap({ Double($0) }),
+            words.count == 1 || words.count == 2 && Int64(words[1]) != nil
         else { return nil }
         return Line(name: name, labels: labels.sorted { $0.name < $1.name }, value: value)
     }
 
     private static func word(_ rest: inout ArraySlice<UInt8>) -> String? {
-        let word = rest.drop(while: isBlank).prefix { (0x61...0x7A).contains($0 | 0x20) || (0x30...0x3A).contains($0) || $0 == 0x5F }
+        let word = rest.drop(while: isBlank).prefix {
+            (0x61...0x7A).contains($0 | 0x20) || (0x30...0x3A).contains($0) || $0 == 0x5F
+        }
         rest = rest[word.endIndex...]
         return word.isEmpty ? nil : string(word)
     }

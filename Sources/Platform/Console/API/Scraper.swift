@@ -34,7 +34,9 @@ struct Scraper: Service {
         let now = store.nowUnixNanoseconds
         var (records, isUp) = ([MetricRecord](), true)
         do {
-            let body = try await Deadline(after: Self.timeout, from: TimeSource.continuous.now()).run { try await fetch() }
+            let body = try await Deadline(after: Self.timeout, from: TimeSource.continuous.now()).run {
+                try await fetch()
+            }
             records = try await Self.parsing.perform {
                 try PrometheusText.records(Array(buffer: body), origin: origin, unixNanoseconds: now)
             }

@@ -39,7 +39,8 @@ struct TelemetryAPI: Sendable {
             let levels = Logger.Level.allCases.map(\.rawValue).joined(separator: ", ")
             let query = try LogQuery(
                 service: fields["service"],
-                level: fields.value("level", as: "one of \(levels)") { Logger.Level(rawValue: $0.lowercased()) } ?? .trace,
+                level: fields.value("level", as: "one of \(levels)") { Logger.Level(rawValue: $0.lowercased()) }
+                    ?? .trace,
                 traceID: fields.value("trace", as: "32 hexadecimal digits") { TraceContext.TraceID($0.lowercased()) },
                 text: fields["text"] ?? "", time: time(fields), limit: limit(fields))
             let cursor = try fields.value("after", as: "the cursor of an earlier answer") { LogCursor($0) }

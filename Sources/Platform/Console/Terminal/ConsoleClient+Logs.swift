@@ -47,7 +47,8 @@ extension LineReport {
         case .json: try TerminalText.json(self)
         case .csv:
             TerminalText.csv([
-                time, level, service, instance, traceID ?? "", message, String(TerminalText.pairs(attributes).dropFirst()),
+                time, level, service, instance, traceID ?? "", message,
+                String(TerminalText.pairs(attributes).dropFirst()),
             ])
         }
     }

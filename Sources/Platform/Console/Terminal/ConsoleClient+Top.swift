@@ -26,7 +26,9 @@ extension ConsoleClient {
 
     private static func lines(_ report: TopReport, window: String) -> [String] {
         let down = report.processes.filter { !$0.isUp }
-        var lines = ["Processes: \(report.processes.count - down.count) up, \(down.count) down. Calls of the last \(window):"]
+        var lines = [
+            "Processes: \(report.processes.count - down.count) up, \(down.count) down. Calls of the last \(window):"
+        ]
         lines += down.map { "DOWN  \($0.job) \($0.instance)".visible }
         lines += report.store.dropped.map { "Dropped by the console: \($0.count) \($0.signal) (\($0.reason))".visible }
         let head = ["RATE", "ERRORS", "P50", "P99"]

@@ -20,7 +20,10 @@ extension ConsoleClient {
         case .csv: return Self.csv(spans)
         case .text:
             let rows = spans.map {
-                [$0.time, $0.traceID, $0.service, $0.name, Figures.duration(seconds: $0.durationSeconds), $0.error ?? "-"]
+                [
+                    $0.time, $0.traceID, $0.service, $0.name, Figures.duration(seconds: $0.durationSeconds),
+                    $0.error ?? "-",
+                ]
             }
             let head = ["TIME", "TRACE", "SERVICE", "SPAN", "TOOK", "ERROR"]
             return rows.isEmpty ? ["No span matches."] : TerminalText.table([head] + rows, textColumns: 6)
@@ -28,7 +31,8 @@ extension ConsoleClient {
     }
 
     private static func waterfall(_ trace: TraceReport, showsAttributes: Bool) -> [String] {
-        let start = trace.rows.first.map { ", \(Figures.duration(seconds: trace.durationSeconds)) from \($0.span.time)" } ?? ""
+        let start =
+            trace.rows.first.map { ", \(Figures.duration(seconds: trace.durationSeconds)) from \($0.span.time)" } ?? ""
         var lines = ["Trace \(trace.id)\(start)".visible]
         if trace.rows.isEmpty || trace.rows.contains(where: { !$0.span.isSampled }) {
             lines.append("It was not sampled: only what failed, was slow or was logged is here.")
@@ -38,7 +42,8 @@ extension ConsoleClient {
         for row in trace.rows {
             let indent = String(repeating: "  ", count: min(max(row.depth, 0), deepestIndent))
             let took = Figures.duration(seconds: row.span.durationSeconds)
-            let lead = bar(row, in: trace) + String(repeating: " ", count: max(1, 10 - took.count)) + took + "  " + indent
+            let lead =
+                bar(row, in: trace) + String(repeating: " ", count: max(1, 10 - took.count)) + took + "  " + indent
             let remark = row.isOrphan && row.span.isSampled ? " (its parent is missing)" : ""
             let attributes = showsAttributes ? TerminalText.pairs(row.span.attributes) : ""
             lines.append(lead + "\(row.span.service): \(row.span.name)".visible + attributes + remark)
@@ -62,7 +67,9 @@ extension ConsoleClient {
     }
 
     private static func csv(_ spans: [SpanReport]) -> [String] {
-        let head = ["time", "trace_id", "span_id", "parent_span_id", "service", "name", "seconds", "error", "attributes"]
+        let head = [
+            "time", "trace_id", "span_id", "parent_span_id", "service", "name", "seconds", "error", "attributes",
+        ]
         let rows = spans.map { span -> [String] in
             [
                 span.time, span.traceID, span.spanID, span.parentSpanID ?? "", span.service, span.name,

@@ -25,10 +25,13 @@ enum TerminalText {
     static func csv(_ cells: [String]) -> String {
         cells.map { cell in
             let text = cell.visible
-            let isFormula = text.unicodeScalars.first { !$0.properties.isWhitespace }
+            let isFormula =
+                text.unicodeScalars.first { !$0.properties.isWhitespace }
                 .map("=+-@＝＋－＠".unicodeScalars.contains) ?? false
             var quoted = String.UnicodeScalarView((isFormula ? "\"'" : "\"").unicodeScalars)
-            for scalar in text.unicodeScalars { quoted.append(contentsOf: scalar == "\"" ? [scalar, scalar] : [scalar]) }
+            for scalar in text.unicodeScalars {
+                quoted.append(contentsOf: scalar == "\"" ? [scalar, scalar] : [scalar])
+            }
             return String(quoted) + "\""
         }.joined(separator: ",")
     }
@@ -58,7 +61,8 @@ extension String {
             case 0x0A: result += "\\n"
             case 0x0D: result += "\\r"
             case 0x09: result += "\\t"
-            case 0..<0x20, 0x7F...0x9F, 0x2028...0x202E, 0x2066...0x2069: result += String(format: "\\u%04x", scalar.value)
+            case 0..<0x20, 0x7F...0x9F, 0x2028...0x202E, 0x2066...0x2069:
+                result += String(format: "\\u%04x", scalar.value)
             default: result.unicodeScalars.append(scalar)
             }
         }
