@@ -24,8 +24,7 @@ struct MetricsSection: ConsoleSection {
                     "<form class='card row query'>\(field)\(period.fields)<button class='primary'>Run</button></form>",
                 content: "")
             do {
-                page.content =
-                    query.isEmpty ? examples : try await BoundedWork.pages.perform { try result(of: query, in: period) }
+                page.content = query.isEmpty ? examples : try await BoundedWork.pages.perform { try result(of: query, in: period) }
                 return page
             } catch {
                 return try PageFailure(error).shown(on: page)

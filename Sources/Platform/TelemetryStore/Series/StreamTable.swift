@@ -28,6 +28,8 @@ struct StreamTable: Sendable {
     /// This and `used` leave out the streams that have ended, so that restarts use nothing up.
     private var byProcess: [TelemetryOrigin: Set<Int>] = [:]
     private var used: [Quota: Int] = [:]
+    /// As of the last `expire`, oldest last: their histories give way to new streams.
+    private var ended: [Int] = []
     private var nextID = 0
     private var changes: [Change] = []
 
@@ -74,7 +76,7 @@ struct StreamTable: Sendable {
             }
             if last < horizon { remove(id) } else { streams[id]?.removeChunks(before: horizon) }
         }
-        makeRoomForStreams()
+        ended = streams.filter(\.value.isEnded).map { ($0.value.lastTime, $0.key) }.sorted(by: >).map(\.1)
         makeRoomForSamples(now: now)
     }
 
@@ -82,14 +84,6 @@ struct StreamTable: Sendable {
     func streams(named names: [String]?) -> [SampleStream] {
         let candidates = names?.flatMap { byMetric[$0] ?? [] } ?? Array(streams.keys)
         return candidates.sorted().compactMap { streams[$0] }
-    }
-
-    /// Histories of streams that have ended give way to new ones.
-    private mutating func makeRoomForStreams() {
-        let excess = streams.count - settings.maximumSeries * 9 / 10
-        guard excess > 0 else { return }
-        let ended = streams.filter(\.value.isEnded).map { ($0.value.lastTime, $0.key) }.sorted(by: <)
-        for (_, id) in ended.prefix(excess) { remove(id) }
     }
 
     private mutating func makeRoomForSamples(now: Int64) {
@@ -107,12 +101,16 @@ struct StreamTable: Sendable {
         (Quota(job: key.labels["job"]), Quota(job: key.labels["job"], metric: key.labels.name))
     }
 
-    private func admit(_ key: StreamKey, isNew: Bool) throws(DropReason) {
+    private mutating func admit(_ key: StreamKey, isNew: Bool) throws(DropReason) {
         guard key.isWithinBounds else { throw .malformed }
         let (job, metric) = quotas(key)
         guard used[metric, default: 0] < settings.maximumSeriesOfMetric,
-            used[job, default: 0] < settings.maximumSeries / 2, !isNew || streams.count < settings.maximumSeries
+            used[job, default: 0] < settings.maximumSeries / 2
         else { throw .tooManySeries }
+        while isNew, streams.count >= settings.maximumSeries {
+            guard let id = ended.popLast() else { throw .tooManySeries }
+            if streams[id]?.isEnded == true { remove(id) }
+        }
     }
 
     private mutating func add(_ key: StreamKey) -> Int {
