@@ -45,7 +45,7 @@ struct OTLPReceiverTests {
     }
 
     @Test func `beyond its bound, work is refused with a time to try again`() async throws {
-        let (work, gate) = (BoundedWork("test", maximumWaiting: 1), DispatchSemaphore(value: 0))
+        let (work, gate) = (SerialWork("test", maximumWaiting: 1), DispatchSemaphore(value: 0))
         let refusals = await withTaskGroup(of: (any Error)?.self) { group in
             for _ in 0..<2 {
                 group.addTask {

@@ -19,7 +19,7 @@ struct OTLPReceiver: Sendable {
 
     let store: TelemetryStore
     let access: ProgramAccess
-    private let decoding = BoundedWork("apus.console.otlp", maximumWaiting: 32)
+    private let decoding = SerialWork("apus.console.otlp", maximumWaiting: 32)
 
     func addRoutes(to router: Router<ServiceContext>) {
         for signal in OTLPSignal.allCases {

@@ -16,7 +16,7 @@ struct PrometheusAPI: Sendable {
 
     let store: TelemetryStore
     let access: ProgramAccess
-    private let querying = BoundedWork("apus.console.query", maximumWaiting: 32)
+    private let querying = SerialWork("apus.console.query", maximumWaiting: 32)
 
     func addRoutes(to router: Router<ServiceContext>) {
         add("query", to: router) { fields, _ in try instant(fields) }

@@ -11,7 +11,7 @@ import ServiceLifecycle
 struct Scraper: Service {
     private static let maximumBytes = 16 << 20
     private static let timeout = Duration.seconds(10)
-    private static let parsing = BoundedWork("apus.console.scrape", maximumWaiting: .max)
+    private static let parsing = SerialWork("apus.console.scrape", maximumWaiting: .max)
 
     let target: ScrapeTarget
     let interval: Duration

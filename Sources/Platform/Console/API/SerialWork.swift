@@ -3,7 +3,7 @@ import ApusRPC
 import Dispatch
 
 /// Runs long computations one at a time and off Swift's pool of threads, which the console may share with services.
-final class BoundedWork: Sendable {
+final class SerialWork: Sendable {
     private let queue: DispatchQueue
     private let maximumWaiting: Int
     private let waiting = Locked(0)
