@@ -106,7 +106,9 @@ struct Gate: Sendable {
     private static func digest(_ token: String) -> SHA256.Digest { SHA256.hash(data: Array(token.utf8)) }
 
     static func isLoopback(_ host: String) -> Bool {
-        guard let address = (try? SocketAddress(ipAddress: host, port: 0))?.ipAddress else { return host == "localhost" }
+        guard let address = (try? SocketAddress(ipAddress: host, port: 0))?.ipAddress else {
+            return host == "localhost"
+        }
         return address == "::1" || address.hasPrefix("127.")
     }
 }
