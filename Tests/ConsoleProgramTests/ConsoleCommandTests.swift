@@ -55,6 +55,35 @@ struct ConsoleCommandTests {
         try await console.end()
     }
 
+    @Test func `an alert reaches its receiver, and names the setting that was changed before`() async throws {
+        let (etcd, ports) = (try await EtcdServer(.etcd), try await freePorts(2))
+        let files = [
+            "rules.yml": "groups:\n- name: own\n  interval: 1s\n  rules:\n  - {alert: Gone, expr: up == 0}\n",
+            "receivers.yml": """
+                route: {receiver: file, group_wait: 1s}
+                receivers:
+                - name: file
+                  command_configs:
+                  - command: [sh, -c, 'cat >> \(folder.file("notices"))']
+                """, "order.yml": "limit: 1\n",
+        ]
+        for (name, text) in files { try text.write(toFile: folder.file(name), atomically: false, encoding: .utf8) }
+        try await ForeignProgram([
+            apus, "ctl", "config", "publish", "order/order.yml", folder.file("order.yml"), "--endpoints", etcd.endpointList,
+        ]).run()
+        let console = try await start(
+            ports[0], "--endpoints", etcd.endpointList, "--scrape", "away=127.0.0.1:\(ports[1])", "--rules",
+            folder.file("rules.yml"), "--receivers", folder.file("receivers.yml"))
+        var notice = ""
+        try await eventually {
+            notice = (try? String(contentsOfFile: folder.file("notices"), encoding: .utf8)) ?? ""
+            return notice.contains("Gone")
+        }
+        #expect(notice.contains("away") && notice.contains("order.yml"))
+        #expect(try await console.end() == 0)
+        withExtendedLifetime(etcd) {}
+    }
+
     @Test func `mistakes are named`() async throws {
         let ports = try await freePorts(2)
         let console = try await start(ports[0])

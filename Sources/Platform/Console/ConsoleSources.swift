@@ -1,3 +1,4 @@
+public import ApusAlerting
 public import ApusConfig
 public import ApusCoordination
 public import ApusTelemetryStore
@@ -10,6 +11,8 @@ public struct ConsoleSources: Sendable {
     public var config: ConfigManager?
     /// With it, the console receives OTLP and answers queries. The console runs it.
     public var telemetry: TelemetryStore?
+    /// On `telemetry`; see `addAlerts`. The console runs it.
+    public var alerts: AlertService?
     /// The program's own pages, changes and settings.
     public var additions: ConsoleAdditions
 

@@ -1,3 +1,4 @@
+import ApusAlerting
 import ApusConfig
 import ApusConsole
 import ApusCoordination
@@ -49,7 +50,8 @@ struct ShopConsole: Sendable {
         do {
             let folder = data.appending(path: "console").path(percentEncoded: false)
             let telemetry = try TelemetryStore(folder: folder, logger: logger)
-            let sources = ConsoleSources(store: store, config: config, telemetry: telemetry, additions: additions)
+            var sources = ConsoleSources(store: store, config: config, telemetry: telemetry, additions: additions)
+            try sources.addAlerts(rules: RuleSet(), folder: "\(folder)/alerts", logger: logger)
             server = ConsoleServer(sources, settings: ConsoleSettings(host: Self.host, port: port), logger: logger)
         } catch {
             throw StartFailure(description: "cannot start the console: \(error)")

@@ -1,3 +1,4 @@
+import ApusAlerting
 import ApusConfig
 import ApusConsole
 import ApusControlPlane
@@ -46,6 +47,14 @@ struct ConsoleCommand: AsyncParsableCommand {
     var scrape: [String] = []
     @Option(help: ArgumentHelp("How often, 1s to 1m.", valueName: "duration"))
     var scrapeInterval = "5s"
+    @Option(help: ArgumentHelp("A rule file of Prometheus, or a folder of them; may be repeated.", valueName: "path"))
+    var rules: [String] = []
+    @Flag(help: "Leave out the platform's own rules.")
+    var noDefaultRules = false
+    @Option(help: ArgumentHelp("Who is told of alerts: a file of Alertmanager.", valueName: "path"))
+    var receivers: String?
+    @Option(help: ArgumentHelp("Where the links in notices lead.", discussion: "Default: the address of --listen.", valueName: "url"))
+    var externalUrl: String?
     @Option(help: ArgumentHelp("The host names that browsers may use, as behind a proxy.", valueName: "name,…"))
     var consoleNames = ""
     @Option(help: ArgumentHelp("A file with the token for people and programs.", valueName: "path"))
@@ -60,7 +69,7 @@ struct ConsoleCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard !dataDir.isEmpty else { throw ValidationError("--data-dir: the path of a folder is missing") }
-        _ = try (consoleSettings(), storeSettings(), LogsCommand.level(logLevel, flag: "--log-level"))
+        _ = try (alertSettings(consoleSettings()), storeSettings(), LogsCommand.level(logLevel, flag: "--log-level"))
     }
 
     /// It starts no exporter, whatever the environment says: it would send to itself what it has received.
@@ -68,6 +77,8 @@ struct ConsoleCommand: AsyncParsableCommand {
         ApusObservability.bootstrap(service: "apus-console", logLevel: try LogsCommand.level(logLevel, flag: "--log-level"))
         let logger = Logger(label: "apus.console")
         FileLimit.raise()
+        let ruleSet = try RuleSet(files: rules, builtIn: !noDefaultRules)
+        let routing = try receivers.map { try AlertRouting(file: $0) } ?? AlertRouting.none
         var settings = try consoleSettings()
         settings.token = try ConsoleAccessOptions.token(file: tokenFile, variable: "APUS_CONSOLE_TOKEN")
         settings.ingestToken = try ConsoleAccessOptions.token(file: ingestTokenFile, variable: "APUS_CONSOLE_INGEST_TOKEN")
@@ -88,6 +99,7 @@ struct ConsoleCommand: AsyncParsableCommand {
             settings.consulLocks = { try await store.consulLocks() }
             (sources.store, sources.config, services) = (store, config, [store, config])
         }
+        try sources.addAlerts(rules: ruleSet, routing: routing, folder: "\(dataDir)/alerts", settings: alertSettings(settings), logger: logger)
         let console = ConsoleServer(sources, settings: settings, logger: logger)
         var group = ServiceGroupConfiguration(
             services: services + [console], gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
@@ -137,6 +149,20 @@ struct ConsoleCommand: AsyncParsableCommand {
                 throw ValidationError("--scrape: the job \(target.job) has \(target.instance) twice")
             }
             settings.scrapeTargets.append(target)
+        }
+        return settings
+    }
+
+    private func alertSettings(_ console: ConsoleSettings) throws -> AlertSettings {
+        var settings = AlertSettings()
+        if let externalUrl {
+            guard externalUrl.hasPrefix("http://") || externalUrl.hasPrefix("https://"), URL(string: externalUrl) != nil else {
+                throw ValidationError("--external-url: '\(externalUrl)' is not a URL such as https://console.example.com")
+            }
+            settings.externalURL = externalUrl.hasSuffix("/") ? String(externalUrl.dropLast()) : externalUrl
+        } else if console.port != 0 {
+            let host = ["0.0.0.0", "::"].contains(console.host) ? console.hostNames.min() ?? "127.0.0.1" : console.host
+            settings.externalURL = "http://\(host.contains(":") ? "[\(host)]" : host):\(console.port)"
         }
         return settings
     }
