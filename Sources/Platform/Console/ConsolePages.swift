@@ -21,12 +21,15 @@ struct ConsolePages {
         var sections: [any ConsoleSection] = []
         if let telemetry = sources.telemetry {
             sections += [
-                OverviewSection(telemetry: telemetry),
+                OverviewSection(telemetry: telemetry, alerts: sources.alerts),
                 RoutesSection(telemetry: telemetry, timeline: timeline),
                 TracesSection(telemetry: telemetry, timeline: timeline), LogsSection(telemetry: telemetry),
                 MetricsSection(telemetry: telemetry), SagasSection(telemetry: telemetry),
                 QueuesSection(telemetry: telemetry),
             ]
+            if let alerts = sources.alerts {
+                sections.insert(AlertsSection(alerts: alerts, telemetry: telemetry, timeline: timeline), at: 1)
+            }
         }
         if let store = sources.store {
             let directory = ServiceDirectory(store: store, logger: logger)
@@ -54,6 +57,7 @@ extension AuditTimeline {
     init(_ sources: ConsoleSources, logger: Logger) {
         let own: [(any AuditSource)?] = [
             LiveSettingsHistory(sources, logger: logger), sources.config.map(FileHistory.init),
+            sources.alerts.map(SilenceHistory.init),
         ]
         self.init(sources: own.compactMap(\.self) + sources.additions.auditSources)
     }

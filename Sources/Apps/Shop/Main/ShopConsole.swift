@@ -33,9 +33,11 @@ struct ShopConsole: Sendable {
         "Serve the console on this port of the loopback: traces, logs, metrics, alerts and settings.",
         discussion: """
             auto takes \(ConsoleSettings.usualPort) if it is free, otherwise any. Every request is traced unless \
-            OTEL_TRACES_SAMPLER_ARG names a share. Environment: SHOP_CONSOLE. Default: no console.
+            OTEL_TRACES_SAMPLER_ARG names a share. SHOP_RULES names further files of alert rules, with commas. \
+            Environment: SHOP_CONSOLE. Default: no console.
             """, valueName: "port")
     private static let host = "127.0.0.1"
+    private static let rulesVariable = "SHOP_RULES"
     private static let samplerVariable = "OTEL_TRACES_SAMPLER_ARG"
 
     let url: String
@@ -51,7 +53,8 @@ struct ShopConsole: Sendable {
             let folder = data.appending(path: "console").path(percentEncoded: false)
             let telemetry = try TelemetryStore(folder: folder, logger: logger)
             var sources = ConsoleSources(store: store, config: config, telemetry: telemetry, additions: additions)
-            try sources.addAlerts(rules: RuleSet(), folder: "\(folder)/alerts", logger: logger)
+            let rules = ProcessInfo.processInfo.environment[Self.rulesVariable]?.split(separator: ",") ?? []
+            try sources.addAlerts(rules: RuleSet(files: rules.map(String.init)), folder: "\(folder)/alerts", logger: logger)
             server = ConsoleServer(sources, settings: ConsoleSettings(host: Self.host, port: port), logger: logger)
         } catch {
             throw StartFailure(description: "cannot start the console: \(error)")

@@ -36,7 +36,7 @@ struct MetricsSection: ConsoleSection {
         .card(
             "Examples",
             .table(["Query"], Self.examples, whenEmpty: "") {
-                ["<code class='long'>\(HTML.link($0, to: tab.path.with(["query": $0])))</code>"]
+                [.query($0)]
             })
     }
 
@@ -51,5 +51,13 @@ struct MetricsSection: ConsoleSection {
             <section class='card'>\(Chart(period: period, lines: lines).html("The result over time"))</section>
             \(HTML.card("At the end of the period", table))
             """
+    }
+}
+
+extension HTML {
+    /// PromQL, as a link to its chart.
+    static func query(_ text: String) -> HTML {
+        let shown = text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        return "<code class='long'>\(HTML.link(shown, to: MetricsSection.path.with(["query": text])))</code>"
     }
 }

@@ -1,3 +1,4 @@
+import ApusAlerting
 import ApusTelemetryStore
 import Foundation
 
@@ -5,6 +6,7 @@ import Foundation
 struct OverviewSection: ConsoleSection {
     let tab = ConsoleTab(title: "Overview", path: "/overview")
     let telemetry: TelemetryStore
+    let alerts: AlertService?
 
     func addRoutes(to routes: PageRoutes) {
         routes.get(tab.path) { visit in
@@ -13,7 +15,7 @@ struct OverviewSection: ConsoleSection {
             graph.edges.removeAll { $0.calls.calls == 0 }
             return ConsolePage(
                 title: tab.title, subtitle: "Who called whom in \(period.text).", tools: period.choices(at: tab.path),
-                refresh: period.refresh, content: "\(content(graph, period))\(losses())")
+                refresh: period.refresh, content: "\(alerts?.firingCard())\(content(graph, period))\(losses())")
         }
     }
 

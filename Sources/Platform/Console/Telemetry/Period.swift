@@ -21,10 +21,19 @@ struct Period: Sendable {
         guard let seconds = Self.lengths.first(where: { $0.name == name })?.seconds else {
             throw Problem.badRequest("last must be one of \(Self.lengths.map(\.name).joined(separator: ", ")).")
         }
-        self.name = name
-        until = try visit.moment("until")
+        self.init((name, seconds), until: try visit.moment("until"), in: telemetry)
+    }
+
+    /// The shortest that reaches back to `start`, in milliseconds since 1970; or else the longest.
+    init(from start: Int64, until: Date?, in telemetry: TelemetryStore) {
+        let needed = (until?.unixMilliseconds ?? telemetry.nowUnixNanoseconds / 1_000_000) - start
+        self.init(Self.lengths.first { $0.seconds * 1_000 >= needed } ?? Self.lengths[Self.lengths.count - 1], until: until, in: telemetry)
+    }
+
+    private init(_ length: (name: String, seconds: Int64), until: Date?, in telemetry: TelemetryStore) {
+        (name, self.until) = (length.name, until)
         let end = until?.unixMilliseconds ?? telemetry.nowUnixNanoseconds / 1_000_000
-        milliseconds = (end - seconds * 1_000)...end
+        milliseconds = (end - length.seconds * 1_000)...end
     }
 
     var length: Duration { .milliseconds(milliseconds.upperBound - milliseconds.lowerBound) }

@@ -1,3 +1,4 @@
+import ApusAlerting
 import ApusConfig
 import ApusCoordination
 import ApusPromQL
@@ -46,6 +47,8 @@ struct PageFailure {
             let outcome = error.mayHaveHappened ? " The change may have been made: look at the history." : ""
             (status, message) = (503, "The store failed: \(error.message).\(outcome)")
         case let error as QueryError: (status, message) = (error.code == .source ? 503 : 422, error.description)
+        case let error as AlertingError:
+            (status, message) = (error.code == .invalid ? 422 : error.code == .notFound ? 404 : 503, error.description)
         default: throw error
         }
     }

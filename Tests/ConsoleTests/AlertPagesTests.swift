@@ -1,0 +1,75 @@
+import ApusAlerting
+import ApusConfig
+import ApusTelemetryStore
+import Foundation
+import TestSupport
+import Testing
+
+@testable import ApusConsole
+
+struct AlertPagesTests {
+    private static let rules = """
+        groups:
+        - name: test
+          interval: 100ms
+          rules:
+          - {alert: Always, expr: vector(1), labels: {team: "<xss>"}, annotations: {summary: "<xss> is {{ $value }}"}}
+          - {alert: Later, expr: vector(1), for: 1d}
+        """
+
+    private func withAlerts(_ settings: ConsoleSettings, _ body: (inout ConsoleBench) async throws -> Void) async throws {
+        let folder = try TemporaryDirectory()
+        try Self.rules.write(toFile: folder.file("rules.yml"), atomically: false, encoding: .utf8)
+        var alerts: AlertService?
+        try await ConsoleBench.run(settings) { sources in
+            sources.telemetry = try TelemetryStore(folder: folder.file("data"), logger: ConsoleBench.logger)
+            try sources.addAlerts(
+                rules: RuleSet(files: [folder.file("rules.yml")], builtIn: false), folder: folder.file("alerts"),
+                logger: ConsoleBench.logger)
+            alerts = sources.alerts
+        } _: { bench in
+            try await eventually { alerts?.alerts.count == 2 }
+            try await body(&bench)
+        }
+        withExtendedLifetime(folder) {}
+    }
+
+    @Test func `an alert is silenced from its page, and the timeline says by whom`() async throws {
+        try await withAlerts(ConsoleSettings()) { bench in
+            #expect(try await bench.text("/alerts").contains(/Always firing &#60;xss&#62; is 1.*Later pending/))
+            #expect(try await bench.text("/alerts/rules").contains("1 active 1d vector(1)"))
+            let alert = try #require(try await bench.targets(on: "/overview", "/alerts/one").first)
+            let form = try #require(try await bench.targets(on: alert, "/alerts/silences?").first)
+            for (fields, reason) in [
+                (["length": "soon"], "must be a duration"), (["length": "1h", "matchers": "team"], "expected a matcher"),
+                (["length": "1h", "matchers": ""], "needs a matcher"),
+            ] {
+                let refusal = try await bench.post(to: form, fields)
+                #expect(refusal.status == 422 && refusal.bodyText.contains(reason))
+            }
+            #expect(try await bench.post(to: form, ["length": "1h", "comment": "known <xss>"]).status == 303)
+            #expect(try await bench.text("/alerts").contains("Always firing silenced"))
+            for page in ["/overview", "/alerts", alert, form, "/changes"] {
+                #expect(try await !bench.get(page).bodyText.contains("<xss"))
+            }
+
+            try await bench.post(to: #require(try await bench.targets(on: "/changes", "/alerts/silences/end").first))
+            #expect(try await !bench.text("/alerts").contains("silenced"))
+            #expect(try await bench.text("/changes").contains(/end silence \S+ console at 127.0.0.1/))
+            #expect(try await bench.post(to: "/alerts/silences/end?id=none").status == 404)
+            #expect(try await bench.get("/alerts/one?id=none").status == 404)
+        }
+    }
+
+    @Test func `who may only read cannot silence`() async throws {
+        try await withAlerts(ConsoleSettings(hostNames: ["console.test"])) { bench in
+            let silence = ["length": "1h", "matchers": "alertname=Always"]
+            #expect(try await bench.post(to: "/alerts/silences", silence).status == 401)
+            try await bench.signIn("ada", [.read], in: "console")
+            #expect(try await bench.post(to: "/alerts/silences", silence).status == 403)
+            try await bench.signIn("bob", [.edit], in: "console")
+            try await bench.post(to: "/alerts/silences", silence)
+            #expect(try await bench.text("/alerts/silences").contains(/mutes 1 now .* bob End/))
+        }
+    }
+}
