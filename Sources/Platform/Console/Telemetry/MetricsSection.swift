@@ -17,7 +17,7 @@ struct MetricsSection: ConsoleSection {
     func addRoutes(to routes: PageRoutes) {
         routes.get(tab.path) { visit in
             let (period, query) = (try Period(visit, in: telemetry), visit.trimmed("query"))
-            let field = HTML.input("PromQL", name: "query", value: query, "spellcheck='false' autocapitalize='none'")
+            let field = HTML.input("PromQL", name: "query", value: query.replacing("\n", with: " "), "spellcheck='false' autocapitalize='none'")
             var page = ConsolePage(
                 title: tab.title, subtitle: "A query over \(period.text).",
                 controls:
