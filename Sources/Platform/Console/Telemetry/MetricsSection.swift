@@ -17,7 +17,7 @@ struct MetricsSection: ConsoleSection {
     func addRoutes(to routes: PageRoutes) {
         routes.get(tab.path) { visit in
             let (period, query) = (try Period(visit, in: telemetry), visit.trimmed("query"))
-            let field = HTML.input("PromQL", name: "query", value: query, "spellcheck='false' autocapitalize='none'")
+            let field = HTML.input("PromQL", name: "query", value: query.replacing("\n", with: " "), "spellcheck='false' autocapitalize='none'")
             var page = ConsolePage(
                 title: tab.title, subtitle: "A query over \(period.text).",
                 controls:
@@ -36,7 +36,7 @@ struct MetricsSection: ConsoleSection {
         .card(
             "Examples",
             .table(["Query"], Self.examples, whenEmpty: "") {
-                ["<code class='long'>\(HTML.link($0, to: tab.path.with(["query": $0])))</code>"]
+                [.query($0)]
             })
     }
 
@@ -51,5 +51,13 @@ struct MetricsSection: ConsoleSection {
             <section class='card'>\(Chart(period: period, lines: lines).html("The result over time"))</section>
             \(HTML.card("At the end of the period", table))
             """
+    }
+}
+
+extension HTML {
+    /// PromQL, as a link to its chart.
+    static func query(_ text: String) -> HTML {
+        let shown = text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        return "<code class='long'>\(HTML.link(shown, to: MetricsSection.path.with(["query": text])))</code>"
     }
 }
