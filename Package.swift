@@ -164,8 +164,9 @@ house.core("Primitives", using: [.nioConcurrency])
 house.core("Channels", on: ["Primitives"], using: [.deque, .heap])
 house.core("Resilience", on: ["Primitives", "Channels"])
 house.core("Placement", on: ["Primitives", "Resilience"])
-house.core("Traffic", on: ["Primitives", "Resilience", "Placement"])
-house.core("PromQL", on: ["Primitives", "Traffic"])
+house.core("Patterns")
+house.core("Traffic", on: ["Primitives", "Resilience", "Placement", "Patterns"])
+house.core("PromQL", on: ["Primitives", "Patterns"])
 house.core("KV", on: ["Primitives"], using: [.deque])
 house.core("Raft", on: ["Primitives"], using: [.deque])
 house.core("Agreement", on: ["Primitives"])
@@ -224,7 +225,7 @@ house.platform(
     "Gateway",
     on: [
         "Primitives", "Resilience", "Placement", "Traffic", "Observability", "HTTP", "Security", "Coordination", "RPC",
-        "Channels", "CEpoll",
+        "Channels", "CEpoll", "Patterns",
     ],
     using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .nioTLS])
 house.platform(
@@ -233,13 +234,13 @@ house.platform(
     "Participants", on: ["Primitives", "Channels", "Resilience", "Observability", "GRPC", "RPC", "Transactions"],
     using: [.asyncHTTPClient, .httpTypes, .hummingbird, .nioCore, .nioHTTP1, .protobuf])
 house.platform(
-    "Config", on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Coordination"],
+    "Config", on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Coordination", "Patterns"],
     using: [.crypto, .lifecycle, .logging, .yams])
 house.platform(
     "GatewayConfig",
     on: [
         "Resilience", "Placement", "Traffic", "Text", "HTTP", "Security", "Coordination", "Gateway", "Config",
-        "Observability",
+        "Observability", "Patterns",
     ],
     using: [.lifecycle, .logging, .metrics, .nioCore, .nioPosix])
 house.platform(
@@ -252,6 +253,10 @@ house.platform(
         .asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1,
         .nioPosix, .nioSSL, .protobuf,
     ])
+house.platform(
+    "Alerting",
+    on: ["Primitives", "Channels", "Resilience", "Patterns", "PromQL", "Storage", "Coordination", "Config"],
+    using: [.asyncHTTPClient, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL])
 house.platform(
     "Console", on: ["Primitives", "Resilience", "Coordination", "RPC", "Hosting", "Config"],
     using: [.httpTypes, .hummingbird, .lifecycle, .logging, .nioCore])
@@ -287,7 +292,7 @@ house.app(
     on: [
         "Primitives", "Channels", "GRPC", "EtcdAPI", "Text", "Observability", "ControlPlane", "Etcd", "Resilience",
         "KV", "Coordination", "Messaging", "Hosting", "Config", "Dialects", "Console", "RabbitMQ", "ConfigBus", "HTTP",
-        "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement",
+        "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement", "Patterns", "Alerting",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,
@@ -433,7 +438,11 @@ house.tests(
     "HTTP", on: ["Primitives", "HTTP"], support: ["TestSupport"], using: [.nioCore])
 house.tests(
     "Security", on: ["Primitives", "Resilience", "Security"], support: ["TestSupport"], using: [.crypto])
-house.tests("Traffic", on: ["Primitives", "Traffic"])
+house.tests("Traffic", on: ["Primitives", "Patterns", "Traffic"])
+house.tests(
+    "Alerting", on: ["Primitives", "Resilience", "PromQL", "Config", "Alerting"], support: ["TestSupport"],
+    using: [.logging], except: ["Files"])
+house.tests("PromQL", on: ["Primitives", "Patterns", "PromQL"], support: ["TestSupport"])
 house.tests(
     "GatewayConfig",
     on: [

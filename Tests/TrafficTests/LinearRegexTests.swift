@@ -1,7 +1,7 @@
 import ApusPrimitives
 import Testing
 
-@testable import ApusTraffic
+@testable import ApusPatterns
 
 @Suite struct LinearRegexTests {
     private func matches(_ pattern: String, _ text: String) throws -> Bool {

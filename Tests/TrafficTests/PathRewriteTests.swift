@@ -1,3 +1,4 @@
+import ApusPatterns
 import ApusTraffic
 import Testing
 

@@ -14,6 +14,7 @@ struct ApusCommand: AsyncParsableCommand {
         subcommands: [
             ServerCommand.self, DialectsCommand.self, GatewayCommand.self, CtlCommand.self, BrokerCommand.self,
             BenchCommand.self, LearnCommand.self,
+            RulesCommand.self,
         ])
 
     static func main() async {

@@ -16,13 +16,37 @@ public struct QueryEngine: Sendable {
 
     /// The value of `query` at `time`.
     public func instant(_ query: Query, at time: Int64, in source: any SeriesSource) throws(QueryError) -> QueryValue {
-        throw QueryError(.invalid, "the evaluator follows")
+        let steps = try steps(from: time, to: time, interval: 1)
+        let evaluator = QueryEvaluator(self, source: source, steps: steps)
+        switch query.type {
+        case .string: return .string(query.root.text)
+        case .scalar: return .scalar(try evaluator.scalar(query.root, steps)[0])
+        case .matrix: return .matrix(try evaluator.ranges(query.root, steps).series.filter { !$0.samples.isEmpty })
+        case .vector:
+            let rows = try evaluator.rows(query.root, steps)
+            return .vector(
+                rows.compactMap { row in row.values[0].map { InstantSample(labels: row.labels, value: $0) } })
+        }
     }
 
     /// The values of a scalar or an instant vector at `from`, a step later, and so on up to `to`; sorted by labels.
     public func range(
         _ query: Query, from: Int64, to: Int64, stepMilliseconds: Int64, in source: any SeriesSource
     ) throws(QueryError) -> [Series] {
-        throw QueryError(.invalid, "the evaluator follows")
+        let steps = try steps(from: from, to: to, interval: stepMilliseconds)
+        let evaluator = QueryEvaluator(self, source: source, steps: steps)
+        return evaluator.series(try evaluator.rows(query.root, steps), steps)
+    }
+
+    private func steps(from: Int64, to: Int64, interval: Int64) throws(QueryError) -> QueryEvaluator.Steps {
+        guard QueryLimits.times.contains(from), QueryLimits.times.contains(to) else {
+            throw QueryError(.invalid, "the time is out of range; it counts Unix milliseconds")
+        }
+        guard from <= to else { throw QueryError(.invalid, "the end is before the start") }
+        guard interval > 0 else { throw QueryError(.invalid, "the step must be above zero") }
+        guard (to - from) / interval < limits.maxSteps else {
+            throw QueryError(.limit, "the query has more than \(limits.maxSteps) steps; use a longer step")
+        }
+        return .init(first: from, interval: interval, count: Int((to - from) / interval) + 1)
     }
 }

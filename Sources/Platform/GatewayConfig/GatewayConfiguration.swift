@@ -1,3 +1,4 @@
+package import ApusConfig
 package import ApusGateway
 import ApusTraffic
 

@@ -1,4 +1,4 @@
-import ApusTraffic
+import ApusPatterns
 
 /// A condition on one label. A label that is missing counts as empty.
 public struct LabelMatcher: Hashable, Sendable, CustomStringConvertible {

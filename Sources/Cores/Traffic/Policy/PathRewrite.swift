@@ -1,3 +1,5 @@
+package import ApusPatterns
+
 /// A change of the path. It works on the path as it was sent, so escapes stay as they are.
 package enum PathRewrite: Hashable, Sendable {
     case whole(String)

@@ -1,3 +1,4 @@
+import ApusPatterns
 package import ApusTraffic
 
 extension CORSPolicy {

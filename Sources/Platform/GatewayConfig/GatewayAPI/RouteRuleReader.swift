@@ -1,4 +1,6 @@
+import ApusConfig
 import ApusGateway
+import ApusPatterns
 import ApusPlacement
 import ApusTraffic
 

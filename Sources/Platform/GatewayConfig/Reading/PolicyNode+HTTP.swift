@@ -1,5 +1,7 @@
+import ApusConfig
 import ApusGateway
 import ApusHTTP
+import ApusPatterns
 import ApusTraffic
 import Foundation
 

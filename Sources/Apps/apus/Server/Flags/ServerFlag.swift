@@ -1,3 +1,5 @@
+import ApusPatterns
+
 /// One flag of `apus server`: etcd's name for it, its default, and what it does here.
 struct ServerFlag: Sendable {
     /// The type of its values.
@@ -71,8 +73,6 @@ struct ServerFlag: Sendable {
     /// The flag most similar to `name`; nil if none is similar.
     static func nearest(to name: String) -> String? {
         let names = [configFile, "help", "version"] + byName.filter { $0.value.kind != .anything }.keys.sorted()
-        let ranked = names.map { (name: $0, distance: EditDistance.between(name, $0)) }
-        guard let best = ranked.min(by: { $0.distance < $1.distance }) else { return nil }
-        return best.distance <= max(2, name.count / 3) ? best.name : names.first { $0.hasPrefix("\(name)-") }
+        return EditDistance.nearest(to: name, among: names) ?? names.first { $0.hasPrefix("\(name)-") }
     }
 }

@@ -4,10 +4,10 @@ package struct PolicyError: Error, Hashable, CustomStringConvertible {
     package let problems: [String]
 
     package var description: String { problems.joined(separator: "\n") }
-}
 
-extension PolicyError {
-    init(_ message: String, file: String, line: Int? = nil) {
+    package init(problems: [String]) { self.problems = problems }
+
+    package init(_ message: String, file: String, line: Int? = nil) {
         problems = ["\(file)\(line.map { ":\($0)" } ?? ""): \(message)"]
     }
 }

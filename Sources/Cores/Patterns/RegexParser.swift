@@ -8,6 +8,7 @@ struct RegexParser {
     private static let tooLarge = Invalid(description: "it needs more than \(LinearRegex.maxInstructions) instructions")
 
     private(set) var groups = 0
+    private(set) var names: [String: Int] = [:]
     private var rest: ArraySlice<Unicode.Scalar>
     private var ignoresCase = false
 
@@ -76,7 +77,7 @@ struct RegexParser {
         guard quantifier() == nil else { throw Invalid(description: "nothing to repeat; write .* for any text") }
         if skip("(") { return try group(depth: depth + 1) }
         if skip("[") { return [.consume(try bracket())] }
-        // Paths and header values have no line breaks, so the flags s and m change nothing.
+        // A dot matches a line break too, and the flags s and m change nothing.
         if skip(".") { return [.consume(ScalarSet().inverted)] }
         if skip("^") || skip("\\A") { return [.start] }
         if skip("$") || skip("\\z") { return [.end] }
@@ -93,7 +94,8 @@ struct RegexParser {
         let outer = ignoresCase
         var slot: Int?
         if skip("?P<") || skip("?<") {
-            _ = take { ScalarSet.word.contains($0.value) }
+            let name = take { ScalarSet.word.contains($0.value) }
+            names[name] = groups + 1
             try expect(">")
         }
         if skip("?") {

@@ -1,4 +1,3 @@
-import ApusConfig
 import ApusCoordination
 import Foundation
 
@@ -6,8 +5,8 @@ import Foundation
 package struct PolicyText: Hashable, Sendable {
     private static let maxFiles = 1_000
 
-    let name: String
-    let text: String
+    package let name: String
+    package let text: String
 
     /// - Parameter name: appears in errors; relative paths in the text start at its folder.
     package init(name: String, text: String) {

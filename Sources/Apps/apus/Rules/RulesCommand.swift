@@ -1,0 +1,84 @@
+import ApusAlerting
+import ArgumentParser
+import Foundation
+
+struct RulesCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "rules", abstract: "Check, test and print alert rules.",
+        discussion: """
+            Rule files and their tests have the format of Prometheus, the routing that of Alertmanager.
+
+              apus rules check rules.yml --routing alertmanager.yml
+              apus rules test rules.test.yml
+              apus rules show > apus.rules.yml
+            """,
+        subcommands: [Check.self, Test.self, Show.self])
+
+    struct Check: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Read files, and report each mistake with its line.")
+        @Argument(help: "Files of rules or service levels, or folders of them.") var files: [String] = []
+        @Option(help: ArgumentHelp("A file with route and receivers.", valueName: "file")) var routing: String?
+
+        func validate() throws {
+            guard !files.isEmpty || routing != nil else { throw ValidationError("Name a file of rules, or --routing.") }
+        }
+
+        func run() throws {
+            var problems = files.flatMap { file in
+                RulesCommand.problems {
+                    print("\(file): \(try RuleSet(files: [file], builtIn: false).ruleCount) rule(s)")
+                }
+            }
+            if let routing {
+                problems += RulesCommand.problems {
+                    _ = try AlertRouting(file: routing)
+                    print("\(routing): valid routing")
+                }
+            }
+            try RulesCommand.finish(problems)
+        }
+    }
+
+    struct Test: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Run tests in the format of `promtool test rules`.")
+        @Argument(help: "Files of tests.") var files: [String]
+
+        func run() throws {
+            var problems: [String] = []
+            for file in files {
+                do {
+                    let tests = try RuleTestFile(file: file)
+                    let failures = tests.run()
+                    print("\(file): " + (failures.isEmpty ? "\(tests.count) passed" : "\(failures.count) failed"))
+                    problems += failures
+                } catch {
+                    problems.append("\(error)")
+                }
+            }
+            try RulesCommand.finish(problems)
+        }
+    }
+
+    struct Show: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Print rules as one file for Prometheus, with service levels written out.")
+        @Argument(help: "Files of rules or service levels; without any, the built-in rules.") var files: [String] = []
+
+        func run() throws {
+            try RulesCommand.finish(
+                RulesCommand.problems { print(try RuleSet(files: files, builtIn: files.isEmpty).yaml, terminator: "") })
+        }
+    }
+
+    private static func problems(of body: () throws -> Void) -> [String] {
+        do { try body() } catch { return ["\(error)"] }
+        return []
+    }
+
+    /// Without a prefix, so that editors can jump to `file:line`.
+    private static func finish(_ problems: [String]) throws {
+        guard !problems.isEmpty else { return }
+        FileHandle.standardError.write(Data((problems.joined(separator: "\n") + "\n").utf8))
+        throw ExitCode.failure
+    }
+}

@@ -1,0 +1,211 @@
+/// Evaluates each part of a query for all steps at once, so that labels are worked on once for a series, not once a step.
+final class QueryEvaluator {
+    /// The times at which a part is evaluated.
+    struct Steps {
+        let first: Int64
+        let interval: Int64
+        let count: Int
+
+        var indices: Range<Int> { 0..<count }
+        var last: Int64 { self[count - 1] }
+
+        subscript(index: Int) -> Int64 { first + Int64(index) * interval }
+    }
+
+    /// A series of an instant vector: nil at the steps at which it is absent.
+    struct Row {
+        var labels: Labels
+        var values: [Double?]
+    }
+
+    /// A range vector: at each step, the samples of `length` up to `ends[step]`.
+    struct Ranges {
+        let series: [Series]
+        let length: Int64
+        let ends: [Int64]
+    }
+
+    private let engine: QueryEngine
+    private let source: any SeriesSource
+    /// Of the whole query: `start()` and `end()`.
+    private let outermost: Steps
+    private var held = 0
+    private var visits = 0
+
+    init(_ engine: QueryEngine, source: any SeriesSource, steps: Steps) {
+        (self.engine, self.source, outermost) = (engine, source, steps)
+    }
+
+    func scalar(_ node: QueryNode, _ steps: Steps) throws(QueryError) -> [Double] {
+        try visit(steps.count)
+        switch node.kind {
+        case .number(let value): return Array(repeating: value, count: steps.count)
+        case .negation(let operand): return try scalar(operand, steps).map { -$0 }
+        case .binary(let sign, let left, let right, _):
+            return zip(try scalar(left, steps), try scalar(right, steps)).map(sign.apply)
+        case .call(let function, let arguments): return try scalar(function, arguments, steps)
+        default: throw mistyped(node)
+        }
+    }
+
+    /// No two rows have the same labels, and none is absent at all steps. A scalar is a row without labels.
+    func rows(_ node: QueryNode, _ steps: Steps) throws(QueryError) -> [Row] {
+        if node.type == .scalar { return [try row(Labels(), try scalar(node, steps))] }
+        let before = held
+        let result: [Row]
+        switch node.kind {
+        case .selector(let matchers, let shift): result = try select(matchers, shift, steps) { $0.value }
+        case .negation(let operand): result = try map(try rows(operand, steps)) { value, _ in -value }
+        case .binary(let sign, let left, let right, let matching):
+            result = try binary(sign, left, right, matching, steps)
+        case .aggregation(let aggregator, let grouping, let parameter, let operand):
+            result = try aggregate(try rows(operand, steps), aggregator, grouping, parameter, steps)
+        case .call(let function, let arguments): result = try rows(function, arguments, steps)
+        default: throw mistyped(node)
+        }
+        held = before + result.count * steps.count
+        return try merged(result)
+    }
+
+    func ranges(_ node: QueryNode, _ steps: Steps) throws(QueryError) -> Ranges {
+        switch node.kind {
+        case .range(let matchers, let length, let shift):
+            let ends = times(shift, steps)
+            var series = try read(matchers, from: ends[0] - length, to: ends[steps.count - 1])
+            for index in series.indices where series[index].samples.contains(where: \.isStale) {
+                series[index].samples.removeAll(where: \.isStale)
+            }
+            return Ranges(series: series, length: length, ends: ends)
+        case .subquery(let inner, let length, let step, let shift):
+            let (ends, interval) = (times(shift, steps), step ?? max(1, engine.subqueryStepMilliseconds))
+            // The steps of a subquery are multiples of its interval, whenever it is asked.
+            var first = (ends[0] - length) / interval * interval
+            if first < ends[0] - length { first += interval }
+            guard first <= ends[steps.count - 1] else { return Ranges(series: [], length: length, ends: ends) }
+            let own = Steps(
+                first: first, interval: interval, count: Int((ends[steps.count - 1] - first) / interval) + 1)
+            try hold(own.count)
+            return Ranges(series: series(try rows(inner, own), own), length: length, ends: ends)
+        default: throw mistyped(node)
+        }
+    }
+
+    /// Sorted by labels.
+    func series(_ rows: [Row], _ steps: Steps) -> [Series] {
+        rows.sorted { $0.labels < $1.labels }.map { row in
+            Series(
+                labels: row.labels,
+                samples: steps.indices.compactMap { step in
+                    row.values[step].map { Sample(time: steps[step], value: $0) }
+                })
+        }
+    }
+
+    /// The newest sample within the lookback, unless it is a stale marker.
+    func select(
+        _ matchers: [LabelMatcher], _ shift: QueryNode.Shift, _ steps: Steps, value: (Sample) -> Double
+    ) throws(QueryError) -> [Row] {
+        let (times, lookback) = (times(shift, steps), engine.lookbackMilliseconds)
+        var result: [Row] = []
+        for series in try read(matchers, from: times[0] - lookback, to: times[steps.count - 1]) {
+            let values: [Double?] = times.map { time in
+                series.samples.between(time - lookback, time).last.flatMap { $0.isStale ? nil : value($0) }
+            }
+            result.append(try row(series.labels, values))
+        }
+        return result
+    }
+
+    /// New values, which are no longer those of the metric: its name is dropped.
+    func map(
+        _ rows: [Row], keepingName: Bool = false, _ transform: (_ value: Double, _ step: Int) -> Double?
+    ) throws(QueryError) -> [Row] {
+        try visit(rows.count * (rows.first?.values.count ?? 0))
+        return rows.map { row in
+            Row(
+                labels: keepingName ? row.labels : row.labels.withoutName,
+                values: row.values.enumerated().map { step, value in value.flatMap { transform($0, step) } })
+        }
+    }
+
+    /// The rows with the same key, in the order in which the keys first occur.
+    func grouped(_ rows: [Row], by key: (Labels) -> Labels) -> [(key: Labels, rows: [Row])] {
+        var (groups, indexes) = ([(key: Labels, rows: [Row])](), [Labels: Int]())
+        for row in rows {
+            let key = key(row.labels)
+            if let index = indexes[key] {
+                groups[index].rows.append(row)
+            } else {
+                indexes[key] = groups.count
+                groups.append((key, [row]))
+            }
+        }
+        return groups
+    }
+
+    /// Counts a new row against the limits.
+    func row(_ labels: Labels, _ values: [Double?]) throws(QueryError) -> Row {
+        try hold(values.count)
+        return Row(labels: labels, values: values)
+    }
+
+    func visit(_ count: Int) throws(QueryError) {
+        visits += count
+        guard visits > engine.limits.maxVisits else { return }
+        throw QueryError(
+            .limit,
+            "the query looks at more than \(engine.limits.maxVisits) samples; use shorter ranges or longer steps")
+    }
+
+    func mistyped(_ node: QueryNode) -> QueryError {
+        QueryError(.invalid, "expected a scalar or an instant vector, found a \(node.type.rawValue)")
+    }
+
+    private func hold(_ count: Int) throws(QueryError) {
+        held += count
+        guard held <= engine.limits.maxSamples else {
+            throw QueryError(
+                .limit,
+                "the query holds more than \(engine.limits.maxSamples) samples; select fewer series or a shorter time")
+        }
+        try visit(count)
+    }
+
+    /// Rows that came to have the same labels are one series, as long as they take turns.
+    private func merged(_ rows: [Row]) throws(QueryError) -> [Row] {
+        var result: [Row] = []
+        for group in grouped(rows.filter { $0.values.contains { $0 != nil } }, by: { $0 }) {
+            var first = group.rows[0]
+            for other in group.rows.dropFirst() {
+                for (step, value) in other.values.enumerated() where value != nil {
+                    guard first.values[step] == nil else {
+                        throw QueryError(.execution, "the result has more than one series with the labels \(group.key)")
+                    }
+                    first.values[step] = value
+                }
+            }
+            result.append(first)
+        }
+        return result
+    }
+
+    private func read(_ matchers: [LabelMatcher], from: Int64, to: Int64) throws(QueryError) -> [Series] {
+        let series: [Series]
+        do { series = try source.series(matching: matchers, from: from, to: to) } catch {
+            throw error as? QueryError ?? QueryError(.source, "\(error)")
+        }
+        try hold(series.reduce(0) { $0 + $1.samples.count })
+        return series.sorted { $0.labels < $1.labels }
+    }
+
+    private func times(_ shift: QueryNode.Shift, _ steps: Steps) -> [Int64] {
+        let fixed: Int64? =
+            switch shift.anchor {
+            case .start: outermost.first
+            case .end: outermost.last
+            case .time(let time): time
+            case nil: nil
+            }
+        return steps.indices.map { (fixed ?? steps[$0]) - (shift.offset ?? 0) }
+    }
+}

@@ -1,0 +1,54 @@
+/// A part of a query.
+struct QueryNode: Sendable {
+    indirect enum Kind {
+        case number(Double)
+        case string(String)
+        case selector([LabelMatcher], Shift)
+        case range([LabelMatcher], milliseconds: Int64, Shift)
+        case subquery(QueryNode, milliseconds: Int64, step: Int64?, Shift)
+        case negation(QueryNode)
+        case binary(BinaryOperator, QueryNode, QueryNode, VectorMatching)
+        case aggregation(Aggregator, Grouping, parameter: QueryNode?, QueryNode)
+        case call(QueryFunction, [QueryNode])
+    }
+
+    /// `offset` and `@`.
+    struct Shift {
+        enum Anchor {
+            case start, end
+            case time(Int64)
+        }
+
+        var offset: Int64?
+        var anchor: Anchor?
+    }
+
+    var kind: Kind
+    let type: Query.ValueType
+    /// Of the deepest part below.
+    let depth: Int
+
+    /// The value of a string literal.
+    var text: String { if case .string(let text) = kind { text } else { "" } }
+}
+
+/// `by` and `on` keep the labels that they name; `without` and `ignoring` drop them, and the metric's name.
+struct Grouping {
+    var keeps: Bool
+    var names: [String] = []
+
+    func key(of labels: Labels) -> Labels {
+        labels.filter { keeps ? names.contains($0) : !names.contains($0) && $0 != Labels.metricName }
+    }
+}
+
+/// The modifiers of a binary operator.
+struct VectorMatching {
+    enum Side { case left, right }
+
+    var returnsBool = false
+    var grouping = Grouping(keeps: false)
+    /// Of `group_left` and `group_right`.
+    var manySide: Side?
+    var included: [String] = []
+}

@@ -1,0 +1,63 @@
+import ApusStorage
+import Foundation
+import Logging
+
+/// The files in which silences and alerts survive a restart: JSON with a version, each replaced as a whole.
+final class AlertFolder: Sendable {
+    private struct Version: Decodable {
+        let version: Int
+    }
+
+    private struct File<Content: Codable>: Codable {
+        let version: Int
+        let content: Content
+    }
+
+    private static let version = 1
+
+    private let folder: DiskFolder
+    private let lock: DiskFile
+    private let queue = DispatchQueue(label: "apus.alerts.files")
+
+    init(path: String) throws(AlertingError) {
+        folder = DiskFolder(path: path)
+        do { lock = try folder.open() } catch DiskFolder.Failure.inUse(let owner) {
+            throw AlertingError(.storage, "\(path) is in use by process \(owner)")
+        } catch {
+            throw AlertingError(.storage, "\(path) cannot be opened: \(error)")
+        }
+    }
+
+    /// Nil if there is no such file. A damaged one is set aside: alerts are needed most when something is broken.
+    func read<Content: Codable>(_ name: String, logger: Logger) throws(AlertingError) -> Content? {
+        guard folder.has(name) else { return nil }
+        guard let data = FileManager.default.contents(atPath: folder.file(name)) else {
+            throw AlertingError(.storage, "\(folder.file(name)) cannot be read")
+        }
+        if let found = try? JSONDecoder().decode(Version.self, from: data).version, found > Self.version {
+            throw AlertingError(
+                .storage, "\(folder.file(name)) has format \(found); this version reads \(Self.version)")
+        }
+        if let file = try? JSONDecoder().decode(File<Content>.self, from: data) { return file.content }
+        logger.error("a damaged file is set aside", metadata: ["file": "\(folder.file(name)).damaged"])
+        try? folder.move(name, to: "\(name).damaged")
+        return nil
+    }
+
+    /// Runs `body` on a thread that may wait for the disk, after all that came before.
+    func inTurn<Value: Sendable>(_ body: @escaping @Sendable () throws -> Value) async throws(AlertingError) -> Value {
+        let result = await withCheckedContinuation { continuation in
+            queue.async { continuation.resume(returning: Result(catching: body)) }
+        }
+        do { return try result.get() } catch { throw error as? AlertingError ?? AlertingError(.storage, "\(error)") }
+    }
+
+    /// On disk when it returns. Only inside `inTurn`.
+    func write(_ content: some Codable, to name: String) throws {
+        let file = try DiskFile(folder.file("\(name).new"), .replace)
+        try file.write(Array(JSONEncoder().encode(File(version: Self.version, content: content))), at: 0)
+        try file.sync()
+        try folder.move("\(name).new", to: name)
+        try folder.sync()
+    }
+}

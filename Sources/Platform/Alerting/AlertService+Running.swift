@@ -1,0 +1,146 @@
+import ApusPrimitives
+import ApusPromQL
+import ApusResilience
+import Dispatch
+import Logging
+import Metrics
+public import ServiceLifecycle
+
+extension AlertService: Service {
+    private static let tick = Duration.milliseconds(100)
+    private static let changesTimeout = Duration.seconds(2)
+    /// While nothing happens, the file is still written this often: it tells how long a stop was.
+    private static let refresh = Duration.seconds(300)
+    /// Queries read files and take CPU, so they run beside the tasks, and one at a time.
+    private static let evaluator = DispatchQueue(label: "apus.alerts.rules")
+
+    /// Runs until it is cancelled or shut down. No failure of a rule, a receiver or the disk ends it.
+    public func run() async {
+        await cancelWhenGracefulShutdown { [self] in
+            await withDiscardingTaskGroup { tasks in
+                for index in state.withLock({ $0.groups.indices }) {
+                    tasks.addTask { await self.evaluateRepeatedly(index) }
+                }
+                tasks.addTask { await self.saveRepeatedly() }
+                while (try? await Task.sleep(for: Self.tick)) != nil {
+                    for notice in state.withLock({ $0.flush(at: Self.now) }) {
+                        tasks.addTask { await self.deliver(notice) }
+                    }
+                }
+            }
+        }
+        await save()
+    }
+
+    private func evaluateRepeatedly(_ index: Int) async {
+        let machine = state.withLock { $0.groups[index] }
+        let interval = Duration.milliseconds(max(1, machine.group.interval ?? settings.intervalMilliseconds))
+        // Alerts from before a restart would be resolved for lack of data: it has one interval to arrive.
+        var next = ContinuousClock.now + (machine.alerts.isEmpty ? .zero : interval)
+        while (try? await Task.sleep(until: next)) != nil {
+            await evaluate(index)
+            next = max(next + interval, .now)
+        }
+    }
+
+    private func evaluate(_ index: Int) async {
+        let before = state.withLock { $0.groups[index] }
+        var (machine, series, resolved, now) = await withCheckedContinuation { continuation in
+            Self.evaluator.async { [self] in
+                var (machine, scope) = (
+                    before, TemplateScope(source: source, time: Self.now, externalURL: settings.externalURL)
+                )
+                scope.engine.subqueryStepMilliseconds = settings.intervalMilliseconds
+                let outcome = machine.evaluate(in: scope)
+                continuation.resume(returning: (machine, outcome.series, outcome.resolved, scope.time))
+            }
+        }
+        for rule in machine.rules.indices {
+            report(machine.rules[rule], before: before.rules[rule].error)
+            machine.rules[rule].alerts = await explained(machine.rules[rule].alerts, firedAt: now)
+        }
+        for alert in resolved { logger.notice("alert resolved", metadata: ["alert": "\(alert.labels)"]) }
+        state.withLock { [machine, resolved, now] in $0.evaluated(machine, index: index, resolved: resolved, at: now) }
+        do { if !series.isEmpty { try await record(series) } } catch {
+            logger.warning(
+                "the series of rules were not stored",
+                metadata: ["group": "\(machine.group.name)", "error": "\(error)"])
+        }
+    }
+
+    private func report(_ machine: RuleMachine, before: String?) {
+        guard let error = machine.error else { return }
+        Counter(label: "apus_rule_failures_total").increment()
+        guard before == nil else { return }
+        logger.error(
+            "a rule fails",
+            metadata: ["rule": "\(machine.rule.name)", "at": "\(machine.rule.origin)", "error": "\(error)"])
+    }
+
+    /// Gives the alerts that have just fired the changes before them.
+    private func explained(_ alerts: [Alert], firedAt now: Int64) async -> [Alert] {
+        let window = settings.changeWindowMilliseconds
+        guard let earliest = alerts.filter({ $0.firedAt == now }).map(\.activeAt).min() else { return alerts }
+        var all: [RecentChange] = []
+        do {
+            all = try await Deadline(after: Self.changesTimeout, from: TimeSource.continuous.now()).run {
+                try await changes(earliest - window, now)
+            }.sorted { $0.time > $1.time }
+        } catch {
+            logger.warning("recent changes are not known", metadata: ["error": "\(error)"])
+        }
+        return alerts.map { alert in
+            guard alert.firedAt == now else { return alert }
+            var alert = alert
+            alert.changes = Array(
+                all.filter { (alert.activeAt - window...now).contains($0.time) }.prefix(AlertSettings.maxChanges))
+            logger.warning("alert fires", metadata: ["alert": "\(alert.labels)", "value": "\(alert.value)"])
+            return alert
+        }
+    }
+
+    private func deliver(_ notice: Notice) async {
+        let name = notice.integration.name
+        var failure: String?
+        do {
+            try await notice.integration.deliver(
+                NoticeMessage(notice, externalURL: settings.externalURL), retry: settings.retry)
+        } catch {
+            guard !Task.isCancelled else { return }
+            failure = "\(error)"
+            logger.error("a notice was not delivered", metadata: ["receiver": "\(name)", "error": "\(error)"])
+        }
+        Counter(
+            label: "apus_alert_notices_total",
+            dimensions: [("receiver", name), ("outcome", failure == nil ? "delivered" : "failed")]
+        ).increment()
+        let status = DeliveryStatus(receiver: name, time: Self.now, error: failure)
+        state.withLock {
+            $0.notices.finished(notice, delivered: status.error == nil, at: status.time)
+            ($0.deliveries[name], $0.isUnsaved) = (status, true)
+        }
+    }
+
+    private func saveRepeatedly() async {
+        var last = ContinuousClock.now
+        while (try? await Task.sleep(for: .seconds(1))) != nil {
+            guard state.withLock({ $0.isUnsaved }) || last + Self.refresh < .now else { continue }
+            last = .now
+            await save()
+        }
+    }
+
+    private func save() async {
+        do {
+            try await folder.inTurn { [self] in
+                let saved = state.withLock {
+                    $0.isUnsaved = false
+                    return $0.saved(at: Self.now)
+                }
+                try folder.write(saved, to: Self.stateFile)
+            }
+        } catch {
+            logger.error("the alerts were not saved", metadata: ["error": "\(error)"])
+        }
+    }
+}

@@ -1,0 +1,116 @@
+import ApusConfig
+import ApusCoordination
+import ApusResilience
+import Foundation
+import NIOSSL
+
+/// One webhook, mailbox or command of a receiver.
+struct Integration: Sendable {
+    enum Target {
+        case webhook(WebhookReceiver)
+        case mail(MailReceiver)
+        case command(CommandReceiver)
+    }
+
+    /// Why an attempt failed. It names no URL and no password, so that it can be logged and shown.
+    struct Failure: Error, CustomStringConvertible {
+        let description: String
+        /// Whether the same notice would fail again.
+        var isFinal = false
+    }
+
+    static let fields = ["webhook_configs", "email_configs", "command_configs"]
+    /// The fields that every kind has.
+    static let commonFields = ["send_resolved", "timeout"]
+
+    /// Such as `team/webhook[0]`.
+    let name: String
+    let sendsResolved: Bool
+    /// Of one attempt.
+    let timeout: Duration
+    let target: Target
+
+    static func all(of receiver: PolicyFields, global: PolicyFields?) throws -> [Integration] {
+        try ["webhook", "email", "command"].flatMap { kind in
+            try receiver.list("\(kind)_configs").enumerated().map { index, node in
+                let target: Target =
+                    switch kind {
+                    case "webhook": .webhook(try WebhookReceiver(node))
+                    case "email": .mail(try MailReceiver(node, global: global))
+                    default: .command(try CommandReceiver(node))
+                    }
+                let fields = try PolicyFields(node)
+                return Integration(
+                    name: "\(try receiver.require("name").string())/\(kind)[\(index)]",
+                    sendsResolved: try fields["send_resolved"]?.bool() ?? (kind != "email"),
+                    timeout: .milliseconds(try fields["timeout"]?.milliseconds(minimum: 1) ?? 10_000), target: target)
+            }
+        }
+    }
+
+    /// - Throws: the `Failure` of the last attempt.
+    func deliver(_ message: NoticeMessage, retry: RetryPolicy) async throws {
+        var last: Failure?
+        do {
+            try await retry.run(classify: { ($0 as? Failure)?.isFinal == true ? .stop : .retry }) { _ in
+                do { try await attempt(message) } catch {
+                    let isLate = (error as? ResilienceError)?.code == .deadlineExceeded
+                    last =
+                        error as? Failure ?? Failure(description: isLate ? "no answer within \(timeout)" : "\(error)")
+                    throw last ?? error
+                }
+            }
+        } catch {
+            throw last ?? error
+        }
+    }
+
+    private func attempt(_ message: NoticeMessage) async throws {
+        try await Deadline(after: timeout, from: TimeSource.continuous.now()).run {
+            switch target {
+            case .webhook(let webhook): try await webhook.send(message)
+            case .mail(let mail): try await mail.send(message)
+            case .command(let command): try await command.send(message)
+            }
+        }
+    }
+}
+
+extension PolicyFields {
+    /// The value of `name`, or the text of the file in `name_file`.
+    func secret(_ name: String) throws -> String? {
+        try allowOne(of: name, "\(name)_file")
+        guard let file = self["\(name)_file"] else { return try self[name]?.string() }
+        let path = try file.path()
+        do { return String(try LocalFile.text(at: path, format: .yaml).unicodeScalars[...].trimmed) } catch {
+            throw file.error("\(path) \(error)")
+        }
+    }
+}
+
+extension TLSConfiguration {
+    /// From a `tls_config`.
+    static func client(_ node: PolicyNode?) throws -> TLSConfiguration {
+        var configuration = makeClientConfiguration()
+        guard let node else { return configuration }
+        let fields = try PolicyFields(node, allowing: ["ca_file", "cert_file", "key_file", "insecure_skip_verify"])
+        func load<Value>(_ name: String, _ read: (String) throws -> Value) throws -> Value {
+            let path = try fields.require(name).path()
+            do { return try read(path) } catch {
+                throw try fields.require(name).error("\(path) is no readable PEM file")
+            }
+        }
+        if fields["ca_file"] != nil {
+            configuration.trustRoots = .certificates(try load("ca_file", NIOSSLCertificate.fromPEMFile))
+        }
+        if fields["cert_file"] != nil || fields["key_file"] != nil {
+            configuration.certificateChain = try load("cert_file", NIOSSLCertificate.fromPEMFile).map {
+                .certificate($0)
+            }
+            configuration.privateKey = .privateKey(
+                try load("key_file") { try NIOSSLPrivateKey(file: $0, format: .pem) })
+        }
+        if try fields["insecure_skip_verify"]?.bool() == true { configuration.certificateVerification = .none }
+        return configuration
+    }
+}

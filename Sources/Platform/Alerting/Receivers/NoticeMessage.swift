@@ -1,0 +1,119 @@
+import ApusPromQL
+import Foundation
+
+/// A notice as receivers get it: version 4 of Alertmanager's webhook message.
+struct NoticeMessage: Encodable, Sendable {
+    struct Entry: Encodable {
+        let status: String
+        let labels: Labels
+        let annotations: [String: String]
+        let startsAt: String
+        let endsAt: String
+        let generatorURL: String
+        let fingerprint: String
+    }
+
+    /// Listed in a mail's default text.
+    private static let maxListedAlerts = 100
+
+    let version = "4"
+    let groupKey: String
+    let status: String
+    let receiver: String
+    let groupLabels: Labels
+    let commonLabels: Labels
+    let commonAnnotations: [String: String]
+    let externalURL: String
+    private(set) var alerts: [Entry]
+    private(set) var truncatedAlerts = 0
+
+    init(_ notice: Notice, externalURL: String) {
+        (groupKey, receiver, groupLabels) = (notice.groupKey, notice.receiver, notice.groupLabels)
+        (status, self.externalURL) = (notice.isFiring ? "firing" : "resolved", externalURL)
+        let entries = notice.alerts.map { alert in
+            var annotations = alert.annotations
+            if !alert.changes.isEmpty {
+                annotations["recent_changes"] = alert.changes.map { $0.line(externalURL: externalURL) }.joined(
+                    separator: "\n")
+            }
+            return Entry(
+                status: alert.state.rawValue, labels: alert.labels, annotations: annotations,
+                startsAt: GoFormat.timestamp(alert.firedAt ?? alert.activeAt),
+                endsAt: alert.resolvedAt.map(GoFormat.timestamp) ?? "0001-01-01T00:00:00Z",
+                generatorURL: externalURL.isEmpty ? "" : "\(externalURL)/alerts", fingerprint: alert.id)
+        }
+        alerts = entries
+        commonLabels =
+            entries.first?.labels.filter { name in entries.allSatisfy { $0.labels[name] == entries[0].labels[name] } }
+            ?? Labels()
+        commonAnnotations =
+            entries.first?.annotations.filter { name, text in entries.allSatisfy { $0.annotations[name] == text } }
+            ?? [:]
+    }
+
+    /// - Parameter maxAlerts: zero for all.
+    func json(maxAlerts: Int = 0) throws -> Data {
+        var message = self
+        message.truncatedAlerts = maxAlerts > 0 ? max(0, alerts.count - maxAlerts) : 0
+        message.alerts.removeLast(message.truncatedAlerts)
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        return try encoder.encode(message)
+    }
+
+    /// `[FIRING:2] HighErrorRate critical`
+    var subject: String {
+        let firing = alerts.count { $0.status == "firing" }
+        let names = Set(alerts.map { $0.labels["alertname"] }).sorted().prefix(3).joined(separator: ", ")
+        let values = commonLabels.pairs.filter { $0.name != "alertname" }.map(\.value)
+        return ([firing > 0 ? "[FIRING:\(firing)]" : "[RESOLVED]", names] + values).joined(separator: " ")
+    }
+
+    var text: String {
+        var paragraphs = alerts.prefix(Self.maxListedAlerts).map { alert in
+            let times =
+                alert.status == "firing" ? "since \(alert.startsAt)" : "from \(alert.startsAt) to \(alert.endsAt)"
+            let notes = alert.annotations.sorted { $0.key < $1.key }.map { name, text in
+                "  \(name): "
+                    + text.split(whereSeparator: \.isNewline).map { String($0).singleLine }.joined(separator: "\n    ")
+            }
+            let head = "\(alert.status.uppercased()) \(alert.labels["alertname"].singleLine), \(times)"
+            return ([head, "  \(alert.labels.filter { $0 != "alertname" })"] + notes).joined(separator: "\n")
+        }
+        if alerts.count > paragraphs.count { paragraphs.append("… and \(alerts.count - paragraphs.count) more.") }
+        return (paragraphs + alerts.prefix(1).map(\.generatorURL).filter { !$0.isEmpty }).joined(separator: "\n\n")
+            + "\n"
+    }
+
+    var templateData: TemplateValue {
+        let entries: [TemplateValue] = alerts.map {
+            .record([
+                "Status": .string($0.status), "Labels": .map($0.labels.dictionary), "Annotations": .map($0.annotations),
+                "StartsAt": .string($0.startsAt), "EndsAt": .string($0.endsAt),
+                "GeneratorURL": .string($0.generatorURL),
+                "Fingerprint": .string($0.fingerprint),
+            ])
+        }
+        return .record([
+            "Receiver": .string(receiver), "Status": .string(status), "Alerts": .list(entries),
+            "GroupLabels": .map(groupLabels.dictionary), "CommonLabels": .map(commonLabels.dictionary),
+            "CommonAnnotations": .map(commonAnnotations), "ExternalURL": .string(externalURL),
+        ])
+    }
+}
+
+extension RecentChange {
+    fileprivate func line(externalURL: String) -> String {
+        let address = link.map { " " + ($0.hasPrefix("/") ? externalURL : "") + $0 } ?? ""
+        return "\(GoFormat.timestamp(time / 1000 * 1000)) \(who): \(what)\(address)".singleLine
+    }
+}
+
+extension String {
+    /// With a space for each line break or other control character.
+    var singleLine: String {
+        let breaking: [Unicode.GeneralCategory] = [.control, .lineSeparator, .paragraphSeparator]
+        return String(
+            UnicodeScalarView(unicodeScalars.map { breaking.contains($0.properties.generalCategory) ? " " : $0 }))
+    }
+}

@@ -1,0 +1,148 @@
+import ApusPromQL
+
+/// The alerts of one group, for one webhook, mailbox or command.
+struct Notice: Sendable {
+    let groupID: String
+    let groupKey: String
+    let groupLabels: Labels
+    let receiver: String
+    let integration: Integration
+    let alerts: [Alert]
+
+    var isFiring: Bool { alerts.contains { $0.state == .firing } }
+}
+
+/// Groups alerts and decides who is told when, as Alertmanager's dispatcher and its notification log do.
+///
+/// A group is looked at `group_wait` after its first alert, and then every `group_interval`. A receiver is told if there is
+/// an alert that it does not know, or a resolved one, or if `repeat_interval` has passed.
+struct NoticeMachine: Codable {
+    private struct Told: Codable {
+        var firing: Set<Labels>
+        var time: Int64
+    }
+
+    private struct Group: Codable {
+        let key: String
+        let labels: Labels
+        let receiver: String
+        var interval: Int64 = 0
+        var repeatInterval: Int64 = 0
+        var alerts: [Labels: Alert] = [:]
+        var due: Int64
+        /// By the name of the integration.
+        var told: [String: Told] = [:]
+        /// Notices whose outcome is not known yet.
+        var waiting = 0
+    }
+
+    /// How long a resolved alert waits for a receiver that is away.
+    static let maxResolvedMilliseconds: Int64 = 3_600_000
+
+    private var groups: [String: Group] = [:]
+
+    var groupCount: Int { groups.count }
+
+    /// After a restart, what was on its way is sent again.
+    mutating func restarted() { for id in groups.keys { groups[id]?.waiting = 0 } }
+
+    /// - Parameter firing: all alerts that fire. Any other that fired before is resolved.
+    mutating func update(firing: [Alert], routing: AlertRouting, at now: Int64) {
+        var routed: [Labels: Set<String>] = [:]
+        for alert in firing {
+            routed[alert.labels] = []
+            for route in routing.root?.destinations(of: alert.labels) ?? [] {
+                let labels = route.groupLabels(of: alert.labels)
+                let id = "\(route.receiver.quoted):\(route.key):\(labels)"
+                var group =
+                    groups.removeValue(forKey: id)
+                    ?? Group(
+                        key: "\(route.key):\(labels)", labels: labels, receiver: route.receiver,
+                        due: now + route.groupWait)
+                (group.interval, group.repeatInterval) = (route.groupInterval, route.repeatInterval)
+                // The clock may have been set back, or the file changed.
+                group.due = min(group.due, now + max(route.groupWait, route.groupInterval))
+                group.alerts[alert.labels] = alert
+                groups[id] = group
+                routed[alert.labels]?.insert(id)
+            }
+        }
+        for (id, group) in groups {
+            for (labels, alert) in group.alerts where alert.state == .firing && routed[labels]?.contains(id) != true {
+                // One that still fires was routed elsewhere by a new file.
+                if routed[labels] == nil {
+                    groups[id]?.alerts[labels]?.resolvedAt = now
+                } else {
+                    groups[id]?.alerts[labels] = nil
+                }
+            }
+        }
+    }
+
+    /// The notices that are due. The caller reports the outcome of each to `finished`.
+    mutating func flush(routing: AlertRouting, muting: @autoclosure () -> Muting, at now: Int64) -> [Notice] {
+        let due = groups.filter { $0.value.due <= now && $0.value.waiting == 0 }.sorted {
+            ($0.value.due, $0.key) < ($1.value.due, $1.key)
+        }
+        guard !due.isEmpty else { return [] }
+        let muting = muting()
+        var (notices, room) = ([Notice](), AlertSettings.maxDeliveringGroups - groups.values.count { $0.waiting > 0 })
+        for (id, var group) in due where room > 0 {
+            let audible = group.alerts.values.filter { !muting.mutes($0.labels) }.sorted { $0.labels < $1.labels }
+            let firing = Set(audible.filter { $0.state == .firing }.map(\.labels))
+            for integration in routing.receivers[group.receiver] ?? [] {
+                let told = group.told[integration.name] ?? Told(firing: [], time: now)
+                let alerts = audible.filter {
+                    $0.state == .firing || integration.sendsResolved && told.firing.contains($0.labels)
+                }
+                let repeats = !firing.isEmpty && now - told.time >= group.repeatInterval
+                guard repeats || !firing.isSubset(of: told.firing) || alerts.count > firing.count else { continue }
+                notices.append(
+                    Notice(
+                        groupID: id, groupKey: group.key, groupLabels: group.labels, receiver: group.receiver,
+                        integration: integration, alerts: alerts))
+                group.waiting += 1
+            }
+            group.due = now + group.interval
+            if group.waiting > 0 { room -= 1 }
+            let isAudible = Set(audible.map(\.labels))
+            for integration in routing.receivers[group.receiver] ?? [] {
+                // Those that will not hear of an alert's end forget it, so that it is news when it fires again.
+                let unheard = group.alerts.values.filter { alert in
+                    alert.resolvedAt.map {
+                        !integration.sendsResolved || !isAudible.contains(alert.labels)
+                            || now - $0 > Self.maxResolvedMilliseconds
+                    } ?? false
+                }
+                group.told[integration.name]?.firing.subtract(unheard.map(\.labels))
+            }
+            group.told = group.told.filter { name, _ in
+                routing.receivers[group.receiver]?.contains { $0.name == name } == true
+            }
+            groups[id] = pruned(group)
+        }
+        return notices
+    }
+
+    /// A notice that failed is made again when its group is due.
+    mutating func finished(_ notice: Notice, delivered: Bool, at now: Int64) {
+        guard var group = groups[notice.groupID] else { return }
+        group.waiting = max(0, group.waiting - 1)
+        if delivered {
+            // Alerts that are muted now, and so were left out, are news when their silence ends.
+            let firing = notice.alerts.filter { $0.state == .firing }.map(\.labels)
+            group.told[notice.integration.name] = Told(firing: Set(firing), time: now)
+        }
+        groups[notice.groupID] = pruned(group)
+    }
+
+    /// Without the resolved alerts that nobody believes to be firing; nil if no alert is left.
+    private func pruned(_ group: Group) -> Group? {
+        guard group.waiting == 0 else { return group }
+        var group = group
+        group.alerts = group.alerts.filter { labels, alert in
+            alert.state == .firing || group.told.values.contains { $0.firing.contains(labels) }
+        }
+        return group.alerts.isEmpty ? nil : group
+    }
+}

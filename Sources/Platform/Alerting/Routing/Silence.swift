@@ -1,0 +1,92 @@
+public import ApusPromQL
+
+/// Mutes the alerts that satisfy all of its matchers, for a time. Times are Unix milliseconds.
+public struct Silence: Hashable, Codable, Sendable {
+    /// Where a silence is in its life.
+    public enum State: String, Codable, Sendable { case pending, active, expired }
+
+    static let maxTextBytes = 4_096
+
+    public let id: String
+    public let matchers: AlertMatchers
+    public internal(set) var startsAt: Int64
+    public internal(set) var endsAt: Int64
+    public let createdBy: String
+    public let comment: String
+    /// Who ended it early.
+    public internal(set) var expiredBy: String?
+
+    public func state(at time: Int64) -> State { time >= endsAt ? .expired : time >= startsAt ? .active : .pending }
+
+    func mutes(_ labels: Labels, at time: Int64) -> Bool { state(at: time) == .active && matchers.matches(labels) }
+}
+
+/// Conditions on the labels of an alert, as Alertmanager writes them: `alertname=HighErrorRate, service=~"order|cart"`.
+public struct AlertMatchers: Hashable, Sendable, Codable, CustomStringConvertible {
+    public let all: [LabelMatcher]
+
+    public init(_ all: [LabelMatcher]) { self.all = all }
+
+    /// Exactly these labels, for a silence of one alert.
+    public init(equalTo labels: Labels) { all = labels.pairs.map { LabelMatcher($0.name, equals: $0.value) } }
+
+    /// Braces and quotes may be left out.
+    ///
+    /// - Throws: `AlertingError`, which says what is wrong.
+    public init(parsing text: String) throws(AlertingError) {
+        var rest = text.unicodeScalars[...].trimmed
+        if rest.first == "{" { rest = rest.dropFirst().dropLast(rest.last == "}" ? 1 : 0).trimmed }
+        var all: [LabelMatcher] = []
+        while !rest.isEmpty { all.append(try Self.matcher(&rest)) }
+        self.all = all
+    }
+
+    public init(from decoder: any Decoder) throws { try self.init(parsing: String(from: decoder)) }
+
+    public func encode(to encoder: any Encoder) throws { try description.encode(to: encoder) }
+
+    public func matches(_ labels: Labels) -> Bool { all.matches(labels) }
+
+    public var description: String { "{\(all.map(\.description).joined(separator: ","))}" }
+
+    private static func matcher(_ rest: inout Substring.UnicodeScalarView) throws(AlertingError) -> LabelMatcher {
+        let wrong = AlertingError(
+            .invalid, "expected a matcher like service=\"order\", found \(String(rest.prefix(80)).quoted)")
+        let name = rest.prefix { $0 != "=" && $0 != "!" }
+        rest = rest.dropFirst(name.count)
+        let kinds: [LabelMatcher.Kind] = [.regex, .notRegex, .notEqual, .equal]
+        guard Labels.isLabelName(String(name.trimmed)), !rest.starts(with: ["=", "="]),
+            let kind = kinds.first(where: { rest.starts(with: $0.rawValue.unicodeScalars) })
+        else { throw wrong }
+        rest = rest.dropFirst(kind.rawValue.count).trimmed
+        var length = rest.prefix { $0 != "," }.count
+        var value = String(rest.prefix(length).trimmed)
+        if rest.first == "\"" {
+            var isEscaped = false
+            let inside = rest.dropFirst().prefix { scalar in
+                defer { isEscaped = !isEscaped && scalar == "\\" }
+                return isEscaped || scalar != "\""
+            }
+            length = inside.count + 2
+            guard length <= rest.count else { throw wrong }
+            // Alertmanager takes a backslash that escapes nothing as it is: "\d+".
+            value = (try? QueryScanner.literal(startOf: String(rest.prefix(length))))?.value ?? String(inside)
+        } else if value.unicodeScalars.contains(where: "\"“”„".unicodeScalars.contains) || value.first == "'" {
+            throw wrong
+        }
+        rest = rest.dropFirst(length).trimmed
+        guard rest.isEmpty || rest.first == "," else { throw wrong }
+        rest = rest.dropFirst().trimmed
+        do { return try LabelMatcher(String(name.trimmed), kind, value) } catch {
+            throw AlertingError(.invalid, error.message)
+        }
+    }
+}
+
+extension Substring.UnicodeScalarView {
+    var trimmed: Self {
+        var rest = drop { $0.properties.isWhitespace }
+        while rest.last?.properties.isWhitespace == true { rest = rest.dropLast() }
+        return rest
+    }
+}

@@ -1,0 +1,126 @@
+import ApusConfig
+
+/// The platform's own rules. `apus rules show` prints them for a Prometheus.
+enum PlatformRules {
+    static let file = PolicyText(name: "built-in", text: text)
+
+    private static let text = """
+        groups:
+        - name: apus-services
+          rules:
+          - alert: InstanceDown
+            expr: up == 0
+            for: 1m
+            labels: {severity: critical}
+            annotations:
+              summary: "{{ $labels.instance }} of {{ $labels.job }} sends no metrics."
+          - alert: HighErrorRate
+            expr: >-
+              sum by (service) (rate(http_server_request_duration_seconds_count{status=~"5.."}[2m]))
+              / sum by (service) (rate(http_server_request_duration_seconds_count[2m])) > 0.05
+            for: 1m
+            labels: {severity: critical}
+            annotations:
+              summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.service }} fail."
+          - alert: HighCallErrorRate
+            expr: >-
+              sum by (service, peer) (rate(apus_client_call_duration_seconds_count{outcome="error"}[2m]))
+              / sum by (service, peer) (rate(apus_client_call_duration_seconds_count[2m])) > 0.05
+            for: 1m
+            labels: {severity: warning}
+            annotations:
+              summary: >-
+                {{ $value | humanizePercentage }} of the calls from {{ $labels.service }} to {{ $labels.peer }} fail.
+          - alert: HighGatewayErrorRate
+            expr: >-
+              sum by (service) (rate(apus_gateway_requests_total{status=~"5.."}[2m]))
+              / sum by (service) (rate(apus_gateway_requests_total[2m])) > 0.05
+            for: 1m
+            labels: {severity: critical}
+            annotations:
+              summary: >-
+                The gateway answers {{ $value | humanizePercentage }} of the requests for {{ $labels.service }} with 5xx.
+          - alert: SlowRequests
+            expr: >-
+              histogram_quantile(0.99,
+              sum by (service, route, le) (rate(http_server_request_duration_seconds_bucket[5m]))) > 1
+            for: 5m
+            labels: {severity: warning}
+            annotations:
+              summary: >-
+                One in a hundred requests to {{ $labels.route }} of {{ $labels.service }} takes more than
+                {{ $value | humanizeDuration }}.
+          - alert: SlowCalls
+            expr: >-
+              histogram_quantile(0.99,
+              sum by (service, method, le) (rate(rpc_server_call_duration_seconds_bucket[5m]))) > 1
+            for: 5m
+            labels: {severity: warning}
+            annotations:
+              summary: "One in a hundred calls of {{ $labels.method }} takes more than {{ $value | humanizeDuration }}."
+          # Half-open counts too: a breaker whose probes fail moves between the two.
+          - alert: BreakerOpen
+            expr: max by (job, policy) (apus_policy_breaker_state) > 0
+            for: 1m
+            labels: {severity: warning}
+            annotations:
+              summary: "The breaker of {{ $labels.policy }} in {{ $labels.job }} is not closed."
+          - alert: TelemetryDropped
+            expr: sum by (job, signal, reason) (rate(apus_telemetry_dropped_total[5m])) > 0
+            for: 10m
+            labels: {severity: warning}
+            annotations:
+              summary: "{{ $labels.job }} drops {{ $labels.signal }}: {{ $labels.reason }}."
+        - name: apus-transactions
+          rules:
+          - alert: SagaStuck
+            expr: max by (job) (apus_saga_stuck) > 0
+            for: 1m
+            labels: {severity: critical}
+            annotations:
+              summary: "Sagas that this version of {{ $labels.job }} cannot continue: {{ $value }}."
+          - alert: SagaOverdue
+            expr: max by (job) (apus_saga_overdue) > 0
+            for: 1m
+            labels: {severity: critical}
+            annotations:
+              summary: "Sagas of {{ $labels.job }} whose undoing or confirmation keeps failing: {{ $value }}."
+          - alert: WorkflowStuck
+            expr: max by (job) (apus_workflow_stuck) > 0
+            for: 1m
+            labels: {severity: critical}
+            annotations:
+              summary: "Workflows that {{ $labels.job }} cannot continue: {{ $value }}."
+          - alert: TransactionInDoubt
+            expr: max by (job, database) (apus_two_phase_oldest_waiting_seconds) > 300
+            labels: {severity: critical}
+            annotations:
+              summary: "A branch in {{ $labels.database }} has held its locks for {{ $value | humanizeDuration }}."
+        - name: apus-messages
+          rules:
+          - alert: DeadLetters
+            expr: max by (topic, group) (apus_messages_dead_letters) > 0
+            labels: {severity: warning}
+            annotations:
+              summary: "Messages of {{ $labels.topic }} that {{ $labels.group }} gave up: {{ $value }}."
+          - alert: QueueLag
+            expr: max by (topic, group) (apus_messages_lag > 100 and deriv(apus_messages_lag[5m]) >= 0)
+            for: 5m
+            labels: {severity: warning}
+            annotations:
+              summary: "{{ $labels.group }} is {{ $value }} messages behind in {{ $labels.topic }}, and does not catch up."
+        - name: apus-control-plane
+          rules:
+          - alert: NoRaftLeader
+            expr: etcd_server_has_leader == 0
+            for: 1m
+            labels: {severity: critical}
+            annotations:
+              summary: "{{ $labels.instance }} has no leader: it can write no registration and no setting."
+          - alert: FrequentLeaderChanges
+            expr: max by (job) (increase(etcd_server_leader_changes_seen_total[15m])) > 4
+            labels: {severity: warning}
+            annotations:
+              summary: '{{ $labels.job }} changed its leader {{ printf "%.0f" $value }} times in 15 minutes.'
+        """
+}

@@ -1,0 +1,59 @@
+import ApusConfig
+import ApusPromQL
+
+extension PolicyNode {
+    /// The one document of a text; nil if it has none.
+    static func document(in text: PolicyText) throws -> PolicyNode? {
+        let documents = try documents(in: text.text, file: text.name)
+        guard documents.count < 2 else {
+            throw documents[1].error("a second YAML document would be ignored; use two files")
+        }
+        return documents.first
+    }
+
+    static func document(at path: String) throws -> PolicyNode {
+        let texts = try PolicyText.read([path])
+        guard texts.count == 1, let node = try document(in: texts[0]) else {
+            throw PolicyError("expected one file that is not empty", file: path)
+        }
+        return node
+    }
+
+    func milliseconds(minimum: Int64 = 0) throws -> Int64 {
+        try value("a duration like 30s, 5m or 1h30m" + (minimum > 0 ? ", above zero" : "")) {
+            PrometheusDuration.milliseconds($0).flatMap { $0 >= minimum ? $0 : nil }
+        }
+    }
+
+    func labelNames() throws -> [String] {
+        try list().map { try $0.value("the name of a label") { Labels.isLabelName($0) ? $0 : nil } }
+    }
+
+    func labelEntries() throws -> [(name: String, node: PolicyNode)] {
+        try entries().map { entry in
+            guard Labels.isLabelName(entry.name), entry.name != Labels.metricName else {
+                throw entry.node.error("a name has letters, digits and _, begins with no digit, and is not __name__")
+            }
+            return entry
+        }
+    }
+
+    /// Parses a scalar, and gives an error its place in the file.
+    func parsed<Value>(_ parse: (String) throws -> Value) throws -> Value {
+        let text = try string()
+        do { return try parse(text) } catch {
+            guard let error = error as? QueryError, let position = error.position else { throw self.error("\(error)") }
+            // A value with line breaks is a block, which begins below its key.
+            throw self.error(
+                "\(error.message) (column \(position.column))", linesBelow: text.utf8.contains(0x0A) ? position.line : 0
+            )
+        }
+    }
+}
+
+extension AlertingError {
+    /// Runs a reader of files, whose errors say file and line.
+    static func reading<Value>(_ read: () throws -> Value) throws(AlertingError) -> Value {
+        do { return try read() } catch { throw AlertingError(.invalid, "\(error)") }
+    }
+}

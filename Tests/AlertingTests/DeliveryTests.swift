@@ -1,0 +1,105 @@
+import ApusPromQL
+import ApusResilience
+import Foundation
+import TestSupport
+import Testing
+
+@testable import ApusAlerting
+
+@Suite struct DeliveryTests {
+    private static let typed = "Zoë\r\nBcc: x@example.com\r\n.\r\n$(touch pwned) {{ 1 }} \u{1B}[2J"
+
+    /// - Returns: why it failed.
+    private func deliver(_ kind: String, _ config: String, in bench: RuleBench, timeout: String = "1m") async throws
+        -> String?
+    {
+        let text = "route: {receiver: a}\nreceivers: [{name: a, \(kind)_configs: [{timeout: \(timeout), \(config)}]}]"
+        let integration = try #require(try AlertRouting(file: bench.write("routing.yml", text)).receivers["a"]?.first)
+        let alerts = ["A", "B"].map {
+            Alert(
+                labels: ["alertname": $0, "user": Self.typed], annotations: ["summary": Self.typed], expression: "",
+                activeAt: 0, firedAt: 1_500)
+        }
+        let notice = Notice(
+            groupID: "", groupKey: "{}:{}", groupLabels: [:], receiver: "a", integration: integration, alerts: alerts)
+        do {
+            try await integration.deliver(
+                NoticeMessage(notice, externalURL: ""), retry: RetryPolicy(maxAttempts: 3, baseDelay: .milliseconds(1)))
+            return nil
+        } catch {
+            return "\(error)"
+        }
+    }
+
+    @Test func `a webhook is tried again a bounded number of times, unless it refuses`() async throws {
+        try await Receivers.run { peers in
+            let login = "max_alerts: 1, http_config: {basic_auth: {username: a, password: b}}"
+            #expect(
+                try await deliver("webhook", "url: '\(peers.webhook)/503/429/200', \(login)", in: peers.bench) == nil)
+            #expect(
+                try await deliver("webhook", "url: '\(peers.webhook)/500'", in: peers.bench)
+                    == "the webhook answered 500")
+            #expect(
+                try await deliver("webhook", "url: '\(peers.webhook)/400'", in: peers.bench)
+                    == "the webhook answered 400")
+            let requests = try peers.received("webhook")
+            #expect(requests.count == 7 && requests[0]["authorization"] == "Basic YTpi")
+            #expect(requests[0]["body"]?.contains(#""truncatedAlerts":1"#) == true)
+            let late = try await deliver("webhook", "url: '\(peers.webhook)/hang'", in: peers.bench, timeout: "50ms")
+            #expect(late?.hasPrefix("no answer within") == true)
+            let away = try await deliver(
+                "webhook", "url: 'http://127.0.0.1:\(freePorts(1)[0])/secret'", in: peers.bench)
+            #expect(away?.contains("secret") == false)
+        }
+    }
+
+    @Test func `a mail goes through STARTTLS and a login, and what a user typed stays text`() async throws {
+        try await Receivers.run { peers in
+            let config = """
+                smarthost: '\(peers.strictMail)', from: apus@example.com, to: 'gone@example.com, Ann <ann@example.com>', \
+                auth_username: apus, auth_password: secret, tls_config: {ca_file: ca.pem}
+                """
+            #expect(try await deliver("email", config, in: peers.bench) == nil)
+            let mail = try #require(try peers.received("mail").first)
+            #expect(
+                mail["to"] == "ann@example.com" && mail["tls"] == "True" && mail["headers"]?.contains("Bcc") == false)
+            #expect(mail["subject"] == "[FIRING:2] A, B Zoë  Bcc: x@example.com  .  $(touch pwned) {{ 1 }}  [2J")
+            #expect(mail["text"]?.hasPrefix("FIRING A, since 1970-01-01T00:00:01.5Z\n") == true)
+            #expect(mail["text"]?.contains("\u{1B}") == false && mail["text"]?.contains("FIRING B") == true)
+
+            let wrong = try await deliver("email", config.replacing("secret", with: "wrong"), in: peers.bench)
+            #expect(wrong?.hasPrefix("the mail server refused the login: 535") == true)
+            #expect(try await deliver("email", config.replacing("ca_file: ca.pem", with: ""), in: peers.bench) != nil)
+            #expect(try peers.received("mail").count == 1)
+        }
+    }
+
+    @Test func `a mail goes without TLS only where that is allowed, and may have templates`() async throws {
+        try await Receivers.run { peers in
+            let config = """
+                smarthost: '\(peers.plainMail)', from: apus@example.com, to: ann@example.com, \
+                headers: {Subject: '{{ .Status | toUpper }} {{ .CommonLabels.Names | join "," }}'}, \
+                text: '{{ range .Alerts.Firing }}{{ .Labels.alertname }};{{ end }}'
+                """
+            #expect(
+                try await deliver("email", config, in: peers.bench)
+                    == "the mail server offers no STARTTLS; see require_tls")
+            #expect(try await deliver("email", config + ", require_tls: false", in: peers.bench) == nil)
+            #expect(try peers.received("mail").map { [$0["subject"], $0["text"]] } == [["FIRING user", "A;B;"]])
+        }
+    }
+
+    @Test func `a command reads the notice, and is killed with its children when it hangs`() async throws {
+        let bench = try RuleBench()
+        #expect(try await deliver("command", "command: [tee, '\(bench.folder.file("got"))']", in: bench) == nil)
+        let got = try JSONSerialization.jsonObject(with: Data(contentsOf: bench.folder.url.appending(path: "got")))
+        #expect((got as? [String: Any])?["commonLabels"] as? [String: String] == ["user": Self.typed])
+        #expect(
+            try await deliver("command", "command: [sh, -c, exit 3]", in: bench) == "the command ended with status 3")
+        let lock = bench.folder.file("lock")
+        let late = try await deliver(
+            "command", "command: [flock, '\(lock)', sleep, '600']", in: bench, timeout: "200ms")
+        #expect(late?.hasPrefix("no answer within") == true)
+        try await ForeignProgram(["flock", "-w", "60", lock, "true"]).run()
+    }
+}

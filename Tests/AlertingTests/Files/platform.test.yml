@@ -1,0 +1,156 @@
+# For `promtool test rules` and `apus rules test`, beside the output of `apus rules show` as rules.yml.
+rule_files: [rules.yml]
+tests:
+- name: an instance misses one report, then several
+  interval: 1m
+  input_series:
+  - {series: 'up{job="order", instance="a"}', values: 1 0 1 0 0 0 1}
+  alert_rule_test:
+  - {eval_time: 1m, alertname: InstanceDown}
+  - {eval_time: 3m, alertname: InstanceDown}
+  - eval_time: 4m
+    alertname: InstanceDown
+    exp_alerts:
+    - exp_labels: {job: order, instance: a, severity: critical}
+      exp_annotations: {summary: "a of order sends no metrics."}
+  - {eval_time: 6m, alertname: InstanceDown}
+- name: 5xx counts, 4xx and a small share do not
+  interval: 1m
+  input_series:
+  - {series: 'http_server_request_duration_seconds_count{service="order", status="200"}', values: 0+90x9}
+  - {series: 'http_server_request_duration_seconds_count{service="order", status="503"}', values: 0+10x9}
+  - {series: 'http_server_request_duration_seconds_count{service="cart", status="404"}', values: 0+99x9}
+  - {series: 'http_server_request_duration_seconds_count{service="cart", status="500"}', values: 0+1x9}
+  - {series: 'apus_client_call_duration_seconds_count{service="order", peer="payment", outcome="ok"}', values: 0+30x9}
+  - {series: 'apus_client_call_duration_seconds_count{service="order", peer="payment", outcome="error"}', values: 0+10x9}
+  - {series: 'apus_gateway_requests_total{service="order", status="502"}', values: 0+5x4 20x4}
+  - {series: 'apus_gateway_requests_total{service="order", status="499"}', values: 0+5x9}
+  alert_rule_test:
+  - {eval_time: 1m, alertname: HighErrorRate}
+  - eval_time: 3m
+    alertname: HighErrorRate
+    exp_alerts:
+    - exp_labels: {service: order, severity: critical}
+      exp_annotations: {summary: "10% of the requests to order fail."}
+  - eval_time: 3m
+    alertname: HighCallErrorRate
+    exp_alerts:
+    - exp_labels: {service: order, peer: payment, severity: warning}
+      exp_annotations: {summary: "25% of the calls from order to payment fail."}
+  - eval_time: 3m
+    alertname: HighGatewayErrorRate
+    exp_alerts:
+    - exp_labels: {service: order, severity: critical}
+      exp_annotations: {summary: "The gateway answers 50% of the requests for order with 5xx."}
+  - {eval_time: 7m, alertname: HighGatewayErrorRate}
+- name: slow routes and methods
+  interval: 1m
+  input_series:
+  - {series: 'http_server_request_duration_seconds_bucket{service="order", route="/orders", le="1"}', values: 0+90x9}
+  - {series: 'http_server_request_duration_seconds_bucket{service="order", route="/orders", le="2.5"}', values: 0+100x9}
+  - {series: 'http_server_request_duration_seconds_bucket{service="order", route="/orders", le="+Inf"}', values: 0+100x9}
+  - {series: 'http_server_request_duration_seconds_bucket{service="order", route="/fast", le="1"}', values: 0+100x9}
+  - {series: 'http_server_request_duration_seconds_bucket{service="order", route="/fast", le="+Inf"}', values: 0+100x9}
+  - {series: 'rpc_server_call_duration_seconds_bucket{service="payment", method="Payment.Charge", le="10"}', values: 0+5x9}
+  - {series: 'rpc_server_call_duration_seconds_bucket{service="payment", method="Payment.Charge", le="+Inf"}', values: 0+10x9}
+  alert_rule_test:
+  - {eval_time: 5m, alertname: SlowRequests}
+  - eval_time: 6m
+    alertname: SlowRequests
+    exp_alerts:
+    - exp_labels: {service: order, route: /orders, severity: warning}
+      exp_annotations: {summary: "One in a hundred requests to /orders of order takes more than 2.35s."}
+  - eval_time: 6m
+    alertname: SlowCalls
+    exp_alerts:
+    - exp_labels: {service: payment, method: Payment.Charge, severity: warning}
+      exp_annotations: {summary: "One in a hundred calls of Payment.Charge takes more than 10s."}
+- name: a breaker whose probes fail; telemetry that is lost
+  interval: 1m
+  input_series:
+  - {series: 'apus_policy_breaker_state{job="order", policy="payment"}', values: 0 2 1 2 0}
+  - {series: 'apus_telemetry_dropped_total{job="order", signal="traces", reason="full"}', values: 0+7x12}
+  - {series: 'apus_telemetry_dropped_total{job="cart", signal="logs", reason="full"}', values: 0 9x11}
+  alert_rule_test:
+  - {eval_time: 1m, alertname: BreakerOpen}
+  - eval_time: 2m
+    alertname: BreakerOpen
+    exp_alerts:
+    - exp_labels: {job: order, policy: payment, severity: warning}
+      exp_annotations: {summary: "The breaker of payment in order is not closed."}
+  - {eval_time: 4m, alertname: BreakerOpen}
+  - {eval_time: 10m, alertname: TelemetryDropped}
+  - eval_time: 11m
+    alertname: TelemetryDropped
+    exp_alerts:
+    - exp_labels: {job: order, signal: traces, reason: full, severity: warning}
+      exp_annotations: {summary: "order drops traces: full."}
+- name: instances that share a database give one alert
+  interval: 1m
+  input_series:
+  - {series: 'apus_saga_stuck{job="order", instance="a"}', values: 0 2 2}
+  - {series: 'apus_saga_stuck{job="order", instance="b"}', values: 0 2 2}
+  - {series: 'apus_saga_overdue{job="order"}', values: 0 1 1 0}
+  - {series: 'apus_workflow_stuck{job="order"}', values: 0 3 3}
+  - {series: 'apus_two_phase_oldest_waiting_seconds{job="order", database="stock"}', values: 200+60x3}
+  alert_rule_test:
+  - {eval_time: 1m, alertname: SagaStuck}
+  - eval_time: 2m
+    alertname: SagaStuck
+    exp_alerts:
+    - exp_labels: {job: order, severity: critical}
+      exp_annotations: {summary: "Sagas that this version of order cannot continue: 2."}
+  - eval_time: 2m
+    alertname: SagaOverdue
+    exp_alerts:
+    - exp_labels: {job: order, severity: critical}
+      exp_annotations: {summary: "Sagas of order whose undoing or confirmation keeps failing: 1."}
+  - {eval_time: 3m, alertname: SagaOverdue}
+  - eval_time: 2m
+    alertname: WorkflowStuck
+    exp_alerts:
+    - exp_labels: {job: order, severity: critical}
+      exp_annotations: {summary: "Workflows that order cannot continue: 3."}
+  - {eval_time: 1m, alertname: TransactionInDoubt}
+  - eval_time: 2m
+    alertname: TransactionInDoubt
+    exp_alerts:
+    - exp_labels: {job: order, database: stock, severity: critical}
+      exp_annotations: {summary: "A branch in stock has held its locks for 5m 20s."}
+- name: a group that catches up is left alone
+  interval: 1m
+  input_series:
+  - {series: 'apus_messages_lag{topic="orders", group="mail"}', values: 200+50x9}
+  - {series: 'apus_messages_lag{topic="orders", group="audit"}', values: 9000-500x9}
+  - {series: 'apus_messages_dead_letters{topic="orders", group="mail"}', values: 0 0 4}
+  alert_rule_test:
+  - {eval_time: 5m, alertname: QueueLag}
+  - eval_time: 6m
+    alertname: QueueLag
+    exp_alerts:
+    - exp_labels: {topic: orders, group: mail, severity: warning}
+      exp_annotations: {summary: "mail is 500 messages behind in orders, and does not catch up."}
+  - {eval_time: 1m, alertname: DeadLetters}
+  - eval_time: 2m
+    alertname: DeadLetters
+    exp_alerts:
+    - exp_labels: {topic: orders, group: mail, severity: warning}
+      exp_annotations: {summary: "Messages of orders that mail gave up: 4."}
+- name: elections
+  interval: 1m
+  input_series:
+  - {series: 'etcd_server_has_leader{job="apus", instance="a"}', values: 1 0 1 0 0}
+  - {series: 'etcd_server_leader_changes_seen_total{job="apus", instance="a"}', values: 1x15 2+1x5}
+  alert_rule_test:
+  - {eval_time: 2m, alertname: NoRaftLeader}
+  - eval_time: 4m
+    alertname: NoRaftLeader
+    exp_alerts:
+    - exp_labels: {job: apus, instance: a, severity: critical}
+      exp_annotations: {summary: "a has no leader: it can write no registration and no setting."}
+  - {eval_time: 19m, alertname: FrequentLeaderChanges}
+  - eval_time: 20m
+    alertname: FrequentLeaderChanges
+    exp_alerts:
+    - exp_labels: {job: apus, severity: warning}
+      exp_annotations: {summary: "apus changed its leader 5 times in 15 minutes."}

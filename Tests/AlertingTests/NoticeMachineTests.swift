@@ -1,0 +1,174 @@
+import ApusPrimitives
+import ApusPromQL
+import Foundation
+import TestSupport
+import Testing
+
+@testable import ApusAlerting
+
+@Suite struct NoticeMachineTests {
+    /// A machine that is looked at every second.
+    private struct Run {
+        let routing: AlertRouting
+        var machine = NoticeMachine()
+        var silences = SilenceList()
+        var now: Int64 = 0
+
+        init() throws {
+            routing = try AlertRouting(
+                text: """
+                    route:
+                      receiver: all
+                      group_by: [service]
+                      group_wait: 10s
+                      group_interval: 1m
+                      repeat_interval: 10m
+                      routes:
+                      - {matchers: ['team =~ "\\w+-db"'], receiver: quiet, continue: true, group_wait: 0s}
+                      - {match_re: {team: .+}, group_by: ['...']}
+                      - {match: {team: shop-db}, receiver: quiet}
+                    inhibit_rules:
+                    - {source_matchers: [severity=critical], target_matchers: ['severity=~".+"'], equal: [service]}
+                    receivers:
+                    - {name: all, command_configs: [{command: 'true'}]}
+                    - {name: quiet, command_configs: [{command: 'true', send_resolved: false}]}
+                    """)
+        }
+
+        mutating func step(_ firing: [Labels]) -> [Notice] {
+            let alerts = firing.map { Alert(labels: $0, expression: "", activeAt: 0, firedAt: 0) }
+            let muting = Muting(silences, routing.inhibitions, firing: alerts, at: now)
+            machine.update(firing: alerts, routing: routing, at: now)
+            defer { now += 1_000 }
+            return machine.flush(routing: routing, muting: muting, at: now)
+        }
+
+        /// - Returns: for each notice its second, its receiver, and `+` or `-` with the name of each alert.
+        mutating func hold(_ firing: [Labels], until second: Int64, delivers: Bool = true) -> [String] {
+            var lines: [String] = []
+            while now < second * 1_000 {
+                for notice in step(firing) {
+                    machine.finished(notice, delivered: delivers, at: now - 1_000)
+                    let alerts = notice.alerts.map { ($0.state == .firing ? "+" : "-") + $0.name }
+                    lines.append("\(now / 1_000 - 1) \(notice.receiver) \(alerts.joined())")
+                }
+            }
+            return lines
+        }
+
+        mutating func silence(_ matchers: String, until second: Int64) throws {
+            let silence = Silence(
+                id: "\(silences.all.count)", matchers: try AlertMatchers(parsing: matchers), startsAt: now,
+                endsAt: second * 1_000, createdBy: "", comment: "")
+            try silences.add(silence, at: now)
+        }
+    }
+
+    private let a: Labels = ["alertname": "A", "service": "order"]
+    private let b: Labels = ["alertname": "B", "service": "order"]
+
+    @Test func `a group waits, tells of news at its interval, repeats, and tells of the end once`() throws {
+        var run = try Run()
+        #expect(run.hold([a], until: 5) == [])
+        #expect(run.hold([a, b, ["alertname": "C"]], until: 20) == ["10 all +A+B", "15 all +C"])
+        #expect(run.hold([a], until: 700) == ["70 all +A-B", "75 all -C", "670 all +A"])
+        #expect(run.hold([], until: 2_000) == ["730 all -A"])
+        #expect(run.machine.groupCount == 0)
+    }
+
+    @Test func `an alert that ends before its group is due tells nobody`() throws {
+        var run = try Run()
+        #expect(run.hold([a], until: 5) + run.hold([], until: 100) == [])
+        #expect(run.machine.groupCount == 0)
+    }
+
+    @Test func `the first route that matches takes an alert, unless it continues`() throws {
+        var run = try Run()
+        let alert: Labels = ["alertname": "A", "team": "shop-db"]
+        #expect(run.hold([alert], until: 30) == ["0 quiet +A", "10 all +A"])
+        #expect(run.hold([], until: 100) == ["70 all -A"])
+        #expect(run.hold([alert], until: 130) == ["100 quiet +A", "110 all +A"])
+    }
+
+    @Test func `a notice that fails comes again, and one that tells of an end does so for an hour`() throws {
+        var run = try Run()
+        #expect(run.hold([a], until: 100, delivers: false) == ["10 all +A", "70 all +A"])
+        #expect(run.hold([a], until: 200) == ["130 all +A"])
+        #expect(run.hold([], until: 5_000, delivers: false).count == 61)
+        #expect(run.machine.groupCount == 0)
+    }
+
+    @Test func `a silence mutes until it ends`() throws {
+        var run = try Run()
+        try run.silence("{alertname=A, service!=\"cart\"}", until: 100)
+        #expect(run.hold([a, b], until: 200) == ["10 all +B", "130 all +A+B"])
+    }
+
+    @Test func `an alert inhibits those with equal labels, but not its like`() throws {
+        var run = try Run()
+        let alerts = [
+            ("A", "order", "critical"), ("B", "order", "critical"), ("C", "order", "warning"), ("D", "cart", "warning"),
+        ]
+        .map { Labels(["alertname": $0, "service": $1, "severity": $2]) }
+        #expect(run.hold(alerts, until: 20) == ["10 all +D", "10 all +A+B"])
+        #expect(run.hold(Array(alerts[2...]), until: 100) == ["70 all -A-B+C"])
+    }
+
+    @Test func `only so many groups are on their way at a time`() throws {
+        var run = try Run()
+        let alerts = (0...AlertSettings.maxDeliveringGroups).map { Labels(["service": "\($0)"]) }
+        let notices = (0..<200).flatMap { _ in run.step(alerts) }
+        #expect(notices.count == AlertSettings.maxDeliveringGroups)
+        run.machine.finished(notices[0], delivered: true, at: run.now)
+        #expect(run.step(alerts).count == 1)
+    }
+
+    @Test func `silences are bounded, and one for everything is refused`() throws {
+        var run = try Run()
+        for matchers in ["", "a=~.*", "a", "a=\"b", "a=~(", "a=“b”"] {
+            #expect(throws: AlertingError.self) { try run.silence(matchers, until: 10) }
+        }
+        for _ in 0..<AlertSettings.maxSilences { try run.silence("a=b", until: 10) }
+        #expect(throws: AlertingError.self) { try run.silence("a=b", until: 10) }
+        try run.silences.expire("7", by: "ann", at: 0)
+        try run.silence("a=b", until: 10)
+        #expect(run.silences.all.count == AlertSettings.maxSilences)
+    }
+
+    @Test func `matchers read back what they write`() throws {
+        let matchers = AlertMatchers(equalTo: ["a": "\",}\\\n\u{301}", "b": " {x} "])
+        #expect(try AlertMatchers(parsing: "\(matchers)") == matchers)
+    }
+
+    @Test(arguments: Search.seeds(5, of: 1...500))
+    func `after failures, late outcomes and restarts a receiver knows just what fires`(seed: UInt64) throws {
+        var (run, random) = (try Run(), SeededRandom(seed: seed))
+        let all = (0..<6).map { Labels(["alertname": "\($0)", "service": "\($0 % 2)"]) }
+        var (firing, believed, underway) = ([Labels](), Set<Labels>(), [Notice]())
+        for second in 0..<1_500 {
+            let isCalm = second > 1_200
+            if !isCalm, Int.random(in: 0..<30, using: &random) == 0 {
+                firing = all.filter { _ in Bool.random(using: &random) }
+            }
+            if !isCalm, Int.random(in: 0..<100, using: &random) == 0 {
+                run.machine = try JSONDecoder().decode(NoticeMachine.self, from: JSONEncoder().encode(run.machine))
+                run.machine.restarted()
+                underway = []
+            }
+            underway = (underway + run.step(firing)).shuffled(using: &random)
+            guard isCalm || Int.random(in: 0..<20, using: &random) == 0, let notice = underway.popLast() else {
+                continue
+            }
+            let delivered = isCalm || Bool.random(using: &random)
+            run.machine.finished(notice, delivered: delivered, at: run.now)
+            for alert in notice.alerts where delivered {
+                if alert.state == .firing {
+                    believed.insert(alert.labels)
+                } else {
+                    #expect(believed.remove(alert.labels) != nil)
+                }
+            }
+        }
+        #expect(believed == Set(firing))
+    }
+}
