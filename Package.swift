@@ -452,7 +452,7 @@ house.tests(
     "Console",
     on: [
         "Primitives", "Channels", "PromQL", "Observability", "GRPC", "Coordination", "RPC", "OTLP", "Hosting", "Config",
-        "TelemetryStore", "Console",
+        "TelemetryStore", "Alerting", "Console",
     ],
     support: ["TestSupport"], using: [.hummingbird, .logging, .nioCore])
 house.tests("ConsoleProgram", on: ["apus", "shop"], support: ["TestSupport"])

@@ -18,11 +18,13 @@ struct IncidentTests {
               summary: "A charge takes {{ $value | humanizeDuration }}."
         """
 
-    @Test func `in Chromium, an alert leads to a trace, a log line and the setting, which is taken back`() async throws {
+    @Test func `in Chromium, an alert leads to a trace, a log line and the setting, which is taken back`() async throws
+    {
         let folder = try TemporaryDirectory()
         try Self.rules.write(toFile: folder.file("rules.yml"), atomically: false, encoding: .utf8)
         let shop = try BackgroundProgram([
-            "OTEL_METRIC_EXPORT_INTERVAL=1000", "SHOP_RULES=\(folder.file("rules.yml"))", try BuiltProgram.url("shop").path,
+            "OTEL_METRIC_EXPORT_INTERVAL=1000", "SHOP_RULES=\(folder.file("rules.yml"))",
+            try BuiltProgram.url("shop").path,
             "--port", "0", "--console", "0", "--data", folder.file("data"),
         ])
         try await shop.wait(for: "Ctrl-C")

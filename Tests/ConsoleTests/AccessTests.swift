@@ -10,7 +10,8 @@ import Testing
 struct AccessTests {
     private static let token = "a long; secret: tökén"
     private static let pages = [
-        "/", "/overview", "/routes", "/traces", "/traces/\(String(repeating: "a", count: 32))", "/logs", "/query?query=up",
+        "/", "/overview", "/routes", "/traces", "/traces/\(String(repeating: "a", count: 32))", "/logs",
+        "/query?query=up",
         "/sagas", "/queues", "/changes", "/instances", "/settings", "/locks", "/unknown",
     ]
 
@@ -28,7 +29,8 @@ struct AccessTests {
     }
 
     @Test(arguments: [
-        ("127.0.0.1", false), ("localhost", false), ("::1", false), ("127.8.0.1", false), ("0.0.0.0", true), ("::", true),
+        ("127.0.0.1", false), ("localhost", false), ("::1", false), ("127.8.0.1", false), ("0.0.0.0", true),
+        ("::", true),
         ("192.0.2.1", true), ("127.example.com", true),
     ])
     func `a console asks when it listens beyond the loopback`(_ host: String, _ asks: Bool) {
@@ -51,12 +53,14 @@ struct AccessTests {
             let signedIn = try await bench.post(
                 to: "/sign-in", ["token": Self.token, "name": "Zoë:\n<b>", "next": "/logs?level=error"])
             #expect(signedIn.header("location") == "/logs?level=error")
-            bench.token = String(try #require(signedIn.header("set-cookie")).drop { $0 != "=" }.dropFirst().prefix { $0 != ";" })
+            bench.token = String(
+                try #require(signedIn.header("set-cookie")).drop { $0 != "=" }.dropFirst().prefix { $0 != ";" })
             #expect(try await bench.text("/logs").contains("Zoë:&#60;b&#62; Sign out"))
             #expect(try await bench.get("/settings").status == 404)
 
             for next in ["//other.test", "/\\other.test", "https://other.test", "/\t/other.test"] {
-                #expect(try await bench.post(to: "/sign-in", ["token": Self.token, "next": next]).header("location") == "/")
+                #expect(
+                    try await bench.post(to: "/sign-in", ["token": Self.token, "next": next]).header("location") == "/")
             }
         }
     }
@@ -66,7 +70,8 @@ struct AccessTests {
             #expect(try await bench.post("publish", ["version": "1", "text": "a: 1"]).status == 401)
             try await bench.signIn("billing", [.read], in: "finance")
             #expect(try await bench.get("/logs").status == 401)
-            #expect(try await bench.post(to: "/sign-in", ["token": bench.token]).bodyText.contains("billing has no grant"))
+            #expect(
+                try await bench.post(to: "/sign-in", ["token": bench.token]).bodyText.contains("billing has no grant"))
 
             try await bench.signIn("ada", [.read], in: "console")
             #expect(try await bench.get("/logs").status == 200)

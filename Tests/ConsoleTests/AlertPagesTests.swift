@@ -17,7 +17,8 @@ struct AlertPagesTests {
           - {alert: Later, expr: vector(1), for: 1d}
         """
 
-    private func withAlerts(_ settings: ConsoleSettings, _ body: (inout ConsoleBench) async throws -> Void) async throws {
+    private func withAlerts(_ settings: ConsoleSettings, _ body: (inout ConsoleBench) async throws -> Void) async throws
+    {
         let folder = try TemporaryDirectory()
         try Self.rules.write(toFile: folder.file("rules.yml"), atomically: false, encoding: .utf8)
         var alerts: AlertService?
@@ -41,7 +42,8 @@ struct AlertPagesTests {
             let alert = try #require(try await bench.targets(on: "/overview", "/alerts/one").first)
             let form = try #require(try await bench.targets(on: alert, "/alerts/silences?").first)
             for (fields, reason) in [
-                (["length": "soon"], "must be a duration"), (["length": "1h", "matchers": "team"], "expected a matcher"),
+                (["length": "soon"], "must be a duration"),
+                (["length": "1h", "matchers": "team"], "expected a matcher"),
                 (["length": "1h", "matchers": ""], "needs a matcher"),
             ] {
                 let refusal = try await bench.post(to: form, fields)

@@ -43,13 +43,16 @@ struct ChangesTests {
             try await bench.post(to: Self.limit, ["value": "8", "revision": "0", "note": "less\nChanged-by: bob"])
             #expect(try center.int("limit") == 8)
             let button = try await buttons(1, bench)[0]
-            #expect(try await bench.text("/changes").contains("set payment/limit default (64) 8 ada less Changed-by: bob Take back"))
+            #expect(
+                try await bench.text("/changes").contains(
+                    "set payment/limit default (64) 8 ada less Changed-by: bob Take back"))
             #expect(try await bench.text("/settings").contains("payment/limit changed 8 64"))
 
             #expect(try await bench.post(to: button).status == 303)
             try await center.refresh()
             #expect(try center.int("limit") == 64)
-            #expect(try await bench.text(Self.limit).contains("reset payment/limit 8 default (64) ada takes back change 1"))
+            #expect(
+                try await bench.text(Self.limit).contains("reset payment/limit 8 default (64) ada takes back change 1"))
             #expect(try await bench.post(to: button).status == 409)
         }
     }
@@ -57,7 +60,8 @@ struct ChangesTests {
     @Test func `what another process set is taken back, unless it was changed again`() async throws {
         try await ConsoleBench.run { bench in
             let scope = ConfigScope(namespace: "a/b", application: "cart", environment: "pro d")
-            let center = ConfigCenter(store: bench.store, scope: scope, defaults: ["size": 1], logger: ConsoleBench.logger)
+            let center = ConfigCenter(
+                store: bench.store, scope: scope, defaults: ["size": 1], logger: ConsoleBench.logger)
             try await center.set("size", to: 2)
             let first = try await buttons(1, bench)[0]
             try await center.set("size", to: 3)
@@ -109,19 +113,26 @@ struct ChangesTests {
         }
 
         func addRoutes(to routes: PageRoutes) {
-            routes.get("/restarts/:id") { ConsolePage(title: "Restart", content: .badge("\($0["id"]) by \($0.author)")) }
+            routes.get("/restarts/:id") {
+                ConsolePage(title: "Restart", content: .badge("\($0["id"]) by \($0.author)"))
+            }
         }
     }
 
     @Test func `a program adds a section and a source of changes; one that fails is named`() async throws {
         try await ConsoleBench.run(ConsoleSettings()) {
-            $0.additions = ConsoleAdditions(sections: [Restarts()], auditSources: [Restarts(), Restarts(name: "deployments")])
+            $0.additions = ConsoleAdditions(
+                sections: [Restarts()], auditSources: [Restarts(), Restarts(name: "deployments")])
         } _: { bench in
             #expect(try await bench.text("/restarts/7").contains("7 by console at 127.0.0.1"))
-            #expect(try await bench.text("/changes").contains("publish version 1 default/order/prod/application.yml grace first release"))
+            #expect(
+                try await bench.text("/changes").contains(
+                    "publish version 1 default/order/prod/application.yml grace first release"))
             let before = try await bench.text("/changes?before=10000000")
             #expect(before.contains("2 min before") && before.contains("restart shortly before healer"))
-            #expect(before.contains("No answer from: deployments") && !before.contains("long ago") && !before.contains("afterwards"))
+            #expect(
+                before.contains("No answer from: deployments") && !before.contains("long ago")
+                    && !before.contains("afterwards"))
             #expect(try await bench.get("/changes?before=99999999999999999").status == 400)
         }
     }

@@ -22,7 +22,8 @@ struct ConsoleBench {
     /// - Parameter prepare: adds to what the console shows, or takes from it.
     static func run(
         _ settings: ConsoleSettings = ConsoleSettings(hostNames: ["Console.test"]),
-        prepare: (inout ConsoleSources) async throws -> Void = { _ in }, _ body: (inout ConsoleBench) async throws -> Void
+        prepare: (inout ConsoleSources) async throws -> Void = { _ in },
+        _ body: (inout ConsoleBench) async throws -> Void
     ) async throws {
         let store = EmbeddedStore(time: ManualTime().source, logger: logger)
         let config = ConfigManager(
@@ -68,7 +69,9 @@ struct ConsoleBench {
     }
 
     @discardableResult
-    func post(to target: String, _ fields: [String: String] = [:], header: String = "Origin: http://localhost") async throws -> RawResponse {
+    func post(to target: String, _ fields: [String: String] = [:], header: String = "Origin: http://localhost")
+        async throws -> RawResponse
+    {
         let form = fields.map { "\($0)=\($1.addingPercentEncoding(withAllowedCharacters: .alphanumerics) ?? "")" }
         return try await send(
             "POST \(target) HTTP/1.1\r\nHost: localhost\r\n\(header)", body: form.joined(separator: "&")
@@ -76,7 +79,9 @@ struct ConsoleBench {
     }
 
     /// The words of a page, with one space between them.
-    func text(_ target: String, status: Int = 200, sourceLocation: SourceLocation = #_sourceLocation) async throws -> String {
+    func text(_ target: String, status: Int = 200, sourceLocation: SourceLocation = #_sourceLocation) async throws
+        -> String
+    {
         let response = try await get(target)
         #expect(response.status == status, "\(target)", sourceLocation: sourceLocation)
         let parts = response.bodyText.split(separator: "<").map { $0.drop { $0 != ">" }.dropFirst() }
@@ -85,7 +90,9 @@ struct ConsoleBench {
 
     /// The targets of a page's links, or of its forms, that begin with `prefix`.
     func targets(on page: String, _ prefix: String) async throws -> [String] {
-        try await get(page).bodyText.split(separator: "'").filter { $0.hasPrefix(prefix) }.map { String($0).replacing("&#38;", with: "&") }
+        try await get(page).bodyText.split(separator: "'").filter { $0.hasPrefix(prefix) }.map {
+            String($0).replacing("&#38;", with: "&")
+        }
     }
 
     private func send(_ head: String, body: String) async throws -> RawResponse {

@@ -4,10 +4,11 @@ import Testing
 @testable import ApusConsole
 
 struct DrawingTests {
-    @Test(arguments: [
-        (0, "0"), (0.5, "0.5"), (10, "10"), (100, "100"), (1_200, "1200"), (12_345, "12.3 k"), (-2.5e6, "-2.5 M"),
-        (0.00123, "0.00123"), (1e300, "1e+300"), (.nan, "NaN"), (-.infinity, "-Inf"),
-    ] as [(Double, String)])
+    @Test(
+        arguments: [
+            (0, "0"), (0.5, "0.5"), (10, "10"), (100, "100"), (1_200, "1200"), (12_345, "12.3 k"), (-2.5e6, "-2.5 M"),
+            (0.00123, "0.00123"), (1e300, "1e+300"), (.nan, "NaN"), (-.infinity, "-Inf"),
+        ] as [(Double, String)])
     func `a number has about three digits`(_ value: Double, _ text: String) {
         #expect(Figures.number(value) == text)
     }

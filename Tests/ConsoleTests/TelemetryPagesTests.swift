@@ -19,7 +19,11 @@ struct TelemetryPagesTests {
         let folder = try TemporaryDirectory()
         let telemetry = try TelemetryStore(folder: folder.file("data"), logger: ConsoleBench.logger) { Self.now }
         try await telemetry.ingest(batch)
-        try await ConsoleBench.run(ConsoleSettings()) { $0.telemetry = telemetry } _: { try await body($0) }
+        try await ConsoleBench.run(ConsoleSettings()) {
+            $0.telemetry = telemetry
+        } _: {
+            try await body($0)
+        }
         withExtendedLifetime(folder) {}
     }
 
@@ -29,7 +33,8 @@ struct TelemetryPagesTests {
         SpanRecord(
             origin: TelemetryOrigin(service: service), traceID: try Self.trace(trace),
             spanID: try #require(TraceContext.SpanID(id)), parentSpanID: TraceContext.SpanID(parent), name: name,
-            startUnixNanoseconds: Self.now - 60 * Self.second + Int64(id), durationNanoseconds: milliseconds * 1_000_000)
+            startUnixNanoseconds: Self.now - 60 * Self.second + Int64(id), durationNanoseconds: milliseconds * 1_000_000
+        )
     }
 
     private func line(_ message: String, _ level: Logger.Level, in span: SpanRecord) -> LogRecord {
@@ -39,7 +44,9 @@ struct TelemetryPagesTests {
     }
 
     /// Every 10 s for six minutes, growing by `perSecond`; calls take between 0.1 and 0.2 s.
-    private func series(_ name: String, _ labels: KeyValuePairs<String, String>, perSecond: UInt64) throws -> [MetricRecord] {
+    private func series(_ name: String, _ labels: KeyValuePairs<String, String>, perSecond: UInt64) throws
+        -> [MetricRecord]
+    {
         try (0...36).map { step in
             let (count, time) = (UInt64(step) * 10 * perSecond, Self.now - Int64(36 - step) * 10 * Self.second)
             let value: MetricRecord.Value =
@@ -48,8 +55,10 @@ struct TelemetryPagesTests {
                 : name.hasSuffix("_total") ? .counter(Double(count)) : .gauge(Double(perSecond))
             let exemplar = MetricRecord.Exemplar(value: 0.15, unixNanoseconds: time, traceID: try Self.trace(1))
             return MetricRecord(
-                origin: TelemetryOrigin(service: "shop"), name: name, labels: labels.map { .init($0, $1) }, value: value,
-                startUnixNanoseconds: Self.now - 360 * Self.second, unixNanoseconds: time, exemplars: step == 36 ? [exemplar] : [])
+                origin: TelemetryOrigin(service: "shop"), name: name, labels: labels.map { .init($0, $1) },
+                value: value,
+                startUnixNanoseconds: Self.now - 360 * Self.second, unixNanoseconds: time,
+                exemplars: step == 36 ? [exemplar] : [])
         }
     }
 
@@ -57,15 +66,19 @@ struct TelemetryPagesTests {
         let server = "http_server_request_duration_seconds"
         return try series(server, ["method": "GET", "route": route, "service": service, "status": "200"], perSecond: 9)
             + series(server, ["method": "GET", "route": route, "service": service, "status": "503"], perSecond: 1)
-            + series("apus_client_call_duration_seconds", ["outcome": "ok", "peer": service, "service": "order"], perSecond: 4)
+            + series(
+                "apus_client_call_duration_seconds", ["outcome": "ok", "peer": service, "service": "order"],
+                perSecond: 4)
     }
 
     @Test func `the graph leads to a service, its route, and the trace of an exemplar`() async throws {
         let batch = TelemetryBatch(
-            spans: [try span("GET /cards", of: "payment", trace: 1, id: 1)], metrics: try calls(to: "payment", route: "/cards"))
+            spans: [try span("GET /cards", of: "payment", trace: 1, id: 1)],
+            metrics: try calls(to: "payment", route: "/cards"))
         try await with(batch) { bench in
             let overview = try await bench.text("/overview")
-            #expect(overview.contains("payment 10/s 10 % 199 ms") && overview.contains("order → payment 4/s 0 % 199 ms"))
+            #expect(
+                overview.contains("payment 10/s 10 % 199 ms") && overview.contains("order → payment 4/s 0 % 199 ms"))
             let routes = try #require(try await bench.targets(on: "/overview", "/routes?service=payment").first)
             #expect(try await bench.text(routes).contains("payment GET /cards 10/s 10 % 199 ms 150 ms"))
             #expect(try await bench.get(routes).bodyText.ranges(of: "d='M0.0 ").count == 3, "three small charts")
@@ -81,11 +94,15 @@ struct TelemetryPagesTests {
         charge.error = "no bank"
         var single = try span("Cart.Read", of: "cart", trace: 2, id: 3, parent: 9, milliseconds: 2_000)
         single.isSampled = false
-        let (orphan, lost) = (try span("x", of: "cart", trace: 3, id: 4, parent: 9), try span("", of: "user", trace: 4, id: 5))
+        let (orphan, lost) = (
+            try span("x", of: "cart", trace: 3, id: 4, parent: 9), try span("", of: "user", trace: 4, id: 5)
+        )
         let logs = [line("the bank is away", .error, in: charge), line("welcome", .info, in: lost)]
         try await with(TelemetryBatch(spans: [charge, root, single, orphan], logs: logs)) { bench in
             let whole = try await bench.text("/traces/\(root.traceID)")
-            #expect(whole.contains(/order POST \/orders 100 ms.*Payment.Charge 50 ms Failed: no bank.*error payment the bank is away/))
+            #expect(
+                whole.contains(
+                    /order POST \/orders 100 ms.*Payment.Charge 50 ms Failed: no bank.*error payment the bank is away/))
             #expect(!whole.contains("missing") && whole.contains("Changed just before"))
             #expect(try await bench.text("/traces?q=\(single.traceID)").contains("This trace was not sampled"))
             #expect(try await bench.text("/traces/\(orphan.traceID)").contains("Spans are missing"))
@@ -95,7 +112,9 @@ struct TelemetryPagesTests {
                 ("show=slowest", [2, 1, 3]), ("show=failed", [1]), ("slower=1000", [2]), ("service=cart&name=x", [3]),
                 ("q=BANK", [1]), ("until=1699999000000", []),
             ] as [(String, [UInt64])] {
-                #expect(try await bench.targets(on: "/traces?\(query)", "/traces/") == found.map { "/traces/\(try Self.trace($0))" })
+                #expect(
+                    try await bench.targets(on: "/traces?\(query)", "/traces/")
+                        == found.map { "/traces/\(try Self.trace($0))" })
             }
             let errors = try await bench.text("/logs?level=warning")
             #expect(errors.contains("the bank is away Trace Changes before") && !errors.contains("welcome"))
@@ -108,18 +127,26 @@ struct TelemetryPagesTests {
             try series("apus_saga_total", ["outcome": "completed", "saga": "order"], perSecond: 2)
             + series("apus_saga_stuck", [:], perSecond: 3)
             + series(
-                "apus_saga_step_duration_seconds", ["kind": "action", "outcome": "failed", "saga": "order", "step": "charge"],
+                "apus_saga_step_duration_seconds",
+                ["kind": "action", "outcome": "failed", "saga": "order", "step": "charge"],
                 perSecond: 1)
             + series("apus_messages_lag", ["group": "mail", "topic": "orders"], perSecond: 7)
             + series("apus_messages_dead_letters", ["group": "mail", "topic": "orders"], perSecond: 2)
         try await with(TelemetryBatch(metrics: metrics)) { bench in
             let sagas = try await bench.text("/sagas?last=5m")
-            for text in ["3 stuck", "order completed", "order charge 300 failed 199 ms", "Workflows No service reports any."] {
+            for text in [
+                "3 stuck", "order completed", "order charge 300 failed 199 ms", "Workflows No service reports any.",
+            ] {
                 #expect(sagas.contains(text))
             }
             #expect(try await bench.text("/queues").contains("orders → mail 7 2 0 shop"))
-            #expect(try await bench.text("/query".with(["query": "sum(rate(apus_saga_total[1m]))"])).contains("Series Value {} 2"))
-            for query in ["1/0", "0/0", "-1e308", "1e-320", "vector(1.7e308) or label_replace(vector(-1.7e308), 'a', 'b', '', '')"] {
+            #expect(
+                try await bench.text("/query".with(["query": "sum(rate(apus_saga_total[1m]))"])).contains(
+                    "Series Value {} 2"))
+            for query in [
+                "1/0", "0/0", "-1e308", "1e-320",
+                "vector(1.7e308) or label_replace(vector(-1.7e308), 'a', 'b', '', '')",
+            ] {
                 #expect(try await bench.get("/query".with(["query": query])).status == 200, "\(query)")
             }
         }
@@ -142,7 +169,9 @@ struct TelemetryPagesTests {
     @Test func `what services report never becomes markup`() async throws {
         let text = "'\"><xss>&\\"
         var span = try span(text, of: text, trace: 1, id: 1)
-        (span.error, span.attributes) = (text, [.init(text, text), .init("saga.name", text), .init("messaging.destination.name", text)])
+        (span.error, span.attributes) = (
+            text, [.init(text, text), .init("saga.name", text), .init("messaging.destination.name", text)]
+        )
         span.events = [.init(name: text, unixNanoseconds: Self.now, attributes: span.attributes)]
         var line = line(text, .error, in: span)
         line.attributes = span.attributes
@@ -152,11 +181,14 @@ struct TelemetryPagesTests {
         try await with(TelemetryBatch(spans: [span], logs: [line], metrics: metrics)) { bench in
             for target in [
                 "/overview", "/routes", "/routes/one".with(["service": text, "route": "GET " + text]), "/traces",
-                "/traces".with(["q": text, "name": text, "show": text]), "/traces/\(span.traceID)", "/logs", "/sagas", "/queues",
+                "/traces".with(["q": text, "name": text, "show": text]), "/traces/\(span.traceID)", "/logs", "/sagas",
+                "/queues",
                 "/query?query=apus_messages_lag",
             ] {
                 let page = try await bench.get(target)
-                #expect(page.status == 200 && page.bodyText.contains("&#60;xss&#62;") && !page.bodyText.contains("<xss"), "\(target)")
+                #expect(
+                    page.status == 200 && page.bodyText.contains("&#60;xss&#62;") && !page.bodyText.contains("<xss"),
+                    "\(target)")
             }
         }
     }

@@ -54,7 +54,8 @@ struct ShopConsole: Sendable {
             let telemetry = try TelemetryStore(folder: folder, logger: logger)
             var sources = ConsoleSources(store: store, config: config, telemetry: telemetry, additions: additions)
             let rules = ProcessInfo.processInfo.environment[Self.rulesVariable]?.split(separator: ",") ?? []
-            try sources.addAlerts(rules: RuleSet(files: rules.map(String.init)), folder: "\(folder)/alerts", logger: logger)
+            try sources.addAlerts(
+                rules: RuleSet(files: rules.map(String.init)), folder: "\(folder)/alerts", logger: logger)
             server = ConsoleServer(sources, settings: ConsoleSettings(host: Self.host, port: port), logger: logger)
         } catch {
             throw StartFailure(description: "cannot start the console: \(error)")

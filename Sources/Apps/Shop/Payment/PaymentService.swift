@@ -67,7 +67,8 @@ struct PaymentService: Sendable {
             let start = time.now()
             let verdict = try await verdict(on: card)
             if case let took = time.now() - start, took > Self.slowBank {
-                logger.warning("the bank was slow to answer", metadata: ["milliseconds": "\(took.nanoseconds / 1_000_000)"])
+                logger.warning(
+                    "the bank was slow to answer", metadata: ["milliseconds": "\(took.nanoseconds / 1_000_000)"])
             }
             return try Self.charge(
                 order,

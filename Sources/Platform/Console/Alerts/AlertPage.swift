@@ -18,11 +18,12 @@ struct AlertPage: Sendable {
 
     func page() async throws -> ConsolePage {
         let period = Period(
-            from: alert.activeAt - Self.leadMilliseconds, until: alert.resolvedAt.map(Date.init(unixMilliseconds:)), in: telemetry)
+            from: alert.activeAt - Self.leadMilliseconds, until: alert.resolvedAt.map(Date.init(unixMilliseconds:)),
+            in: telemetry)
         // Of a call that fails, the one that is called is the suspect.
         let service = ["peer", "service", "job"].map { alert.labels[$0] }.first(where: telemetry.services.contains)
         let changes = await timeline.read(for: visit.visitor)
-        let chart = try await BoundedWork.pages.perform { self.chart(period, marks: changes.entries) }
+        let chart = try await SerialWork.pages.perform { self.chart(period, marks: changes.entries) }
         let search: KeyValuePairs<String, String> = [
             "service": service ?? "", "last": period.name, "until": alert.resolvedAt.map(String.init) ?? "",
         ]
@@ -56,7 +57,9 @@ struct AlertPage: Sendable {
             let all = try telemetry.range(alert.expression, in: period)
             // The rule's own labels may have replaced some.
             let own = all.filter { $0.labels.withoutName.pairs.allSatisfy { alert.labels[$0.name] == $0.value } }
-            let lines = (own.isEmpty ? all : own).map { Chart.Line(name: $0.labels.description, samples: $0.samples, tone: .bad) }
+            let lines = (own.isEmpty ? all : own).map {
+                Chart.Line(name: $0.labels.description, samples: $0.samples, tone: .bad)
+            }
             return Chart(period: period, lines: lines, marks: marks).html("The value of the rule")
         } catch {
             return .empty("No chart: \(error)")
@@ -65,8 +68,11 @@ struct AlertPage: Sendable {
 
     private var details: HTML {
         let times = [("holds since", alert.activeAt), ("fired", alert.firedAt), ("resolved", alert.resolvedAt)]
-        var pairs: [(String, HTML)] = times.compactMap { name, time in time.map { (name, .time(unixMilliseconds: $0)) } }
-        pairs += [("last value", "\(alert.value)"), ("labels", "\(alert.labelBadges)"), ("query", .query(alert.expression))]
+        var pairs: [(String, HTML)] = times.compactMap { name, time in time.map { (name, .time(unixMilliseconds: $0)) }
+        }
+        pairs += [
+            ("last value", "\(alert.value)"), ("labels", "\(alert.labelBadges)"), ("query", .query(alert.expression)),
+        ]
         return .pairs(pairs + alert.annotations.sorted { $0.key < $1.key }.map { ($0.key, "\($0.value)") })
     }
 }

@@ -55,7 +55,8 @@ struct AlertsSection: ConsoleSection {
                 rule.error.map { "\(HTML.badge("fails", .bad))<small class='long'>\($0)</small>" }
                 ?? (rule.alertCount > 0
                     ? .badge("\(rule.alertCount) active", .warning)
-                    : rule.evaluatedAt == nil ? .badge("not run yet") : .badge(rule.isAlerting ? "quiet" : "records", .good))
+                    : rule.evaluatedAt == nil
+                        ? .badge("not run yet") : .badge(rule.isAlerting ? "quiet" : "records", .good))
             return [
                 "<b>\(rule.name)</b><br><small class='long'>\(rule.group), \(rule.origin)</small>", state,
                 rule.holdMilliseconds > 0 ? .number(PrometheusDuration.text(milliseconds: rule.holdMilliseconds)) : "",

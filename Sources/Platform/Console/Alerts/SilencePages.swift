@@ -40,13 +40,16 @@ struct SilencePages: Sendable {
             throw Problem.unprocessable("The length must be a duration such as 30m, 2h or 1d.")
         }
         try await alerts.addSilence(
-            AlertMatchers(parsing: visit["matchers"]), endsAt: Date().unixMilliseconds + length, createdBy: visit.author,
+            AlertMatchers(parsing: visit["matchers"]), endsAt: Date().unixMilliseconds + length,
+            createdBy: visit.author,
             comment: visit.trimmed("comment"))
     }
 
     private func page(_ visit: Visit) -> ConsolePage {
         let (now, active) = (Date().unixMilliseconds, alerts.alerts)
-        let table = HTML.table(["Matchers", "State", "Until", "By", "Reason", ""], alerts.silences, whenEmpty: "There is none.") { silence in
+        let table = HTML.table(
+            ["Matchers", "State", "Until", "By", "Reason", ""], alerts.silences, whenEmpty: "There is none."
+        ) { silence in
             let state = silence.state(at: now)
             let muted = active.count { $0.silencedBy.contains(silence.id) }
             return [
@@ -81,7 +84,8 @@ struct SilenceHistory: AuditSource {
                 undo: SilencePages.ending(silence))
             guard let author = silence.expiredBy else { return [added] }
             let ended = AuditEntry(
-                time: Date(unixMilliseconds: silence.endsAt), author: author, action: "end silence", subject: added.subject,
+                time: Date(unixMilliseconds: silence.endsAt), author: author, action: "end silence",
+                subject: added.subject,
                 link: added.link)
             return [added, ended]
         }

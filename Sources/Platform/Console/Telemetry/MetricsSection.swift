@@ -17,14 +17,17 @@ struct MetricsSection: ConsoleSection {
     func addRoutes(to routes: PageRoutes) {
         routes.get(tab.path) { visit in
             let (period, query) = (try Period(visit, in: telemetry), visit.trimmed("query"))
-            let field = HTML.input("PromQL", name: "query", value: query.replacing("\n", with: " "), "spellcheck='false' autocapitalize='none'")
+            let field = HTML.input(
+                "PromQL", name: "query", value: query.replacing("\n", with: " "),
+                "spellcheck='false' autocapitalize='none'")
             var page = ConsolePage(
                 title: tab.title, subtitle: "A query over \(period.text).",
                 controls:
                     "<form class='card row query'>\(field)\(period.fields)<button class='primary'>Run</button></form>",
                 content: "")
             do {
-                page.content = query.isEmpty ? examples : try await BoundedWork.pages.perform { try result(of: query, in: period) }
+                page.content =
+                    query.isEmpty ? examples : try await SerialWork.pages.perform { try result(of: query, in: period) }
                 return page
             } catch {
                 return try PageFailure(error).shown(on: page)

@@ -27,7 +27,9 @@ struct Period: Sendable {
     /// The shortest that reaches back to `start`, in milliseconds since 1970; or else the longest.
     init(from start: Int64, until: Date?, in telemetry: TelemetryStore) {
         let needed = (until?.unixMilliseconds ?? telemetry.nowUnixNanoseconds / 1_000_000) - start
-        self.init(Self.lengths.first { $0.seconds * 1_000 >= needed } ?? Self.lengths[Self.lengths.count - 1], until: until, in: telemetry)
+        self.init(
+            Self.lengths.first { $0.seconds * 1_000 >= needed } ?? Self.lengths[Self.lengths.count - 1], until: until,
+            in: telemetry)
     }
 
     private init(_ length: (name: String, seconds: Int64), until: Date?, in telemetry: TelemetryStore) {
@@ -72,9 +74,9 @@ struct Period: Sendable {
     }
 }
 
-extension BoundedWork {
+extension SerialWork {
     /// For the parts of pages that run queries.
-    static let pages = BoundedWork("apus-console-pages", maximumWaiting: 32)
+    static let pages = SerialWork("apus-console-pages", maximumWaiting: 32)
 }
 
 extension TelemetryStore {

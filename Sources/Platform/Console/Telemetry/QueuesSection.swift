@@ -15,7 +15,7 @@ struct QueuesSection: ConsoleSection {
                 SpanQuery(text: "messaging.destination.name=", time: period.nanoseconds, limit: 200))
             let traces = TracesSection.table(
                 spans, limit: Self.recentMessages, whenEmpty: "None was recorded in this time.")
-            let groups = try await BoundedWork.pages.perform { try self.groups(period) }
+            let groups = try await SerialWork.pages.perform { try self.groups(period) }
             return ConsolePage(
                 title: tab.title, subtitle: "What waits for each group of consumers.",
                 tools: period.choices(at: tab.path),

@@ -14,7 +14,7 @@ struct RoutesSection: ConsoleSection {
     let timeline: AuditTimeline
 
     func addRoutes(to routes: PageRoutes) {
-        routes.get(tab.path) { visit in try await BoundedWork.pages.perform { try list(visit) } }
+        routes.get(tab.path) { visit in try await SerialWork.pages.perform { try list(visit) } }
         routes.get(Self.routePath) { try await route($0) }
     }
 
@@ -66,7 +66,7 @@ struct RoutesSection: ConsoleSection {
             "service": key.service, "name": key.service == ServiceGraph.gateway ? "" : key.route, "last": period.name,
         ])
         let changes = await timeline.read(for: visit.visitor).entries
-        let charts = try await BoundedWork.pages.perform { try self.charts(key, period, exemplars, marks: changes) }
+        let charts = try await SerialWork.pages.perform { try self.charts(key, period, exemplars, marks: changes) }
         return ConsolePage(
             title: key.route, subtitle: "A route of <b>\(key.service)</b>, in \(period.text).",
             tools: """

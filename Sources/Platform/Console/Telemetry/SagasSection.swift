@@ -23,7 +23,7 @@ struct SagasSection: ConsoleSection {
     private func part(_ kind: String, _ heading: String, _ period: Period) async throws -> HTML {
         let query = SpanQuery(text: "\(kind).name=", time: period.nanoseconds, limit: 200)
         let spans = try await telemetry.spans(query)
-        return try await BoundedWork.pages.perform { try content(kind, heading, period, spans: spans) }
+        return try await SerialWork.pages.perform { try content(kind, heading, period, spans: spans) }
     }
 
     private func content(_ kind: String, _ heading: String, _ period: Period, spans: [SpanRecord]) throws -> HTML {
