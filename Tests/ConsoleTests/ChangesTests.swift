@@ -1,5 +1,6 @@
 import ApusConfig
 import ApusCoordination
+import ApusPrimitives
 import ApusRPC
 import Foundation
 import Hummingbird
