@@ -58,7 +58,7 @@ struct ConsoleCommandTests {
     }
 
     @Test func `an alert reaches its receiver, and names the setting that was changed before`() async throws {
-        let (etcd, ports) = (try await EtcdServer(.etcd), try await freePorts(2))
+        let (etcd, ports) = (try await EtcdServer(.etcd()), try await freePorts(2))
         let files = [
             "rules.yml": "groups:\n- name: own\n  interval: 1s\n  rules:\n  - {alert: Gone, expr: up == 0}\n",
             "receivers.yml": """

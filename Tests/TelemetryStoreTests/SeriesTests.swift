@@ -104,13 +104,16 @@ struct SeriesTests {
         #expect(try bench.current("up", by: "instance") == ["a": 1, "c": 1])
     }
 
-    @Test func `the first errors of a route count from zero`() async throws {
+    @Test func `the first errors of a route count from zero, after its restart too`() async throws {
         let bench = try StoreBench()
         try await bench.push(bench.metric("load", [:], .gauge(1)))
         var errors = bench.metric("errors_total", [:], .counter(4))
         errors.startUnixNanoseconds = StoreBench.start - 3600 * StoreBench.second
         try await bench.push(errors)
         #expect(try bench.series("errors_total")[0].samples.map(\.value) == [0, 4])
+        (errors.startUnixNanoseconds, errors.unixNanoseconds) = (bench.now - StoreBench.second, bench.now)
+        try await bench.push(errors)
+        #expect(try bench.series("errors_total")[0].samples.map(\.value) == [0, 4, 0, 4])
     }
 
     @Test func `routes and the graph have rate, errors and time, across a counter's reset`() async throws {

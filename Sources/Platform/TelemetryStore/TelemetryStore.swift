@@ -56,8 +56,7 @@ public final class TelemetryStore: Service {
         (self.settings, self.logger, self.clock, retentionNanoseconds) = (settings, logger, clock, retention)
         var (table, rows) = (StreamTable(settings: settings), 0)
         let opened = try TelemetryFiles(path: folder, settings: settings, retentionNanoseconds: retention, disk: disk) {
-            try? table.append($0, to: $1)
-            _ = table.takeChanges()
+            table.restore($0, to: $1, id: &$2)
             rows += 1
             // As upkeep did while they were written, so that the bounds hold and leave room for the same streams.
             if rows % 200_000 == 0 { table.expire(now: $0.time, horizon: $0.time - retention / 1_000_000) }

@@ -68,7 +68,8 @@ struct OTLPReceiverTests {
                 ("", 401, 401), ("wrong", 401, 401), ("sending", 200, 401), ("everything", 200, 200),
             ] {
                 let header = "Authorization: Bearer \(token)"
-                #expect(try await bench.post("/v1/logs", [], header).status == sends)
+                let sent = try await bench.post("/v1/logs", [], header)
+                #expect(sent.status == sends)
                 for path in ["/api/logs", "/api/top", "/api/spans", "/api/v1/query?query=up", "/api/v1/labels"] {
                     #expect(try await bench.send("GET \(path)", [header], host: "console:4318").status == reads)
                 }

@@ -45,7 +45,7 @@ struct PrometheusAPITests {
     }
 
     @Test func `etcd is scraped, and is down once it has gone`() async throws {
-        let etcd = try await EtcdServer(.etcd)
+        let etcd = try await EtcdServer(.etcd())
         var settings = ConsoleSettings()
         settings.scrapeTargets = [try #require(ScrapeTarget("etcd=\(etcd.endpoints[0])"))]
         settings.scrapeInterval = .seconds(1)

@@ -2,6 +2,7 @@ import ApusAlerting
 import ApusConfig
 import ApusConsole
 import ApusCoordination
+import ApusHosting
 import ApusOTLP
 import ApusObservability
 import ApusTelemetryStore

@@ -2,6 +2,7 @@ import ApusAlerting
 import ApusConfig
 import ApusConsole
 import ApusControlPlane
+import ApusCoordination
 import ApusDialects
 import ApusEtcd
 import ApusGRPC

@@ -14,21 +14,22 @@ struct SampleJournal {
 
     init(
         in folder: DiskFolder, disk: Disk, maximumBytes: Int, retentionNanoseconds: Int64,
-        replay: (SampleRow, StreamKey) -> Void
+        replay: (SampleRow, StreamKey, _ id: inout Int?) -> Void
     ) throws {
-        var known: [UInt64: (key: StreamKey, coder: RowCoder)] = [:]
+        var known: [UInt64: (key: StreamKey, coder: RowCoder, id: Int?)] = [:]
         func read(_ record: ArraySlice<UInt8>) throws {
             var reader = ByteReader(record)
             while reader.remaining > 0 {
                 let head = try reader.readVariable(UInt64.self)
                 if head & 1 == 1 {
                     let key = try StreamKey(from: &reader)
-                    known[head >> 1] = (key, RowCoder(width: key.width))
+                    known[head >> 1] = (key, RowCoder(width: key.width), nil)
                 }
-                guard let key = known[head >> 1]?.key, let row = try known[head >> 1]?.coder.read(from: &reader) else {
+                guard var stream = known[head >> 1] else {
                     throw ByteReader.Malformed(offset: reader.offset, expected: "a stream that is known")
                 }
-                replay(row, key)
+                replay(try stream.coder.read(from: &reader), stream.key, &stream.id)
+                known[head >> 1] = stream
             }
         }
         log = try RecordLog(

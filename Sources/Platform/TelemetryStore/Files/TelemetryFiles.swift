@@ -9,7 +9,7 @@ struct TelemetryFiles {
 
     init(
         path: String, settings: TelemetryStore.Settings, retentionNanoseconds: Int64, disk: Disk,
-        replay: (SampleRow, StreamKey) -> Void
+        replay: (SampleRow, StreamKey, _ id: inout Int?) -> Void
     ) throws(TelemetryStoreError) {
         let folder = DiskFolder(path: path, disk: disk)
         let eighth = settings.maximumBytes / 8

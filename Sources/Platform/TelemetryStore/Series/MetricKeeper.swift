@@ -69,7 +69,7 @@ struct MetricKeeper: Sendable {
         process.isScraped = process.isScraped || record.isUp
         processes[record.origin] = process
 
-        if !table.has(key), let time = zeroTime(record, process), time < row.time {
+        if let time = zeroTime(record, process, lastTime: table.lastTime(of: key)), time < row.time {
             try table.append(SampleRow(time: time, values: Array(repeating: 0, count: key.width)), to: key)
         }
         try table.append(row, to: key, exemplars: record.exemplars)
@@ -107,11 +107,11 @@ struct MetricKeeper: Sendable {
         return true
     }
 
-    /// When a new counter or histogram was still zero. Without that sample, `rate` would miss the first errors of a route.
-    private func zeroTime(_ record: MetricRecord, _ process: Process) -> Int64? {
+    /// When a new or restarted counter or histogram was zero. Without that sample, `rate` would miss the first errors of a route.
+    private func zeroTime(_ record: MetricRecord, _ process: Process, lastTime: Int64?) -> Int64? {
         if case .gauge = record.value { return nil }
         let start = record.startUnixNanoseconds / 1_000_000
-        guard start > 0 else { return nil }
+        guard start > lastTime ?? 0 else { return nil }
         if let before = process.exportBefore { return max(before, start) }
         return record.unixNanoseconds / 1_000_000 - start < Self.firstPatience ? start : nil
     }

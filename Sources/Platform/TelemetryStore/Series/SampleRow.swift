@@ -23,11 +23,17 @@ struct RowCoder: Sendable {
     init(width: Int) { values = [Double](repeating: 0, count: width) }
 
     mutating func write(_ row: SampleRow, to writer: inout ByteWriter) {
-        let same = row.values?.elementsEqual(values) { $0.bitPattern == $1.bitPattern }
+        let same = row.values.map { new in
+            // A row that was read as unchanged shares its array with the one before.
+            new.withUnsafeBytes { new in values.withUnsafeBytes { $0.baseAddress == new.baseAddress } }
+                || new.elementsEqual(values) { $0.bitPattern == $1.bitPattern }
+        }
         let kind: Kind = same.map { $0 ? .unchanged : .changed } ?? .ended
         writer.writeVariable(UInt64(bitPattern: row.time - time) << 2 | kind.rawValue)
         time = row.time
-        guard kind == .changed, let new = row.values else { return }
+        guard let new = row.values else { return }
+        defer { values = new }
+        guard kind == .changed else { return }
         for (old, new) in zip(values, new) {
             if let old = Self.whole(old), let new = Self.whole(new) {
                 writer.writeVariable((new - old) * 2)
@@ -36,7 +42,6 @@ struct RowCoder: Sendable {
                 writer.write(new.bitPattern)
             }
         }
-        values = new
     }
 
     mutating func read(from reader: inout ByteReader) throws -> SampleRow {

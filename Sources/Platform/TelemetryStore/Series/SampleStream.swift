@@ -41,6 +41,13 @@ struct SampleStream: Sendable {
         isEnded = row.values == nil
     }
 
+    /// Appends the row if it neither begins nor ends the stream.
+    mutating func continues(with row: SampleRow) -> Bool {
+        guard !isEnded, row.values != nil, row.time > lastTime else { return false }
+        append(row)
+        return true
+    }
+
     mutating func note(_ new: [MetricRecord.Exemplar]) {
         func bucket(_ exemplar: MetricRecord.Exemplar) -> Int? { key.bounds?.firstIndex { exemplar.value <= $0 } }
         for exemplar in new.suffix(Self.maximumExemplars) where exemplar.value.isFinite && !exemplars.contains(exemplar)

@@ -37,7 +37,7 @@ struct StreamTable: Sendable {
 
     var count: Int { streams.count }
 
-    func has(_ key: StreamKey) -> Bool { ids[key] != nil }
+    func lastTime(of key: StreamKey) -> Int64? { ids[key].flatMap { streams[$0]?.lastTime } }
 
     mutating func takeChanges() -> [Change] {
         defer { changes = [] }
@@ -59,6 +59,15 @@ struct StreamTable: Sendable {
         if !exemplars.isEmpty { streams[id]?.note(exemplars) }
         if wasEnded || row.values == nil { account(id, key, isLive: wasEnded) }
         if changes.count < Self.maximumChanges { changes.append(Change(id: id, key: key, row: row)) }
+    }
+
+    /// For a row from the files.
+    ///
+    /// - Parameter id: kept by the caller for the stream's next row, which then needs no look-up of the key.
+    mutating func restore(_ row: SampleRow, to key: StreamKey, id: inout Int?) {
+        if let id, streams[id]?.continues(with: row) == true { return }
+        try? append(row, to: key)
+        (id, changes) = (ids[key], [])
     }
 
     /// Ends the streams of a process that have no row from `time` on.
