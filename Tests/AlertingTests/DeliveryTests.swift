@@ -81,9 +81,8 @@ import Testing
                 headers: {Subject: '{{ .Status | toUpper }} {{ .CommonLabels.Names | join "," }}'}, \
                 text: '{{ range .Alerts.Firing }}{{ .Labels.alertname }};{{ end }}'
                 """
-            #expect(
-                try await deliver("email", config, in: peers.bench)
-                    == "the mail server offers no STARTTLS; see require_tls")
+            let refusal = try await deliver("email", config, in: peers.bench)
+            #expect(refusal == "the mail server offers no STARTTLS; see require_tls")
             #expect(try await deliver("email", config + ", require_tls: false", in: peers.bench) == nil)
             #expect(try peers.received("mail").map { [$0["subject"], $0["text"]] } == [["FIRING user", "A;B;"]])
         }

@@ -64,7 +64,8 @@ import Testing
     @Test func `a group replaces the built-in group with its name`() throws {
         let bench = try RuleBench()
         let path = try bench.write("rules.yml", "groups: [{name: apus-messages, rules: []}]")
-        #expect(try RuleSet(files: [path]).ruleCount == RuleSet().ruleCount - 2)
+        let all = try RuleSet().ruleCount
+        #expect(try RuleSet(files: [path]).ruleCount == all - 2)
     }
 
     @Test func `a label with too many values fails its rule and no other`() throws {

@@ -1,3 +1,4 @@
+import ApusConfig
 import ApusPrimitives
 import ApusPromQL
 import Foundation
@@ -15,7 +16,7 @@ import Testing
     /// The folder of documents in Debian's etcd-server.
     private func etcdDocuments() async throws -> String {
         let script = """
-            dpkg-deb --fsys-tarfile "${XDG_CACHE_HOME:-$HOME/.cache}/apus/etcd-server.deb" |
+            dpkg-deb --fsys-tarfile "${ETCD_SERVER_DEB:-${XDG_CACHE_HOME:-$HOME/.cache}/apus/etcd-server.deb}" |
                 tar -x --wildcards '*_alert.rules.yml*' '*/etcd-mixin/*' && gunzip -r usr
             """
         try await ForeignProgram(["sh", "-c", script], in: bench.folder.url).run()
@@ -92,10 +93,11 @@ import Testing
                 "  - {alert: A\(index), expr: twice > 2, for: \(hold), keep_firing_for: \(keep), annotations: {v: '{{ $value }}'}}\n"
         }
         rules += "  - {alert: Many, expr: 'count(ALERTS{alertname=~\"A.\"}) > 4', labels: {count: '{{ $value }}'}}\n"
-        let input = (0..<3).map { series in
+        let choices: [Double] = [0, 1, 2, 3, 4, 5, Sample.staleValue]
+        let input: [(series: String, values: [Double])] = (0..<3).map { series in
             (
                 series: "x{n='\(series)'}",
-                values: (0..<40).map { _ in [0, 1, 2, 3, 4, 5, Sample.staleValue].randomElement(using: &random) ?? 0 }
+                values: (0..<40).map { _ in choices.randomElement(using: &random) ?? 0 }
             )
         }
         let firing = try await bench.compare(rules: bench.write("rules.yml", rules), input: input)
