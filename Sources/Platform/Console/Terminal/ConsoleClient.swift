@@ -31,6 +31,7 @@ package struct ConsoleClient: Sendable {
         let detail = (try? JSONDecoder().decode([String: JSONValue].self, from: body))?["detail"]?.stringValue
         switch status {
         case 401: throw ConsoleError("the console at \(url) needs its token: use --token-file or APUS_CONSOLE_TOKEN")
+        case 504: throw ConsoleError("the search took too long; narrow it with --since or --service", isTemporary: true)
         case 429, 500...: throw ConsoleError("the console at \(url) answered \(status)", isTemporary: true)
         case 404 where !path.hasPrefix("traces/"), 200:
             throw ConsoleError("\(url) is no console with telemetry; `apus console` starts one")
