@@ -27,7 +27,8 @@ struct NewTrace {
             func hex(_ value: UInt64, digits: Int, at start: Int) {
                 for index in 0..<digits {
                     let digit = UInt8(truncatingIfNeeded: value &>> UInt64(4 * index)) & 15
-                    text[start + index] = digit &+ (digit < 10 ? UInt8(ascii: "0") : UInt8(ascii: "a") - 10)
+                    text[start + digits - 1 - index] =
+                        digit &+ (digit < 10 ? UInt8(ascii: "0") : UInt8(ascii: "a") - 10)
                 }
             }
             hex(0, digits: 2, at: 0)
