@@ -165,7 +165,9 @@ house.core("Primitives", using: [.nioConcurrency])
 house.core("Channels", on: ["Primitives"], using: [.deque, .heap])
 house.core("Resilience", on: ["Primitives", "Channels"])
 house.core("Placement", on: ["Primitives", "Resilience"])
-house.core("Traffic", on: ["Primitives", "Resilience", "Placement"])
+house.core("Patterns")
+house.core("Traffic", on: ["Primitives", "Resilience", "Placement", "Patterns"])
+house.core("PromQL", on: ["Primitives", "Patterns"])
 house.core("KV", on: ["Primitives"], using: [.deque])
 house.core("Raft", on: ["Primitives"], using: [.deque])
 house.core("Agreement", on: ["Primitives"])
@@ -230,7 +232,7 @@ house.platform(
     "Gateway",
     on: [
         "Primitives", "Resilience", "Placement", "Traffic", "Observability", "HTTP", "Security", "Coordination", "RPC",
-        "Channels", "CEpoll",
+        "Channels", "CEpoll", "Patterns",
     ],
     using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .nioTLS])
 house.platform(
@@ -240,13 +242,13 @@ house.platform(
     "Participants", on: ["Primitives", "Channels", "Resilience", "Observability", "GRPC", "RPC", "Transactions"],
     using: [.asyncHTTPClient, .httpTypes, .hummingbird, .nioCore, .nioHTTP1, .protobuf])
 house.platform(
-    "Config", on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Coordination"],
+    "Config", on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Coordination", "Patterns"],
     using: [.crypto, .lifecycle, .logging, .yams])
 house.platform(
     "GatewayConfig",
     on: [
         "Resilience", "Placement", "Traffic", "Text", "HTTP", "Security", "Coordination", "Gateway", "Config",
-        "Observability",
+        "Observability", "Patterns",
     ],
     using: [.lifecycle, .logging, .metrics, .nioCore, .nioPosix])
 house.platform(
@@ -260,8 +262,18 @@ house.platform(
         .nioPosix, .nioSSL, .protobuf,
     ])
 house.platform(
-    "Console", on: ["Primitives", "Resilience", "Coordination", "RPC", "Hosting", "Config"],
-    using: [.httpTypes, .hummingbird, .lifecycle, .logging, .nioCore])
+    "Alerting",
+    on: ["Primitives", "Channels", "Resilience", "Patterns", "PromQL", "Storage", "Coordination", "Config"],
+    using: [.asyncHTTPClient, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL])
+house.platform(
+    "TelemetryStore", on: ["Primitives", "PromQL", "Observability", "Storage"], using: [.lifecycle, .logging])
+house.platform(
+    "Console",
+    on: [
+        "Primitives", "Resilience", "KV", "PromQL", "Observability", "Coordination", "RPC", "Hosting", "Config",
+        "TelemetryStore", "Alerting", "Text", "GRPC", "OTLP",
+    ],
+    using: [.asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .nioCore, .nioHTTP1])
 
 house.adapter(
     "Etcd", on: ["Primitives", "Channels", "Resilience", "KV", "GRPC", "EtcdAPI", "Coordination"],
@@ -282,11 +294,11 @@ house.app(
     on: [
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
         "Gateway", "Transactions", "Storage", "Etcd", "Postgres", "Messaging", "RabbitMQ", "Security", "HTTP", "Cache",
-        "Redis", "OTLP",
+        "Redis", "OTLP", "Config", "Alerting", "TelemetryStore", "Console",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .configuration, .crypto, .cryptoExtras, .httpTypes, .hummingbird,
-        .lifecycle, .logging, .metrics, .mustache, .nioCore, .nioHTTP1, .nioPosix, .nioSSL,
+        .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL,
     ])
 
 house.app(
@@ -294,7 +306,7 @@ house.app(
     on: [
         "Primitives", "Channels", "GRPC", "EtcdAPI", "Text", "Observability", "ControlPlane", "Etcd", "Resilience",
         "KV", "Coordination", "Messaging", "Hosting", "Config", "Dialects", "Console", "RabbitMQ", "ConfigBus", "HTTP",
-        "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement", "OTLP",
+        "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement", "Patterns", "Alerting", "OTLP", "TelemetryStore",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,
@@ -408,7 +420,7 @@ house.tests(
     "Shop",
     on: [
         "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
-        "Hosting", "Gateway", "Transactions", "Messaging", "Security",
+        "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Console",
     ],
     support: ["TestSupport"],
     using: [
@@ -434,13 +446,25 @@ house.tests(
     ],
     support: ["TestSupport"], using: [.hummingbird, .lifecycle, .logging, .nioCore, .nioPosix])
 house.tests(
-    "Console", on: ["Channels", "Coordination", "Hosting", "Config", "Console"], support: ["TestSupport"],
-    using: [.logging])
+    "TelemetryStore", on: ["Primitives", "PromQL", "Observability", "Storage", "TelemetryStore"],
+    support: ["TestSupport"], using: [.logging])
+house.tests(
+    "Console",
+    on: [
+        "Primitives", "Channels", "PromQL", "Observability", "GRPC", "Coordination", "RPC", "OTLP", "Hosting", "Config",
+        "TelemetryStore", "Alerting", "Console",
+    ],
+    support: ["TestSupport"], using: [.hummingbird, .logging, .nioCore])
+house.tests("ConsoleProgram", on: ["apus", "shop"], support: ["TestSupport"])
 house.tests(
     "HTTP", on: ["Primitives", "HTTP"], support: ["TestSupport"], using: [.nioCore])
 house.tests(
     "Security", on: ["Primitives", "Resilience", "Security"], support: ["TestSupport"], using: [.crypto])
-house.tests("Traffic", on: ["Primitives", "Traffic"])
+house.tests("Traffic", on: ["Primitives", "Patterns", "Traffic"])
+house.tests(
+    "Alerting", on: ["Primitives", "Resilience", "PromQL", "Config", "Alerting"], support: ["TestSupport"],
+    using: [.logging], except: ["Files"])
+house.tests("PromQL", on: ["Primitives", "Patterns", "PromQL"], support: ["TestSupport"])
 house.tests(
     "GatewayConfig",
     on: [

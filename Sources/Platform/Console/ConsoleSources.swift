@@ -1,0 +1,25 @@
+public import ApusAlerting
+public import ApusConfig
+public import ApusCoordination
+public import ApusTelemetryStore
+
+/// What a console shows. What is nil has no pages.
+public struct ConsoleSources: Sendable {
+    /// The registry and the locks. The caller runs it.
+    public var store: (any CoordinationStore)?
+    /// The config center, on `store`. The caller runs it.
+    public var config: ConfigManager?
+    /// With it, the console receives OTLP and answers queries. The console runs it.
+    public var telemetry: TelemetryStore?
+    /// On `telemetry`; see `addAlerts`. The console runs it.
+    public var alerts: AlertService?
+    /// The program's own pages, changes and settings.
+    public var additions: ConsoleAdditions
+
+    public init(
+        store: (any CoordinationStore)? = nil, config: ConfigManager? = nil, telemetry: TelemetryStore? = nil,
+        additions: ConsoleAdditions = ConsoleAdditions()
+    ) {
+        (self.store, self.config, self.telemetry, self.additions) = (store, config, telemetry, additions)
+    }
+}
