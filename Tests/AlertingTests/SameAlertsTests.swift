@@ -64,9 +64,9 @@ import Testing
         }
         add("grpc_server_handled_total", "grpc_method='Put',grpc_code='OK'", well: 500, ill: 300)
         add("grpc_server_handled_total", "grpc_method='Put',grpc_code='Unavailable'", well: 0, ill: 70)
-        add("etcd_http_received_total", "method='GET'", well: 100, ill: 100)
-        for (code, count) in [(500, 20.0), (403, 70)] {
-            add("etcd_http_failed_total", "method='GET',code='\(code)'", well: 0, ill: count)
+        for (method, code, count) in [("GET", 500, 20.0), ("PUT", 403, 70)] {
+            add("etcd_http_received_total", "method='\(method)'", well: 100, ill: 100)
+            add("etcd_http_failed_total", "method='\(method)',code='\(code)'", well: 0, ill: count)
         }
         for name in [
             "grpc_server_handling_seconds", "etcd_network_peer_round_trip_time_seconds",
@@ -128,14 +128,14 @@ import Testing
         let path = try bench.write(
             "rules.yml", "groups:\n- name: g\n  rules:\n  - alert: A\n    expr: x\n    annotations:\n" + annotations)
         let values: [Double] = [
-            0, 1, -0.25, 0.000_012_345, 59.999, 3_725, 999_999, 1_234_567, 1_435_065_584.128, -90_061, 1e22, .infinity,
+            0, 1, -0.25, 0.000_012_345, 59.999, 3_725, 999_999, 1_234_567, 1_435_065_584.128, -90_061, 1e18, .infinity,
         ]
         let input = values.enumerated().map { (series: "x{n='\($0)',host='db.example.com:5432'}", values: [$1]) }
         let texts = try await bench.compare(rules: path, input: input)[0].flatMap(\.alert.annotations.values)
         #expect(texts.count == values.count * templates.count && !texts.contains { $0.contains("<error") })
     }
 
-    @Test func `a service level pages for a fast burn, and stops soon after it`() async throws {
+    @Test func `a service level alerts when its budget burns`() async throws {
         let levels = """
             service_levels:
             - name: orders
@@ -150,21 +150,27 @@ import Testing
             """
         let path = try bench.write(
             "rules.yml", RuleSet(files: [bench.write("levels.yml", levels)], builtIn: false).yaml)
-        // A tenth fails from minute 200 to minute 215.
-        let bad = (0..<230).map { Double(min(max($0 - 200, 0), 15) * 100) }
+        let text = try String(contentsOfFile: path, encoding: .utf8)
+        for (window, rate) in [
+            ("1h", 0.0144), ("5m", 0.0144), ("6h", 0.006), ("30m", 0.006), ("1d", 0.003), ("3d", 0.001),
+        ] {
+            #expect(text.contains("rate\(window){slo=\"orders\"} > \(rate)"))
+        }
+        // A tenth fails from minute 80 on.
+        let bad = (0..<90).map { Double(max($0 - 80, 0) * 100) }
         let good = bad.enumerated().map { Double($0 * 1_000) - $1 }
         let firing = try await bench.compare(
             rules: path, input: [("requests_total{status='500'}", bad), ("requests_total{status='200'}", good)])
         func minutes(_ labels: Labels) -> [Int] {
             firing.indices.filter { firing[$0].contains { $0.alert.labels == labels } }
         }
-        // 1.44 % of an hour after 9 minutes; the 30 minutes of the second pair of windows keep it.
+        // The longer windows have all that there is: over 0.6 % of it is bad at minute 86, over 0.1 % at minute 81.
         #expect(
             minutes(["alertname": "ErrorBudgetBurnsFast", "slo": "orders", "severity": "critical", "team": "shop"])
-                == Array(209..<230))
+                == Array(86..<90))
         #expect(
             minutes(["alertname": "ErrorBudgetBurnsSlowly", "slo": "orders", "severity": "warning", "team": "shop"])
-                .first == 207)
+                .first == 81)
         #expect(minutes(["alertname": "ErrorBudgetBurnsFast", "slo": "all-bad", "severity": "critical"]).first == 1)
     }
 

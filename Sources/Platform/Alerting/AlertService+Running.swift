@@ -9,6 +9,7 @@ public import ServiceLifecycle
 extension AlertService: Service {
     private static let tick = Duration.milliseconds(100)
     private static let changesTimeout = Duration.seconds(2)
+    private static let recordTimeout = Duration.seconds(10)
     /// While nothing happens, the file is still written this often: it tells how long a stop was.
     private static let refresh = Duration.seconds(300)
     /// Queries read files and take CPU, so they run beside the tasks, and one at a time.
@@ -61,7 +62,12 @@ extension AlertService: Service {
         }
         for alert in resolved { logger.notice("alert resolved", metadata: ["alert": "\(alert.labels)"]) }
         state.withLock { [machine, resolved, now] in $0.evaluated(machine, index: index, resolved: resolved, at: now) }
-        do { if !series.isEmpty { try await record(series) } } catch {
+        guard !series.isEmpty else { return }
+        do {
+            try await Deadline(after: Self.recordTimeout, from: TimeSource.continuous.now()).run { [series] in
+                try await record(series)
+            }
+        } catch {
             logger.warning(
                 "the series of rules were not stored",
                 metadata: ["group": "\(machine.group.name)", "error": "\(error)"])

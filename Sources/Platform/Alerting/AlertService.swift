@@ -12,7 +12,8 @@ public import Logging
 /// try await alerts.run()
 /// ```
 public final class AlertService: Sendable {
-    /// Stores what recording rules give, and the series `ALERTS` and `ALERTS_FOR_STATE`; stale markers too.
+    /// Stores what recording rules give, and the series `ALERTS` and `ALERTS_FOR_STATE`; stale markers too. It is
+    /// cancelled if it takes more than ten seconds.
     public typealias Record = @Sendable ([Series]) async throws -> Void
     /// Lists what was changed between two times, in any order. It is cancelled if it takes more than two seconds.
     public typealias Changes = @Sendable (_ from: Int64, _ to: Int64) async throws -> [RecentChange]

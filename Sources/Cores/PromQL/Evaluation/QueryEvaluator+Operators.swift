@@ -3,10 +3,12 @@ extension QueryEvaluator {
         _ sign: BinaryOperator, _ left: QueryNode, _ right: QueryNode, _ matching: VectorMatching, _ steps: Steps
     ) throws(QueryError) -> [Row] {
         let filters = sign.isComparison && !matching.returnsBool
+        // Unlike other arithmetic, atan2 keeps the name in Prometheus 2.42.
+        let keepsName = filters || sign == .atan2
         guard left.type == .vector, right.type == .vector else {
             let isLeft = left.type == .scalar
             let numbers = try scalar(isLeft ? left : right, steps)
-            return try map(try rows(isLeft ? right : left, steps), keepingName: filters) { value, step in
+            return try map(try rows(isLeft ? right : left, steps), keepingName: keepsName) { value, step in
                 let result = isLeft ? sign.apply(numbers[step], value) : sign.apply(value, numbers[step])
                 return filters ? (result == 1 ? value : nil) : result
             }
@@ -18,8 +20,9 @@ extension QueryEvaluator {
         case .or: return left + (try keep(right, whereMatched: false, in: left, matching.grouping, steps))
         default:
             let swaps = matching.manySide == .right
-            return try join(many: swaps ? right : left, one: swaps ? left : right, matching, keepsName: filters, steps)
-            {
+            return try join(
+                many: swaps ? right : left, one: swaps ? left : right, matching, keepsName: keepsName, steps
+            ) {
                 let (left, right) = swaps ? ($1, $0) : ($0, $1)
                 let result = sign.apply(left, right)
                 return filters ? (result == 1 ? left : nil) : result

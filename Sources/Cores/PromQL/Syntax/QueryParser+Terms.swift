@@ -83,7 +83,9 @@ extension QueryParser {
             guard !QueryFunction.missing.contains(name) else {
                 throw scanner.error("the function '\(name)' of Prometheus is not supported", at: start)
             }
-            let names = QueryFunction.all.keys.sorted() + Aggregator.allCases.map(\.rawValue) + ["on", "ignoring"]
+            let all = QueryFunction.all.keys.sorted() + Aggregator.allCases.map(\.rawValue) + ["on", "ignoring"]
+            // Of names that are equally near, one that was cut short is the likeliest: rate, not rad.
+            let names = all.filter { $0.hasPrefix(name) } + all
             throw scanner.error("unknown function '\(name)'" + EditDistance.hint(for: name, among: names), at: start)
         }
         let arguments = try arguments(of: name, function.parameters, count: function.counts, at: start)

@@ -44,7 +44,7 @@ enum GoFormat {
                 text = "+" + text
             }
             let missing = max(0, width - text.unicodeScalars.count)
-            if flags.contains("0"), !flags.contains("-") {
+            if flags.contains("0"), !flags.contains("-"), !["+Inf", "-Inf", "NaN"].contains(text) {
                 text.insert(
                     contentsOf: String(repeating: "0", count: missing),
                     at: text.prefix(1).prefix(while: "+-".contains).endIndex)

@@ -96,7 +96,7 @@ struct TemplateRun {
                 throw Failure("more than \(GoTemplate.maxBytes) bytes")
             }
             // Lists can be put into each other, so that their size doubles with each step.
-            if name == "args" { try spend(result.text.utf8.count / 64) }
+            if name == "args" { try spend(result.text.utf8.count / 2) }
             return result
         }
     }
