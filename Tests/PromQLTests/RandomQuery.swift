@@ -16,8 +16,11 @@ struct RandomQuery {
             return "\(name)(\(range(depth: below)))"
         case 3:
             let range = range(depth: below)
+            // Inside a subquery, Prometheus 2.42 lets the range of predict_linear slide in spite of @.
+            let unpinned = range.replacing(" @ 610", with: "")
             return pick(
-                "predict_linear(\(range), 600)", "quantile_over_time(0.7, \(range))", "holt_winters(\(range), 0.3, 0.6)"
+                "predict_linear(\(unpinned), 600)", "quantile_over_time(0.7, \(range))",
+                "holt_winters(\(range), 0.3, 0.6)"
             )
         case 4: return "\(pick("min", "max", "count", "group")) \(grouping())(\(vector(depth: below)))"
         case 5: return "\(pick("abs", "ceil", "floor", "sgn", "sqrt", "round", "absent", "-"))(\(vector(depth: below)))"
