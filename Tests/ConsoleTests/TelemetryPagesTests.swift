@@ -159,7 +159,7 @@ struct TelemetryPagesTests {
                 ("/overview?last=3y", 400, "last must be one of"), ("/logs?level=loud", 400, "level must be one of"),
                 ("/traces?slower=-1", 400, "slower must be"), ("/traces?until=x", 400, "until must be"),
                 ("/traces/abc", 400, "32 hexadecimal digits"), ("/traces/\(try Self.trace(1))", 404, "not sampled"),
-                ("/query?query=rat(up)", 422, "rate"), ("/query?query=up&until=0", 200, "No series"),
+                ("/query?query=rrate(up)", 422, "1:1: unknown function"), ("/query?query=up&until=0", 200, "No series"),
             ] {
                 #expect(try await bench.text(target, status: status).contains(text))
             }

@@ -24,9 +24,6 @@ struct SilencePages: Sendable {
     }
 
     private func change(_ visit: Visit, _ body: () async throws -> Void) async throws -> PageRoutes.Outcome {
-        guard visit.mayChange else {
-            throw Problem.forbidden("Silences need the permission to edit in the namespace \(Gate.namespace).")
-        }
         do {
             try await body()
             return .redirect(Self.path)

@@ -31,7 +31,7 @@ struct FileVisit {
     var isSecret: Bool { summary?.isSecret ?? false }
 
     func may(_ permission: ConfigPermission) -> Bool {
-        access.may(permission, in: path.scope.namespace)
+        visit.may([permission], in: path.scope.namespace)
     }
 
     /// Nil for a secret. The console reads the text of a published file nowhere else.

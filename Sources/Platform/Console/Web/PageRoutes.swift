@@ -30,7 +30,7 @@ public struct PageRoutes {
         on(.get, path) { .page(try await page($0)) }
     }
 
-    /// Check `Visit.mayChange` before changing anything.
+    /// Refused for a visitor who may only read.
     public func post(_ path: String, _ handle: @escaping @Sendable (Visit) async throws -> Outcome) {
         on(.post, path, handle)
     }
@@ -48,7 +48,8 @@ public struct PageRoutes {
     ) {
         router.on(RouterPath(path), method: method) { [layout, gate] request, context -> Response in
             let visitor = gate.visitor(request, context)
-            guard visitor.isAdmitted || path == SignIn.path || path == SignIn.signOutPath else {
+            let isDoor = path == SignIn.path || path == SignIn.signOutPath
+            guard visitor.isAdmitted || isDoor else {
                 let page = SignIn(gate: gate).page(next: method == .get ? request.uri.description : "")
                 var response = Response(
                     text: layout.render(page, at: path, for: visitor).text, type: "text/html", status: 401)
@@ -56,7 +57,13 @@ public struct PageRoutes {
                 return response
             }
             let visit = try await Visit(request, context, from: visitor)
-            switch try await Self.outcome(changes: method == .post, { try await handle(visit) }) {
+            let outcome = try await Self.outcome(changes: method == .post) {
+                guard method == .get || visitor.mayChange || isDoor else {
+                    throw Problem.forbidden("Changes need the permission to edit in the namespace \(Gate.namespace).")
+                }
+                return try await handle(visit)
+            }
+            switch outcome {
             case .page(let page):
                 let html = layout.render(page, at: path, for: visitor)
                 return Response(text: html.text, type: "text/html", status: page.status)

@@ -23,7 +23,7 @@ public struct Visit: Sendable {
     /// Whom to record as the author of a change: the holder of the token, or else where the request came from.
     public var author: String { visitor.author }
 
-    /// Whether the visitor may change what the config center does not guard itself, such as silences.
+    /// Whether the visitor may post forms. Show none to one who may not.
     public var mayChange: Bool { visitor.mayChange }
 
     var access: ConfigAccess {
