@@ -60,7 +60,7 @@ struct Chart {
 
     /// Without axes, to stand beside a number.
     var small: HTML {
-        "<svg class='spark' viewBox='0 0 100 100' preserveAspectRatio='none' aria-hidden='true'>\(scale.map(paths) ?? [])</svg>"
+        "<svg class='spark' viewBox='0 0 100 100' preserveAspectRatio='none' aria-hidden='true'><path class='rule' d='M0 100H100'/>\(scale.map(paths) ?? [])</svg>"
     }
 
     private var shown: ArraySlice<Line> { lines.prefix(Self.maximumLines) }

@@ -3,7 +3,7 @@ import ApusTelemetryStore
 /// The service graph as SVG. Across, places are in percent and sizes in pixels, so its text is readable at any width.
 struct GraphDrawing {
     static let maximumNodes = 36
-    private static let (nodeWidth, nodeHeight, rowHeight) = (92, 42, 84)
+    private static let (nodeWidth, nodeHeight, rowHeight) = (88, 42, 100)
     private static let maximumNameLength = 11
 
     let graph: ServiceGraph
@@ -15,7 +15,7 @@ struct GraphDrawing {
             .prefix(Self.maximumNodes).sorted { $0.name < $1.name }
         let indexes = Dictionary(nodes.enumerated().map { ($1.name, $0) }) { first, _ in first }
         // The failing ones last, on top of a lane that they share.
-        let edges = graph.edges.sorted { $0.calls.errorShare < $1.calls.errorShare }.compactMap { edge in
+        let edges = graph.edges.sorted { $0.calls.trouble < $1.calls.trouble }.compactMap { edge in
             indexes[edge.from].flatMap { from in indexes[edge.to].map { (from: from, to: $0, edge: edge) } }
         }
         let layout = GraphLayout(count: nodes.count, edges: edges.map { ($0.from, $0.to) })
@@ -45,7 +45,7 @@ struct GraphDrawing {
             ? "<svg x='\(at: end.x)%' y='\(top(end) + Self.nodeHeight)'><path class='arrow' d='M0 0l4 7h-8z'/></svg>"
             : "<svg x='\(at: end.x)%' y='\(top(end))'><path class='arrow' d='M0 0l4 -7h-8z'/></svg>"
         return """
-            <g class='\(edge.calls.tone.rawValue)'><title>\(edge.from) → \(edge.to): \(edge.calls.text)</title>
+            <g class='\(edge.calls.overallTone.rawValue)'><title>\(edge.from) → \(edge.to): \(edge.calls.text)</title>
             <svg viewBox='0 0 100 \(height)' preserveAspectRatio='none'>
             <path class='edge' d='M\(at: first.x) \(top(first) + Self.nodeHeight)\(moves)\(if: end == first, "v6")'/></svg>\(arrow)</g>
             """
@@ -59,7 +59,7 @@ struct GraphDrawing {
             : calls.tone == .plain
                 ? "p99 \(Figures.duration(seconds: calls.p99Seconds))" : "\(Figures.percent(calls.errorShare)) fail"
         return """
-            <a class='\(calls.tone.rawValue)' href='\(link(node.name))'><title>\(node.name): \(calls.text)</title>
+            <a class='\(calls.overallTone.rawValue)' href='\(link(node.name))'><title>\(node.name): \(calls.text)</title>
             <svg x='\(at: point.x)%' y='\(top(point))'>
             <rect x='\(-Self.nodeWidth / 2)' width='\(Self.nodeWidth)' height='\(Self.nodeHeight)' rx='8'/>
             <text y='\(detail.isEmpty ? 25 : 18)'>\(node.name.shortened(to: Self.maximumNameLength))</text><text y='33'>\(detail)</text></svg></a>
@@ -70,6 +70,12 @@ struct GraphDrawing {
 extension CallSummary {
     var tone: HTML.Tone { errorShare >= 0.05 ? .bad : errors > 0 ? .warning : .plain }
 
+    /// From a second on, as the built-in rules have it.
+    var timeTone: HTML.Tone { p99Seconds ?? 0 > 1 ? .warning : .plain }
+    var overallTone: HTML.Tone { tone == .plain ? timeTone : tone }
+    /// Larger for what needs a look first.
+    var trouble: (Double, Double) { (errorShare, p99Seconds ?? 0) }
+
     var text: String {
         "\(Figures.rate(callsPerSecond)), \(Figures.percent(errorShare)) fail, p99 \(Figures.duration(seconds: p99Seconds))"
     }
@@ -78,7 +84,7 @@ extension CallSummary {
     var cells: [HTML] {
         [
             .number(Figures.rate(callsPerSecond)), .number(Figures.percent(errorShare), tone),
-            .number(Figures.duration(seconds: p99Seconds)),
+            .number(Figures.duration(seconds: p99Seconds), timeTone),
         ]
     }
 }

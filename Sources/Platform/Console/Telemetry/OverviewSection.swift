@@ -13,6 +13,8 @@ struct OverviewSection: ConsoleSection {
             let period = try Period(visit, standard: "5m", in: telemetry)
             var graph = telemetry.serviceGraph(last: period.length)
             graph.edges.removeAll { $0.calls.calls == 0 }
+            graph.edges.sort { $0.calls.trouble > $1.calls.trouble }
+            graph.nodes.sort { $0.calls.trouble > $1.calls.trouble }
             return ConsolePage(
                 title: tab.title, subtitle: "Who called whom in \(period.text).", tools: period.choices(at: tab.path),
                 refresh: period.refresh, content: "\(alerts?.firingCard())\(content(graph, period))\(losses())")
@@ -36,7 +38,7 @@ struct OverviewSection: ConsoleSection {
         }
         return """
             <div class='beside'>\(HTML.card("Service graph", GraphDrawing(graph: graph, link: link).html))
-            <div>\(HTML.card("Services", services))\(HTML.card("Calls, as the caller saw them", calls))</div></div>
+            \(HTML.card("Services", services))</div>\(HTML.card("Calls, as the caller saw them", calls))
             """
     }
 

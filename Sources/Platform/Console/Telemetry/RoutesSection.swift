@@ -24,7 +24,7 @@ struct RoutesSection: ConsoleSection {
         let shown = telemetry.routes(last: period.length).filter {
             $0.calls.calls > 0 && (service ?? $0.service) == $0.service
         }
-        .sorted { ($0.calls.errorShare, $0.calls.p99Seconds ?? 0) > ($1.calls.errorShare, $1.calls.p99Seconds ?? 0) }
+        .sorted { $0.calls.trouble > $1.calls.trouble }
         let series = RouteSeries(telemetry: telemetry, period: period, service: service)
         // With too many series for a query, the numbers are still there.
         let charts = [try? series.rates(), try? series.rates(onlyFailed: true), try? series.quantile(0.99)]
@@ -82,7 +82,7 @@ struct RoutesSection: ConsoleSection {
             .figure(Figures.rate(calls.callsPerSecond), "calls"),
             .figure(Figures.percent(calls.errorShare), "errors", calls.tone),
             .figure(Figures.duration(seconds: calls.p50Seconds), "p50"),
-            .figure(Figures.duration(seconds: calls.p99Seconds), "p99"),
+            .figure(Figures.duration(seconds: calls.p99Seconds), "p99", calls.timeTone),
         ])
     }
 

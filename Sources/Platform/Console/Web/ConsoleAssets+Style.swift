@@ -140,7 +140,7 @@ extension ConsoleAssets {
         .graph { display: block; width: calc(100% - 16px); margin: 16px 8px; }
         .graph rect { fill: var(--page); stroke: var(--tone); }
         .graph .bad rect, .graph .warning rect { stroke-width: 2; }
-        .graph text { fill: var(--text); font-size: 13px; font-weight: 600; text-anchor: middle; }
+        .graph text { fill: var(--text); font-size: 12.5px; font-weight: 600; text-anchor: middle; }
         .graph text + text { fill: var(--tone); font-size: 11px; font-weight: 400; }
         .edge { stroke-width: 1.2; }
         .bad > * > .edge, .warning > * > .edge { stroke-width: 2.2; }
@@ -168,19 +168,20 @@ extension ConsoleAssets {
         @media (max-width: 700px) {
           nav { order: 1; flex-basis: 100%; gap: 0 16px; }
           nav a { padding-block: 7px 9px; }
-          .figures { grid-template-columns: repeat(auto-fit, minmax(100px, 1fr)); gap: 8px; }
-          .figure { padding: 8px 12px; font-size: 12px; }
-          .figure b { font-size: 19px; }
+          .figures { grid-template-columns: repeat(auto-fit, minmax(70px, 1fr)); gap: 8px; }
+          .choices a { padding-inline: 7px; }
+          .figure { padding: 8px; font-size: 12px; }
+          .figure b { font-size: 16px; }
           thead { position: absolute; width: 1px; height: 1px; overflow: hidden; clip-path: inset(50%); }
           table, tbody { display: block; }
-          tbody tr { display: flex; flex-wrap: wrap; gap: 6px 18px; padding: 10px 16px; }
+          tbody tr { display: flex; flex-wrap: wrap; gap: 6px 16px; padding: 10px 16px; }
           tbody tr + tr { border-top: 1px solid var(--line); }
           tbody tr > td:nth-child(n) { min-width: 0; padding: 0; border: 0; overflow-wrap: anywhere; }
           td:first-child { flex-basis: 100%; }
           td:empty { display: none; }
           td + td::before { content: attr(data-column); display: block; color: var(--muted); font-size: 11px; }
           td code { white-space: normal; }
-          .spark { display: block; margin-bottom: 2px; }
+          .spark { display: block; width: 56px; margin: 0 0 2px; }
           .span > summary, .ruler { grid-template-columns: 1fr 64px; }
           .span > summary > :first-child { grid-column: 1 / -1; }
           .ruler .axis { grid-column: 1; }
