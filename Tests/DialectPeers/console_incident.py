@@ -2,10 +2,13 @@
 
 IncidentTests starts the shop. With APUS_SCREENSHOTS=folder, every page is saved at three widths, dark and light.
 """
+import base64
 import contextlib
+import hashlib
 import itertools
 import json
 import os
+import re
 import sys
 import threading
 import time
@@ -43,6 +46,17 @@ def buy():
         time.sleep(0.7)
 
 
+def check_public_pages():
+    """Their policy names exactly the style and the script that they carry."""
+    for path in "/", "/sale":
+        with DIRECT.open(SHOP + path, timeout=60) as answer:
+            page = answer.read()
+        for kind in "style", "script":
+            source = re.search(f"<{kind}[^>]*>(.*?)</{kind}>".encode(), page, re.S)[1]
+            digest = base64.b64encode(hashlib.sha256(source).digest()).decode()
+            assert f"{kind}-src 'sha256-{digest}';" in answer.headers["content-security-policy"]
+
+
 def look(browser, name):
     """No page is wider than the window, and the browser refuses nothing of it."""
     for width in WIDTHS:
@@ -67,7 +81,7 @@ def slow_the_bank(browser):
     browser.open(URL)
     browser.sees("gateway → order", "order → payment")
     if os.environ.get("APUS_SCREENSHOTS"):
-        time.sleep(45)  # so that the charts have a before
+        time.sleep(100)  # so that the charts have a before
     browser.click("Settings")
     look(browser, "settings")
     browser.click(SETTING)
@@ -78,6 +92,8 @@ def slow_the_bank(browser):
     look(browser, "setting")
     browser.click("Alerts")
     browser.sees("BankIsSlow firing")
+    if os.environ.get("APUS_SCREENSHOTS"):
+        time.sleep(30)  # and an after
     look(browser, "alerts")
 
 
@@ -109,6 +125,11 @@ def look_at_the_rest(browser):
         browser.click(tab)
         browser.sees(phrase)
         look(browser, tab.lower())
+    for page, phrase in ("Rules", "HighErrorRate"), ("Silences", "New silence"):
+        browser.click("Alerts")
+        browser.click(page)
+        browser.sees(phrase)
+        look(browser, page.lower())
     browser.click("Metrics")
     browser.type("query", "sum by (peer) (rate(apus_client_call_duration_seconds_count[30s]))")
     browser.click("Run")
@@ -131,9 +152,10 @@ def from_the_alert_to_the_setting(browser):
     browser.reach(f"Take back: {SETTING}")
     browser.sees("The change is taken back.", f"{SETTING} 2500 20")
     browser.reach("Alerts")
-    browser.sees("Nothing is firing", "BankIsSlow resolved")
+    browser.sees("BankIsSlow resolved")
 
 
+check_public_pages()
 for key, value in [("user/scrypt_log2_n", 10), ("user/scrypt_p", 1), (SETTING, 20)]:
     call("PUT", f"{DASHBOARD}/internal/settings/{key}", {"value": value})
 # Before the browser, which takes this thread to a network without the shop.

@@ -34,6 +34,8 @@ extension ConsoleAssets {
         .number { font-variant-numeric: tabular-nums; }
         b.bad, b.warning { color: var(--tone); }
         .long, td code.long { white-space: pre-wrap; overflow-wrap: anywhere; }
+        td > .long:not(small) { display: inline-block; min-width: min(12em, 20vw); }
+        td time:not(.number) { display: inline-block; min-width: 6.5em; white-space: normal; }
         .lead { display: block; }
         [hidden] { display: none; }
         .skip { position: absolute; top: -50px; left: 8px; padding: 8px 14px; background: var(--card); }
@@ -116,7 +118,7 @@ extension ConsoleAssets {
         .query input { font-family: ui-monospace, monospace; }
         input, select, button, .button { padding: 7px 13px; border: 1px solid var(--line); border-radius: 7px; }
         input, select, button, .button { min-width: 0; background: var(--card); color: var(--text); font: 14px/1.4 system-ui; }
-        label > :is(input, select) { width: 100%; height: 36px; }
+        label > :is(input, select) { width: 100%; height: 36px; padding-block: 0; line-height: normal; }
         button:hover, .button:hover { border-color: var(--accent); cursor: pointer; }
         .primary { border-color: var(--accent); background: var(--accent); color: var(--card); }
         textarea { display: block; width: 100%; padding: 14px 16px; border: 0; background: none; color: inherit; }
