@@ -38,7 +38,6 @@ struct Library {
     static let lifecycle = Library("ServiceLifecycle", "swift-service-lifecycle")
     static let logging = Library("Logging", "swift-log")
     static let metrics = Library("Metrics", "swift-metrics")
-    static let mustache = Library("Mustache", "swift-mustache")
     static let nioConcurrency = Library("NIOConcurrencyHelpers", "swift-nio")
     static let nioCore = Library("NIOCore", "swift-nio")
     static let nioEmbedded = Library("NIOEmbedded", "swift-nio")
@@ -507,7 +506,6 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0"),
         .package(url: "https://github.com/groue/GRDB.swift", from: "7.10.0"),
         .package(url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.1"),
-        .package(url: "https://github.com/hummingbird-project/swift-mustache", from: "2.1.1"),
         .package(url: "https://github.com/jpsim/Yams", from: "6.2.2"),
         .package(url: "https://github.com/swift-server/async-http-client", from: "1.37.0"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),

@@ -24,7 +24,8 @@ struct Waterfall {
             "", [0, trace.durationNanoseconds / 2, trace.durationNanoseconds].map(Figures.duration(nanoseconds:)))
         let figures = HTML.figures([
             .figure(Figures.duration(nanoseconds: trace.durationNanoseconds), "in all"),
-            .figure(trace.rows.count, trace.rows.count == 1 ? "span" : "spans"), .figure(trace.rows.count { $0.span.error != nil }, "failed", .bad),
+            .figure(trace.rows.count, trace.rows.count == 1 ? "span" : "spans"),
+            .figure(trace.rows.count { $0.span.error != nil }, "failed", .bad),
             .figure(trace.logs.count, trace.logs.count == 1 ? "log line" : "log lines"),
         ])
         let spans: HTML = "\(figures)<section class='card waterfall'><div class='ruler'>\(ruler)</div>\(rows)</section>"
