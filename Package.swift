@@ -169,6 +169,7 @@ house.core("KV", on: ["Primitives"], using: [.deque])
 house.core("Raft", on: ["Primitives"], using: [.deque])
 house.core("Agreement", on: ["Primitives"])
 house.core("Bcrypt", on: ["Primitives"])
+house.core("Anomaly", on: ["Primitives"])
 
 house.platform("Text", on: [])
 house.platform("Observability", on: ["Primitives", "Channels", "Resilience"], using: [.logging, .metrics])

@@ -1,0 +1,113 @@
+public import ApusPrimitives
+
+/// Watches one metric, learns what is normal for it, and judges each sample by those before it.
+///
+/// ```swift
+/// var latency = AnomalyDetector(AnomalySettings(relativeTolerance: 0.5))
+/// let verdict = latency.observe(0.250, at: now)
+/// if verdict.isAnomalous, verdict.direction == .above { print(verdict.reason) }
+/// ```
+///
+/// An ensemble of four detectors (``AnomalyVerdict/Detector``) finds what is new, and a band of usual values tells how
+/// long it lasts. It is a value of fixed size with nothing on the heap, and the same samples give the same verdicts.
+public struct AnomalyDetector: Sendable {
+    /// Larger magnitudes count as this, so that no sum overflows.
+    public static let maxMagnitude = 1e290
+    /// A smaller relative change is taken for an error of rounding.
+    private static let resolution = 1e-13
+    /// Of the detectors, in their order. The seasonal one has three signals, and that of ranges two.
+    private static let weights = SIMD4<Double>(1, 1, 0.3, 1) / 5.8
+    /// Each detector that agrees, and each further sample outside the band, leaves this share of the doubt.
+    private static let doubt = 0.75
+    /// With this many samples learned, confidence is half of what it will be.
+    private static let maturingSamples = 10.0
+
+    public let settings: AnomalySettings
+    /// The finite samples so far.
+    public private(set) var samples = 0
+    private var last = 0.0
+    private var range = RangeDetector()
+    private var seasonal = SeasonalDetector()
+    private var lstm = LSTMDetector()
+    private var changePoint = ChangePointDetector()
+    private var alarm = AnomalyAlarm()
+    private var band = UsualBand()
+    private var findings = InlineArray<4, AnomalyVerdict.Finding?>(repeating: nil)
+
+    public init(_ settings: AnomalySettings = AnomalySettings()) { self.settings = settings }
+
+    /// Judges a sample, and then learns from it.
+    ///
+    /// - Parameter time: only places the sample in the day and the week, so any origin will do, and gaps and steps
+    ///   back are allowed. Everything else counts samples, which should come at a roughly even pace.
+    public mutating func observe(_ value: Double, at time: MonotonicTime) -> AnomalyVerdict {
+        let normal = normalValues(at: time)
+        let tolerance = settings.tolerance(around: band.level)
+        var verdict = AnomalyVerdict(
+            status: .missing, seen: value, expected: band.level,
+            usual: band.bounds(around: normal, tolerance: tolerance))
+        guard value.isFinite else { return verdict }
+
+        let value = abs(value - last) <= abs(last) * Self.resolution ? last : value.clamped(to: Self.maxMagnitude)
+        (last, samples) = (value, samples + 1)
+        let (evidence, found) = consult(value, at: time)
+        guard samples > max(settings.warmUpSamples, AnomalySettings.minWarmUpSamples) else {
+            band.warmUp(value)
+            verdict.status = .learning
+            return verdict
+        }
+
+        if tolerance == 0 || abs(value - band.level) > tolerance { verdict.evidence = evidence }
+        let weighted = verdict.evidence * Self.weights
+        verdict.score = alarm.score(weighted.sum())
+        band.observe(value, around: normal, tolerance: tolerance)
+        verdict.samplesOutside = band.excursion?.outside ?? 0
+        verdict.direction = band.excursion?.isAbove ?? (value >= verdict.expected) ? .above : .below
+        if verdict.samplesOutside >= max(settings.lastingSamples, 1) {
+            verdict.status = .anomalous
+        } else {
+            verdict.status = alarm.isRaised || band.excursion != nil ? .unusual : .normal
+        }
+        for member in findings.indices {
+            if AnomalyAlarm.suffices(weighted[member]) { findings[member] = found[member] }
+            if verdict.status == .normal { findings[member] = nil }
+            if let finding = findings[member] { verdict.findings.append(finding) }
+        }
+        verdict.confidence = confidence(votes: verdict.findings.count + verdict.samplesOutside)
+        if let excursion = band.excursion, excursion.length >= settings.acceptAfterSamples { band.settle() }
+        return verdict
+    }
+
+    /// Each detector's evidence, and what it would say.
+    private mutating func consult(
+        _ value: Double, at time: MonotonicTime
+    ) -> (SIMD4<Double>, InlineArray<4, AnomalyVerdict.Finding>) {
+        let forecasts = (seasonal: seasonal.forecast(at: time) ?? value, lstm: lstm.forecaster.forecast ?? value)
+        let evidence = SIMD4(
+            range.observe(value), seasonal.observe(value, at: time), lstm.observe(value), changePoint.observe(value))
+        let change = changePoint.change
+        return (
+            evidence,
+            [
+                .range, .seasonal(forecast: forecasts.seasonal), .lstm(forecast: forecasts.lstm),
+                .changePoint(change.isRise ? .above : .below, samples: change.samples),
+            ]
+        )
+    }
+
+    /// The level, and what earlier days had around this time: a rise that comes every morning is no anomaly.
+    private func normalValues(at time: MonotonicTime) -> ClosedRange<Double> {
+        var (low, high) = (band.level, band.level)
+        guard seasonal.day.average(at: time) != nil else { return low...high }
+        for offset in -1...1 {
+            let usual = seasonal.day.average(at: time, offset: offset) ?? band.level
+            (low, high) = (min(low, usual), max(high, usual))
+        }
+        return low...high
+    }
+
+    private func confidence(votes: Int) -> Double {
+        let maturity = Double(samples) / (Double(samples) + Self.maturingSamples)
+        return maturity * (1 - Elementary.exp(Double(votes) * Elementary.log(Self.doubt)))
+    }
+}

@@ -1,0 +1,32 @@
+/// The weights of an `LSTMNetwork` between steps of training, and the optimizer's moments, in single precision.
+///
+/// Kingma and Ba, "Adam: A Method for Stochastic Optimization", 2015, algorithm 1.
+struct AdamTrainer: Sendable {
+    static let learningRate = 0.01
+    /// A longer gradient is shortened to this, so that one wild stretch does not undo what was learned.
+    static let maxGradientNorm = 1.0
+    private static let decay = (first: 0.9, second: 0.999)
+
+    private var weights: InlineArray<200, Float>
+    private var firstMoments = InlineArray<200, Float>(repeating: 0)
+    private var secondMoments = InlineArray<200, Float>(repeating: 0)
+    /// The decays to the power of the steps taken.
+    private var bias = (first: 1.0, second: 1.0)
+
+    init(_ network: LSTMNetwork) { weights = InlineArray { Float(network.weights[$0]) } }
+
+    var network: LSTMNetwork { LSTMNetwork(weights: weights.indices.map { Double(weights[$0]) }) }
+
+    mutating func descend(along gradient: [Double]) {
+        let shortening = max(1, gradient.reduce(0) { $0 + $1 * $1 }.squareRoot() / Self.maxGradientNorm)
+        bias = (bias.first * Self.decay.first, bias.second * Self.decay.second)
+        for place in weights.indices {
+            let slope = gradient[place] / shortening
+            let first = Self.decay.first * Double(firstMoments[place]) + (1 - Self.decay.first) * slope
+            let second = Self.decay.second * Double(secondMoments[place]) + (1 - Self.decay.second) * slope * slope
+            (firstMoments[place], secondMoments[place]) = (Float(first), Float(second))
+            let step = first / (1 - bias.first) / ((second / (1 - bias.second)).squareRoot() + 1e-8)
+            weights[place] -= Float(Self.learningRate * step)
+        }
+    }
+}

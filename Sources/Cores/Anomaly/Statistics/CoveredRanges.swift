@@ -1,0 +1,46 @@
+/// Where the values of a signal have been: a few ranges that cover all of them, and leave out the widest gaps.
+struct CoveredRanges: Sendable {
+    static let maxCount = 12
+
+    /// Ascending, with room for one more than `maxCount`.
+    private var ranges = InlineArray<13, (low: Double, high: Double)>(repeating: (0, 0))
+    private(set) var count = 0
+
+    /// The lowest and the highest of `value` and all that is covered.
+    func extent(with value: Double) -> (low: Double, high: Double) {
+        count == 0 ? (value, value) : (min(value, ranges[0].low), max(value, ranges[count - 1].high))
+    }
+
+    /// From `value` to the nearest that is covered; infinite while nothing is.
+    func distance(to value: Double, by measure: (_ low: Double, _ high: Double) -> Double) -> Double {
+        let place = firstPlace(reaching: value)
+        if place < count, ranges[place].low <= value { return 0 }
+        return min(
+            place < count ? measure(value, ranges[place].low) : .infinity,
+            place > 0 ? measure(ranges[place - 1].high, value) : .infinity)
+    }
+
+    mutating func cover(_ value: Double, by measure: (_ low: Double, _ high: Double) -> Double) {
+        let place = firstPlace(reaching: value)
+        if place < count, ranges[place].low <= value { return }
+        for later in (place..<count).reversed() { ranges[later + 1] = ranges[later] }
+        ranges[place] = (value, value)
+        count += 1
+        guard count > Self.maxCount else { return }
+
+        var narrowest = (place: 0, width: Double.infinity)
+        for place in 0..<count - 1 {
+            let width = measure(ranges[place].high, ranges[place + 1].low)
+            if width < narrowest.width { narrowest = (place, width) }
+        }
+        ranges[narrowest.place].high = ranges[narrowest.place + 1].high
+        count -= 1
+        for later in narrowest.place + 1..<count { ranges[later] = ranges[later + 1] }
+    }
+
+    private func firstPlace(reaching value: Double) -> Int {
+        var place = 0
+        while place < count, ranges[place].high < value { place += 1 }
+        return place
+    }
+}
