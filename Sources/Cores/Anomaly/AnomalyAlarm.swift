@@ -5,7 +5,7 @@ package struct AnomalyAlarm: Sendable {
     static let escalation = 8.0
     private static let span = 3.0
     /// The evidence that scores 0.5.
-    private static let threshold = 0.004
+    private static let threshold = 0.023
 
     private var last = (evidence: 0.0, quietFor: 0)
     private var evidence = 0.0

@@ -15,8 +15,6 @@ public struct AnomalyDetector: Sendable {
     public static let maxMagnitude = 1e290
     /// A smaller relative change is taken for an error of rounding.
     private static let resolution = 1e-13
-    /// Of the detectors, in their order. The seasonal one has three signals, and that of ranges two.
-    private static let weights = SIMD4<Double>(1, 1, 0.3, 1) / 5.8
     /// Each detector that agrees, and each further sample outside the band, leaves this share of the doubt.
     private static let doubt = 0.75
     /// With this many samples learned, confidence is half of what it will be.
@@ -50,16 +48,19 @@ public struct AnomalyDetector: Sendable {
 
         let value = abs(value - last) <= abs(last) * Self.resolution ? last : value.clamped(to: Self.maxMagnitude)
         (last, samples) = (value, samples + 1)
-        let (evidence, found) = consult(value, at: time)
+        let opinions: InlineArray<4, Opinion> = [
+            range.observe(value), seasonal.observe(value, at: time), lstm.observe(value), changePoint.observe(value),
+        ]
         guard samples > max(settings.warmUpSamples, AnomalySettings.minWarmUpSamples) else {
             band.warmUp(value)
             verdict.status = .learning
             return verdict
         }
 
-        if tolerance == 0 || abs(value - band.level) > tolerance { verdict.evidence = evidence }
-        let weighted = verdict.evidence * Self.weights
-        verdict.score = alarm.score(weighted.sum())
+        if tolerance == 0 || abs(value - band.level) > tolerance {
+            for member in opinions.indices { verdict.evidence[member] = opinions[member].evidence }
+        }
+        verdict.score = alarm.score(verdict.evidence.sum())
         band.observe(value, around: normal, tolerance: tolerance)
         verdict.samplesOutside = band.excursion?.outside ?? 0
         verdict.direction = band.excursion?.isAbove ?? (value >= verdict.expected) ? .above : .below
@@ -69,30 +70,13 @@ public struct AnomalyDetector: Sendable {
             verdict.status = alarm.isRaised || band.excursion != nil ? .unusual : .normal
         }
         for member in findings.indices {
-            if AnomalyAlarm.suffices(weighted[member]) { findings[member] = found[member] }
+            if AnomalyAlarm.suffices(verdict.evidence[member]) { findings[member] = opinions[member].finding }
             if verdict.status == .normal { findings[member] = nil }
             if let finding = findings[member] { verdict.findings.append(finding) }
         }
         verdict.confidence = confidence(votes: verdict.findings.count + verdict.samplesOutside)
         if let excursion = band.excursion, excursion.length >= settings.acceptAfterSamples { band.settle() }
         return verdict
-    }
-
-    /// Each detector's evidence, and what it would say.
-    private mutating func consult(
-        _ value: Double, at time: MonotonicTime
-    ) -> (SIMD4<Double>, InlineArray<4, AnomalyVerdict.Finding>) {
-        let forecasts = (seasonal: seasonal.forecast(at: time) ?? value, lstm: lstm.forecaster.forecast ?? value)
-        let evidence = SIMD4(
-            range.observe(value), seasonal.observe(value, at: time), lstm.observe(value), changePoint.observe(value))
-        let change = changePoint.change
-        return (
-            evidence,
-            [
-                .range, .seasonal(forecast: forecasts.seasonal), .lstm(forecast: forecasts.lstm),
-                .changePoint(change.isRise ? .above : .below, samples: change.samples),
-            ]
-        )
     }
 
     /// The level, and what earlier days had around this time: a rise that comes every morning is no anomaly.

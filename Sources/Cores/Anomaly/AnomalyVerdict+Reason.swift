@@ -11,7 +11,7 @@ extension AnomalyVerdict {
         if samplesOutside > 0 { parts.append("\(direction) that for \(Self.text(samples: samplesOutside))") }
         if !findings.isEmpty {
             parts.append(
-                "\(findings.count) of \(Detector.allCases.count) detectors agree\(findings.count == 1 ? "s" : ""): "
+                "\(findings.count) of \(Detector.allCases.count) detectors \(findings.count == 1 ? "objects" : "agree"): "
                     + findings.map { "\($0.detector.rawValue) (\(text($0)))" }.joined(separator: ", "))
         }
         return parts.joined(separator: "; ")
@@ -21,8 +21,10 @@ extension AnomalyVerdict {
         switch finding {
         case .range: "a new level"
         case .seasonal(let forecast), .lstm(let forecast): "forecast \(text(forecast))"
-        case .changePoint(let side, let samples):
+        case .levelChange(let side, let samples):
             "\(side == .above ? "rose" : "fell") \(Self.text(samples: samples)) ago"
+        case .jitterChange(let side, let samples):
+            "\(side == .above ? "more" : "less") jitter for \(Self.text(samples: samples))"
         }
     }
 

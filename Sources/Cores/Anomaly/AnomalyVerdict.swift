@@ -35,14 +35,16 @@ public struct AnomalyVerdict: Hashable, Sendable {
         case seasonal(forecast: Double)
         case lstm(forecast: Double)
         /// The level changed `samples` ago, this one included.
-        case changePoint(Direction, samples: Int)
+        case levelChange(Direction, samples: Int)
+        /// The metric has moved more (`above`) or less from sample to sample since `samples` ago.
+        case jitterChange(Direction, samples: Int)
 
         public var detector: Detector {
             switch self {
             case .range: .range
             case .seasonal: .seasonal
             case .lstm: .lstm
-            case .changePoint: .changePoint
+            case .levelChange, .jitterChange: .changePoint
             }
         }
     }
@@ -64,7 +66,7 @@ public struct AnomalyVerdict: Hashable, Sendable {
     public var samplesOutside = 0
     /// Of the detectors that agree, in the order of ``Detector``: the last of each since the status was `normal`.
     public var findings: [Finding] = []
-    /// What each detector has against this sample, from 0 to 1, in the order of ``Detector``.
+    /// What each detector has against this sample, 0 or more, in the order of ``Detector``.
     package var evidence = SIMD4<Double>.zero
 
     /// Whether something new begins with this sample: a score of at least 0.5.

@@ -6,8 +6,8 @@ struct RangeDetector: Sendable {
     private var mean = MovingAverage()
     private var means = Novelty()
 
-    mutating func observe(_ value: Double) -> Double {
+    mutating func observe(_ value: Double) -> Opinion {
         mean.add(value, span: Self.span)
-        return values.observe(value) + means.observe(mean.value) / 2
+        return Opinion(evidence: values.observe(value) + means.observe(mean.value) / 2, finding: .range)
     }
 }

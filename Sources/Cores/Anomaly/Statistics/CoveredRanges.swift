@@ -1,9 +1,9 @@
 /// Where the values of a signal have been: a few ranges that cover all of them, and leave out the widest gaps.
 struct CoveredRanges: Sendable {
-    static let maxCount = 12
+    static let maxCount = 8
 
     /// Ascending, with room for one more than `maxCount`.
-    private var ranges = InlineArray<13, (low: Double, high: Double)>(repeating: (0, 0))
+    private var ranges = InlineArray<9, (low: Double, high: Double)>(repeating: (0, 0))
     private(set) var count = 0
 
     /// The lowest and the highest of `value` and all that is covered.

@@ -2,16 +2,18 @@ import ApusPrimitives
 
 /// An EWMA for each of the equal slots of a period, such as the half hours of a day.
 struct SeasonalAverage<let slots: Int>: Sendable {
-    /// In periods.
-    private static var span: UInt8 { 5 }
-
+    private let span: UInt8
     private let slotNanoseconds: Int64
     private var averages = InlineArray<slots, Double>(repeating: 0)
     private var visits = InlineArray<slots, UInt8>(repeating: 0)
     /// The slot of the last sample. It learns when it is left, so that no sample is compared with its own neighbors.
     private var open = (slot: 0, mean: MovingAverage())
 
-    init(period: Duration) { slotNanoseconds = period.nanoseconds / Int64(slots) }
+    /// - Parameter span: of the averages, in periods.
+    init(period: Duration, span: UInt8) {
+        self.span = span
+        slotNanoseconds = period.nanoseconds / Int64(slots)
+    }
 
     /// What earlier periods had at this time, or `offset` slots later; `nil` if they had no samples then.
     func average(at time: MonotonicTime, offset: Int = 0) -> Double? {
@@ -22,7 +24,7 @@ struct SeasonalAverage<let slots: Int>: Sendable {
     mutating func learn(_ value: Double, at time: MonotonicTime) {
         let slot = slot(at: time)
         if slot != open.slot, !open.mean.isEmpty {
-            visits[open.slot] = min(visits[open.slot] + 1, Self.span)
+            visits[open.slot] = min(visits[open.slot] + 1, span)
             averages[open.slot] += (open.mean.value - averages[open.slot]) / Double(visits[open.slot])
             open.mean = MovingAverage()
         }
