@@ -21,7 +21,7 @@ SOAK_SECONDS ?= 240
 # How long the thread sanitizer watches.
 TSAN_SECONDS ?= 20
 
-.PHONY: help run run-cluster flash-sale profile-orders package test prove prove-package attack simulate resilience-figures tsan bench bench-cache bench-channels bench-gateway bench-grpc bench-kv bench-log bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql bench-transactions smoke soak format lint tidy clean
+.PHONY: help run run-cluster flash-sale profile-orders package test prove prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-gateway bench-grpc bench-kv bench-log bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql bench-transactions smoke soak format lint tidy clean
 
 help:
 	@echo 'make run      build and start the order platform;  PORT=8080 DATA=shop-data CONFIGURATION=debug'
@@ -37,6 +37,7 @@ help:
 	@echo 'make resilience-figures  simulate overload and faults with the policies and without'
 	@echo 'make tsan     run channels and their like under the thread sanitizer;  TSAN_SECONDS=20'
 	@echo 'make bench    compare with the peers (Go, go-resiliency, grpc-go, hashicorp/raft, the disk), side by side on this machine; make bench-cache, bench-channels, bench-gateway, bench-grpc, bench-kv, bench-log, bench-messages, bench-orders, bench-raft, bench-resilience, bench-rpc, bench-sql, bench-transactions  only one table'
+	@echo 'make bench-anomaly NAB=FOLDER  score the anomaly detectors on the Numenta Anomaly Benchmark'
 	@echo 'make soak     a long, steady load on the control plane and on etcd, one after the other;  SOAK_SECONDS=240'
 	@echo 'make smoke    place orders with curl, as docs/shop.md does'
 	@echo 'make format   format the sources;  make lint  only check them;  make tidy  check the rules of the house'
@@ -115,6 +116,14 @@ tsan:
 
 bench: bench-cache bench-channels bench-gateway bench-grpc bench-kv bench-log bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql \
 	bench-transactions
+
+# NAB names a clone of numenta/NAB, or a folder with its data/, windows.json and profiles.json. Only the cores are built.
+NAB ?= ../shared/data/nab
+bench-anomaly:
+	@test -d "$(NAB)/data" || { echo '$(NAB) has no data/; name a clone of numenta/NAB: make bench-anomaly NAB=FOLDER' >&2; exit 1; }
+	@scripts/prepare
+	swift build --configuration release --product anomaly-benchmark
+	@"$$(swift build --configuration release --show-bin-path)/anomaly-benchmark" "$(NAB)"
 
 # TRACES names a clone of Caffeine, whose simulator has public traces. The last table is a simulated day with each defence.
 bench-cache:

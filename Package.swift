@@ -287,7 +287,7 @@ house.app(
     on: [
         "Primitives", "Channels", "GRPC", "EtcdAPI", "Text", "Observability", "ControlPlane", "Etcd", "Resilience",
         "KV", "Coordination", "Messaging", "Hosting", "Config", "Dialects", "Console", "RabbitMQ", "ConfigBus", "HTTP",
-        "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement",
+        "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement", "Anomaly",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,
@@ -319,6 +319,9 @@ house.tests(
     "RaftSimulation", on: ["simulate", "Primitives", "Raft"], support: ["RaftSimulation", "TestSupport"],
     except: ["Mutations"])
 house.tests("Agreement", on: ["Primitives", "Agreement"], support: ["TestSupport"], except: ["Mutations"])
+house.support("NAB", on: ["Primitives"])
+house.program("AnomalyBenchmark", product: "anomaly-benchmark", on: ["Primitives", "Anomaly", "NAB"])
+house.tests("Anomaly", on: ["Primitives", "Anomaly"], support: ["NAB", "TestSupport"])
 house.tests(
     "Observability", on: ["Primitives", "Resilience", "Observability"], support: ["TestSupport"],
     using: [.logging, .metrics])

@@ -13,7 +13,7 @@ struct ApusCommand: AsyncParsableCommand {
             """,
         subcommands: [
             ServerCommand.self, DialectsCommand.self, GatewayCommand.self, CtlCommand.self, BrokerCommand.self,
-            BenchCommand.self, LearnCommand.self,
+            BenchCommand.self, LearnCommand.self, AnomalyCommand.self,
         ])
 
     static func main() async {

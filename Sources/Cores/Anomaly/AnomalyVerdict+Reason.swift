@@ -34,8 +34,9 @@ extension AnomalyVerdict {
     private func text(_ number: Double) -> String {
         guard number.isNormal else { return number.isFinite ? "0" : "\(number)" }
         func decade(_ x: Double) -> Int { Int((Elementary.log(abs(x)) / Elementary.log(10)).rounded(.down)) }
-        let spread = max(abs(seen - expected), usual.upperBound - usual.lowerBound)
-        let finest = spread.isNormal ? decade(spread) - 1 : Int.max
+        let width = usual.upperBound - usual.lowerBound
+        let spread = width > 0 ? width : abs(seen - expected)
+        let finest = spread.isNormal ? decade(spread) : Int.max
         let last = max(min(decade(number) - 2, finest), decade(number) - 14)
         // Read from decimal digits, so that it prints as those.
         let digits = Int64((number / (Double("1e\(last)") ?? 1)).clamped(to: 1e18).rounded())

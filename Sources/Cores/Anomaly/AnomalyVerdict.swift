@@ -4,7 +4,7 @@
 /// the metric is away from normal now: act on it, and see whether that helped.
 public struct AnomalyVerdict: Hashable, Sendable {
     public enum Status: String, Sendable {
-        /// The sample was not a finite number, and changed nothing.
+        /// The sample was not a finite number, and changed nothing: an anomaly may go on with the next.
         case missing
         /// The warm-up is not over.
         case learning
