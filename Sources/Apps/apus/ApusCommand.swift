@@ -13,9 +13,8 @@ struct ApusCommand: AsyncParsableCommand {
             """,
         subcommands: [
             ServerCommand.self, DialectsCommand.self, GatewayCommand.self, CtlCommand.self, BrokerCommand.self,
-            ConsoleCommand.self, TopCommand.self, TraceCommand.self, LogsCommand.self,
-            BenchCommand.self, LearnCommand.self,
-            RulesCommand.self,
+            ConsoleCommand.self, TopCommand.self, TraceCommand.self, LogsCommand.self, BenchCommand.self,
+            LearnCommand.self, RulesCommand.self, AnomalyCommand.self,
         ])
 
     static func main() async {
