@@ -251,6 +251,7 @@ house.platform(
         .asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1,
         .nioPosix, .nioSSL, .protobuf,
     ])
+house.platform("Deployment", on: ["Primitives"])
 house.platform(
     "Console", on: ["Primitives", "Resilience", "Coordination", "RPC", "Hosting", "Config"],
     using: [.httpTypes, .hummingbird, .lifecycle, .logging, .nioCore])

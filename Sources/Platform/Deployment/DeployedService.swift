@@ -1,0 +1,29 @@
+/// A service as its `Deployment` sees it.
+public struct DeployedService: Hashable, Codable, Sendable {
+    public var name: String
+    /// How many instances it should have; 0 when it is stopped.
+    public var replicas: Int
+    /// What `scale` accepts.
+    public var replicaRange: ClosedRange<Int>
+    /// That of the instances that start now. Only its equality means anything.
+    public var revision: String
+    public var instances: [DeployedInstance]
+
+    public init(
+        name: String, replicas: Int, replicaRange: ClosedRange<Int>, revision: String, instances: [DeployedInstance]
+    ) {
+        (self.name, self.replicas, self.replicaRange) = (name, replicas, replicaRange)
+        (self.revision, self.instances) = (revision, instances)
+    }
+
+    /// It has `replicas` instances, all ready and of its revision.
+    public var isSettled: Bool {
+        instances.count == replicas && instances.allSatisfy { $0.state == .ready && $0.revision == revision }
+    }
+
+    package static func check(_ replicas: Int, in range: ClosedRange<Int>, of name: String) throws(DeploymentError) {
+        guard !range.contains(replicas) else { return }
+        let allowed = range.count == 1 ? "exactly \(range.lowerBound)" : "\(range.lowerBound) to \(range.upperBound)"
+        throw DeploymentError(.outOfRange, "\(name) can have \(allowed) instances, not \(replicas)")
+    }
+}

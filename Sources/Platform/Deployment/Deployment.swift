@@ -1,0 +1,61 @@
+/// Lists, starts, stops, scales and restarts the instances of services.
+///
+/// Its engines are `LocalSupervisor`, which another process reaches with `SupervisorClient`, and `KubernetesDeployment`.
+/// A change returns when the engine has accepted it, not when it is complete: watch `services()`, or call `settled(_:within:)`.
+/// Every method throws `DeploymentError` or `CancellationError`.
+public protocol Deployment: Sendable {
+    /// All services, by name, each with its instances, by name.
+    func services() async throws -> [DeployedService]
+
+    /// Sets how many instances a service has; a service that was stopped starts.
+    ///
+    /// - Throws: `.outOfRange` if `replicas` is not in its `replicaRange`.
+    func scale(_ service: String, to replicas: Int) async throws
+
+    /// Ends all instances of a service, whatever its `replicaRange`. Without effect if it has none.
+    func stop(_ service: String) async throws
+
+    /// Gives a service that has no instances as many as it had before `stop`, and at least one.
+    func start(_ service: String) async throws
+
+    /// Replaces the instances of a service by those of a new revision. It ends the next when the others are ready.
+    func restart(service: String) async throws
+
+    /// Replaces one instance, also one that hangs or is paused. Its successor may have another name.
+    ///
+    /// - Parameter force: kills it at once, and ignores Kubernetes' disruption budgets. Otherwise it gets SIGTERM and its
+    ///   grace period first.
+    /// - Throws: `.refused` if a disruption budget forbids it.
+    func restart(instance: String, force: Bool) async throws
+}
+
+extension Deployment {
+    /// - Throws: `.notFound`, and what `services()` throws.
+    public func service(_ name: String) async throws -> DeployedService {
+        let all = try await services()
+        guard let service = all.first(where: { $0.name == name }) else {
+            throw DeploymentError.unknown("service", name, among: all.map(\.name))
+        }
+        return service
+    }
+
+    /// Waits until the service `isSettled`.
+    ///
+    /// - Throws: `.timedOut`, and what `service(_:)` throws.
+    @discardableResult
+    public func settled(_ name: String, within limit: Duration) async throws -> DeployedService {
+        let end = ContinuousClock.now + limit
+        while true {
+            let service = try await service(name)
+            if service.isSettled { return service }
+            guard ContinuousClock.now < end else {
+                let states = service.instances.map { "\($0.name) is \($0.state)" }.joined(separator: ", ")
+                throw DeploymentError(
+                    .timedOut,
+                    "\(name) has not settled at \(service.replicas) instances after \(limit)"
+                        + (states.isEmpty ? "" : ": \(states)"))
+            }
+            try await Task.sleep(for: .milliseconds(100))
+        }
+    }
+}

@@ -1,0 +1,41 @@
+public import ApusPrimitives
+
+/// Why a `Deployment` did not do what was asked.
+public struct DeploymentError: Error, Hashable, Codable, Sendable, CustomStringConvertible {
+    public struct Code: RawRepresentable, Hashable, Codable, Sendable {
+        public let rawValue: String
+
+        public init(rawValue: String) { self.rawValue = rawValue }
+
+        public static let invalid = Code(rawValue: "invalid")
+        public static let notFound = Code(rawValue: "not found")
+        /// More or fewer instances than the service may have.
+        public static let outOfRange = Code(rawValue: "out of range")
+        /// Not now: a disruption budget forbids it, or the instance has such a fault already.
+        public static let refused = Code(rawValue: "refused")
+        /// Somebody else kept changing the same object.
+        public static let conflict = Code(rawValue: "conflict")
+        public static let permissionDenied = Code(rawValue: "permission denied")
+        /// The engine did not answer; a change may have happened all the same.
+        public static let unavailable = Code(rawValue: "unavailable")
+        public static let timedOut = Code(rawValue: "timed out")
+        /// A process, a file or a port could not be had.
+        public static let failed = Code(rawValue: "failed")
+    }
+
+    public var code: Code
+    public var message: String
+
+    public init(_ code: Code, _ message: String) {
+        (self.code, self.message) = (code, message)
+    }
+
+    public var retry: RetryAdvice { [.refused, .conflict, .unavailable].contains(code) ? .after(.seconds(1)) : .never }
+
+    public var description: String { message }
+
+    package static func unknown(_ kind: String, _ name: String, among names: [String]) -> DeploymentError {
+        let known = names.isEmpty ? "none" : names.prefix(30).joined(separator: ", ") + (names.count > 30 ? ", …" : "")
+        return DeploymentError(.notFound, "there is no \(kind) '\(name)' (there are: \(known))")
+    }
+}
