@@ -1,3 +1,4 @@
+import ApusConfig
 package import ApusCoordination
 package import ApusGateway
 package import ApusObservability

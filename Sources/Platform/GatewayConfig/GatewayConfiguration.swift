@@ -1,3 +1,4 @@
+import ApusConfig
 package import ApusGateway
 import ApusTraffic
 

@@ -1,3 +1,4 @@
+import ApusConfig
 import ApusCoordination
 import ApusGatewayConfig
 import ApusResilience

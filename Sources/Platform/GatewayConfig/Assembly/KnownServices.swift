@@ -1,3 +1,4 @@
+import ApusConfig
 import ApusTraffic
 
 /// What the files say about the services behind the gateway.

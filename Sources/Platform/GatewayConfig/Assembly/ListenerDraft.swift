@@ -1,3 +1,4 @@
+import ApusConfig
 import ApusGateway
 import ApusHTTP
 import ApusTraffic

@@ -1,3 +1,4 @@
+import ApusConfig
 import ApusHTTP
 import ApusTraffic
 

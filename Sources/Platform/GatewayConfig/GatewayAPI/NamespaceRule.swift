@@ -1,3 +1,5 @@
+import ApusConfig
+
 /// The namespaces from which routes or listeners may attach.
 struct NamespaceRule {
     private struct Requirement {

@@ -1,3 +1,5 @@
+import ApusConfig
+
 /// `group`, `kind`, `namespace` and `name`, as one object refers to another.
 struct ObjectReference {
     let node: PolicyNode

@@ -1,3 +1,4 @@
+import ApusConfig
 import ApusTraffic
 
 /// The subsets of a service, and how to call it.

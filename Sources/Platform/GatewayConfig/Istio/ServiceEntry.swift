@@ -1,3 +1,4 @@
+import ApusConfig
 import ApusTraffic
 
 /// Hosts outside the registry.

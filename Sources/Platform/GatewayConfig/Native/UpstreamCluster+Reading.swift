@@ -1,3 +1,4 @@
+import ApusConfig
 import ApusPlacement
 import ApusTraffic
 

@@ -1,3 +1,5 @@
+import ApusConfig
+
 /// A document with `apiVersion` and `kind`.
 struct KubernetesObject {
     enum Kind: String, CaseIterable {

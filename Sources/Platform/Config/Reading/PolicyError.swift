@@ -1,13 +1,15 @@
-/// What is wrong with policy files.
+/// What is wrong with files that are read as `PolicyNode`s.
 package struct PolicyError: Error, Hashable, CustomStringConvertible {
     /// Each like `gateway.yaml:4: routes[0].to: …`.
     package let problems: [String]
+
+    package init(problems: [String]) { self.problems = problems }
 
     package var description: String { problems.joined(separator: "\n") }
 }
 
 extension PolicyError {
-    init(_ message: String, file: String, line: Int? = nil) {
+    package init(_ message: String, file: String, line: Int? = nil) {
         problems = ["\(file)\(line.map { ":\($0)" } ?? ""): \(message)"]
     }
 }

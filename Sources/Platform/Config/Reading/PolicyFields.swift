@@ -1,38 +1,38 @@
 /// The members of a mapping. It remembers which were asked for, so that no other goes unnoticed.
-final class PolicyFields {
-    let node: PolicyNode
+package final class PolicyFields {
+    package let node: PolicyNode
     private let entries: [(name: String, node: PolicyNode)]
     private var asked: Set<String> = []
 
-    init(_ node: PolicyNode) throws {
+    package init(_ node: PolicyNode) throws {
         self.node = node
         entries = try node.entries()
     }
 
     /// Nil if the member is absent or null.
-    subscript(name: String) -> PolicyNode? {
+    package subscript(name: String) -> PolicyNode? {
         asked.insert(name)
         return entries.first { $0.name == name && !$0.node.isNull }?.node
     }
 
-    func require(_ name: String) throws -> PolicyNode {
+    package func require(_ name: String) throws -> PolicyNode {
         if let member = self[name] { return member }
         let found = entries.filter { !$0.node.isNull }.prefix(10).map(\.name).joined(separator: ", ")
         throw node.error("'\(name)' is missing" + (found.isEmpty ? "" : " (found: \(found))"))
     }
 
     /// Empty if the member is absent.
-    func list(_ name: String) throws -> [PolicyNode] { try self[name]?.list() ?? [] }
+    package func list(_ name: String) throws -> [PolicyNode] { try self[name]?.list() ?? [] }
 
     /// Accepts members that have no effect on traffic.
-    func ignore(_ names: String...) { asked.formUnion(names) }
+    package func ignore(_ names: String...) { asked.formUnion(names) }
 
-    func allowOne(of names: String...) throws {
+    package func allowOne(of names: String...) throws {
         let given = names.filter { self[$0] != nil }
         if given.count > 1 { throw try require(given[1]).error("cannot be combined with '\(given[0])'") }
     }
 
-    func refuseOthers() throws {
+    package func refuseOthers() throws {
         guard let other = entries.first(where: { !asked.contains($0.name) }) else { return }
         throw other.node.error("unknown or unsupported field (supported: \(asked.sorted().joined(separator: ", ")))")
     }
