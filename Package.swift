@@ -112,9 +112,9 @@ struct House {
                 swiftSettings: settings))
     }
 
-    /// A library in C that tests load into another process; a product only because nothing else makes a shared object.
-    mutating func preloaded(_ name: String) {
-        targets.append(.target(name: name, path: "Tests/\(name)"))
+    /// A library in C that is loaded into another process; a product only because nothing else makes a shared object.
+    mutating func preloaded(_ name: String, in folder: String = "Tests") {
+        targets.append(.target(name: name, path: "\(folder)/\(name)"))
         products.append(.library(name: name, type: .dynamic, targets: [name]))
     }
 
@@ -251,7 +251,11 @@ house.platform(
         .asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1,
         .nioPosix, .nioSSL, .protobuf,
     ])
-house.platform("Deployment", on: ["Primitives"])
+house.system("CSpawn", folder: "Platform")
+house.preloaded("ApusFaults", in: "Sources/Platform")
+house.platform(
+    "Deployment", on: ["Primitives", "Channels", "Text", "Config", "CSpawn"],
+    using: [.asyncHTTPClient, .lifecycle, .nioCore, .nioHTTP1, .nioPosix])
 house.platform(
     "Console", on: ["Primitives", "Resilience", "Coordination", "RPC", "Hosting", "Config"],
     using: [.httpTypes, .hummingbird, .lifecycle, .logging, .nioCore])
@@ -269,13 +273,16 @@ house.adapter(
 house.adapter(
     "ConfigBus", on: ["Primitives", "Channels", "Coordination", "Messaging", "Config", "RabbitMQ"],
     using: [.lifecycle, .logging])
+house.adapter(
+    "Kubernetes", on: ["Primitives", "RPC", "Config", "Deployment"],
+    using: [.asyncHTTPClient, .nioCore, .nioHTTP1, .nioSSL])
 
 house.app(
     "Shop", product: "shop",
     on: [
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
         "Gateway", "Transactions", "Storage", "Etcd", "Postgres", "Messaging", "RabbitMQ", "Security", "HTTP", "Cache",
-        "Redis",
+        "Redis", "Deployment",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .configuration, .crypto, .cryptoExtras, .httpTypes, .hummingbird,
@@ -287,7 +294,7 @@ house.app(
     on: [
         "Primitives", "Channels", "GRPC", "EtcdAPI", "Text", "Observability", "ControlPlane", "Etcd", "Resilience",
         "KV", "Coordination", "Messaging", "Hosting", "Config", "Dialects", "Console", "RabbitMQ", "ConfigBus", "HTTP",
-        "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement",
+        "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement", "Deployment", "Kubernetes",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,
@@ -401,7 +408,7 @@ house.tests(
     "Shop",
     on: [
         "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
-        "Hosting", "Gateway", "Transactions", "Messaging", "Security",
+        "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Deployment",
     ],
     support: ["TestSupport"],
     using: [
@@ -453,6 +460,9 @@ house.tests(
 house.tests(
     "EtcdCompatibility", on: ["apus", "Primitives", "GRPC", "EtcdAPI"], support: ["TestSupport"], using: [.protobuf],
     except: ["Clients"])
+house.tests(
+    "Deployment", on: ["Primitives", "Deployment", "Kubernetes"], support: ["TestSupport"],
+    using: [.lifecycle, .logging], except: ["Programs"])
 house.tests("Tidy", on: [], support: ["TestSupport"])
 
 let package = Package(

@@ -14,6 +14,8 @@ struct ApusCommand: AsyncParsableCommand {
         subcommands: [
             ServerCommand.self, DialectsCommand.self, GatewayCommand.self, CtlCommand.self, BrokerCommand.self,
             BenchCommand.self, LearnCommand.self,
+            UpCommand.self, PsCommand.self, ScaleCommand.self, RestartCommand.self, StopCommand.self, StartCommand.self,
+            ChaosCommand.self,
         ])
 
     static func main() async {

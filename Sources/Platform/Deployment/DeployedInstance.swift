@@ -18,7 +18,7 @@ public struct DeployedInstance: Hashable, Codable, Sendable {
     public var name: String
     public var service: String
     public var state: State
-    /// What it was started from. It differs after `restart(service:)`, and after a change of the program or the image.
+    /// What it was started from. It differs after `restart(service:)`, and after any change of a pod template.
     public var revision: String
     /// When its process started; nil while it has none.
     public var started: Date?

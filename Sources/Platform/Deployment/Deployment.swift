@@ -52,7 +52,7 @@ extension Deployment {
                 let states = service.instances.map { "\($0.name) is \($0.state)" }.joined(separator: ", ")
                 throw DeploymentError(
                     .timedOut,
-                    "\(name) has not settled at \(service.replicas) instances after \(limit)"
+                    "\(name) has not settled at \(service.replicas) instances after \(limit.text)"
                         + (states.isEmpty ? "" : ": \(states)"))
             }
             try await Task.sleep(for: .milliseconds(100))

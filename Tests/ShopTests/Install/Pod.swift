@@ -1,4 +1,5 @@
 import ApusChannels
+import ApusDeployment
 import ApusPrimitives
 import AsyncHTTPClient
 import Foundation
@@ -13,17 +14,15 @@ import Testing
 
 /// A container as a kubelet runs it: with its own network, volumes and user, on a read-only root, restarted and probed.
 final class Pod: Sendable {
-    private static let spawner = Spawner()
-
     let name: String
     let address: String
     let workload: Workload
     private let sandbox: Namespace
     private let launcher: [String]
-    private let keeper: MemberKeeper
+    private let keeper: LocalSupervisor
     private let supervisor: ServiceGroup
-    private let board = ClusterBoard { _ in }
-    private let state = Locked((readySince: ContinuousClock.Instant?.none, isTerminating: false, hasEnded: false))
+    private let state = Locked(
+        (readySince: ContinuousClock.Instant?.none, isTerminating: false, hasEnded: false, restarts: 0))
 
     /// - Parameters:
     ///   - image: the folder of the programs.
@@ -47,10 +46,11 @@ final class Pod: Sendable {
         launcher = sandbox.entrance + user + ["env", "-i", "PATH=/run/image:/usr/bin:/bin"] + variables
         // A container that ends during its preStop hook is not started again.
         let command = ["sh", "-c", #"[ -e /run/terminating ] || exec "$@""#, "sh"] + workload.command
-        let member = ClusterMember(
-            name: name, kind: .service, program: "/usr/bin/env", arguments: launcher + command, environment: [:],
-            url: nil)
-        keeper = MemberKeeper(member, log: "\(disk)/\(name).log", spawner: Self.spawner, board: board)
+        let process = ProcessPlan(ProcessCommand("/usr/bin/env", launcher + command, environment: [:]))
+        var container = ServicePlan("container") { _ in process }
+        // `terminate` fails before that.
+        container.grace = .seconds(2 * workload.graceSeconds)
+        keeper = try LocalSupervisor([container], folder: "\(disk)/\(name).kubelet")
         supervisor = ServiceGroup(services: [keeper], logger: Logger(label: name))
     }
 
@@ -78,10 +78,14 @@ final class Pod: Sendable {
         state.withLock { $0.readySince.map { .now - $0 >= .seconds(workload.minReadySeconds) } ?? false }
     }
 
-    var hasStarted: Bool { board.entry(of: name) != nil }
+    var hasStarted: Bool { container.map { $0.process != nil || $0.restarts > 0 } ?? true }
 
-    /// How often its container has ended by itself.
-    var restarts: Int { board.entry(of: name)?.ends ?? 0 }
+    var log: String { (try? String(contentsOfFile: keeper.log(of: "container-1"), encoding: .utf8)) ?? "" }
+
+    private var container: DeployedInstance? { keeper.services()[0].instances.first }
+
+    /// How often its container has ended by itself, until it was terminated.
+    var restarts: Int { max(container?.restarts ?? 0, state.withLock { $0.restarts }) }
 
     /// Cancelling it kills the container.
     func run() async throws {
@@ -96,6 +100,8 @@ final class Pod: Sendable {
         state.withLock { $0.isTerminating = true }
         try await sandbox.run("touch /run/terminating")
         if let hook = workload.preStop { try await ForeignProgram(launcher + hook).run() }
+        let restarts = restarts
+        state.withLock { $0.restarts = restarts }
         await supervisor.triggerGracefulShutdown()
         try await eventually(within: .seconds(workload.graceSeconds) - (.now - began)) {
             state.withLock { $0.hasEnded }

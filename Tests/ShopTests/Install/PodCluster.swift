@@ -55,7 +55,7 @@ final class PodCluster {
 
     var logs: String {
         slots.map {
-            "== \($0.pod.name)\n\(((try? String(contentsOfFile: disk.file("\($0.pod.name).log"), encoding: .utf8)) ?? "").suffix(1_500))"
+            "== \($0.pod.name)\n\($0.pod.log.suffix(1_500))"
         }.joined()
     }
 

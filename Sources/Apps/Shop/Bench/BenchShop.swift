@@ -1,3 +1,4 @@
+import ApusDeployment
 import Foundation
 
 /// A shop that the bench starts for itself, in a temporary folder.
@@ -14,12 +15,11 @@ struct BenchShop {
         folder = FileManager.default.temporaryDirectory.appending(path: "shop-bench-\(UUID().uuidString)")
         try ShopFolder.prepare(folder)
         let log = folder.appending(path: "shop.log").path
-        let member = ClusterMember(
-            name: "shop", kind: .service, program: Spawner.ownProgram,
-            arguments: ["run", "--port", "\(port)", "--data", folder.path],
+        let command = ProcessCommand(
+            ProcessCommand.ownProgram, ["run", "--port", "\(port)", "--data", folder.path],
             // Those of the shop might name a database that is in use.
-            environment: ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("SHOP_") }, url: nil)
-        process = try await Spawner().start(member, log: log)
+            environment: ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("SHOP_") })
+        process = try await ChildProcess.start(command, log: log)
         let end = ContinuousClock.now + Self.startLimit
         while true {
             let (isRunning, text) = (process.isRunning, try String(contentsOfFile: log, encoding: .utf8))

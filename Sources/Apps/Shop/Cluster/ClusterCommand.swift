@@ -15,6 +15,8 @@ struct ClusterCommand: AsyncParsableCommand {
             processes in logs/; the data of the nodes in control-plane/. Check it with `shop audit` after the cluster has \
             stopped. Ctrl-C (SIGINT) or SIGTERM stops all processes; they also end if this one is killed.
 
+            `apus ps`, `apus scale` and `apus restart` reach it with the same --data.
+
             With --endpoints, it uses another control plane and starts no nodes.
 
             Exit status: 0 after a signal; 1 if it cannot start (one line says why); 64 for an invalid flag.
@@ -80,12 +82,16 @@ struct ClusterCommand: AsyncParsableCommand {
             valueName: "level"))
     var logLevel: String?
 
+    @Flag(help: "Let `apus chaos` inject faults into the processes.")
+    var chaos = false
+
     func validate() throws {
         _ = try settings()
     }
 
     func run() async throws {
-        let settings = try settings()
+        var settings = try settings()
+        settings.allowsChaos = chaos
         try await reportingFailure { try await ClusterProcess.run(settings) }
     }
 

@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusDeployment
 import ApusEtcd
 import ApusObservability
 import Foundation
@@ -11,7 +12,7 @@ enum ClusterProcess {
     /// A service may take its time to answer its last requests; the nodes end after all services.
     static let shutdownLimit = Duration.seconds(45)
 
-    /// - Throws: `StartFailure`, with a line for the operator.
+    /// - Throws: `StartFailure` or `DeploymentError`, with a line for the operator.
     static func run(_ settings: ClusterSettings) async throws {
         ApusObservability.bootstrap(service: "shop-cluster", logLevel: .error)
         let logger = Logger(label: "shop.cluster")
@@ -19,34 +20,20 @@ enum ClusterProcess {
         try ShopFolder.prepare(common.data)
         let lock = try await lock(common.data)
         defer { withExtendedLifetime(lock) {} }
-        let logs = common.data.appending(path: "logs")
         let plan = try await plan(settings)
         if common.database != nil {
             // A mistake is told here once, and not in twelve logs.
             let opened = try await ServiceData.open(common, logger: logger)
             for data in opened.values { data.database.close() }
         }
-        do {
-            try FileManager.default.createDirectory(at: logs, withIntermediateDirectories: true)
-        } catch {
-            throw StartFailure(description: "cannot create \(logs.path(percentEncoded: false)): \(error)")
-        }
-        let board = ClusterBoard { line in write(line) }
-        let spawner = Spawner()
-        func keepers(_ members: [ClusterMember]) -> MemberKeepers {
-            MemberKeepers(
-                keepers: members.map { member in
-                    let log = logs.appending(path: "\(member.name).log").path(percentEncoded: false)
-                    keepOldLog(log)
-                    return MemberKeeper(member, log: log, spawner: spawner, board: board)
-                })
-        }
         let store = try plan.controlPlane.openStore(logger: logger)
         let directory = ServiceDirectory(store: store, logger: logger)
-        let opening = ClusterOpening(plan: plan, settings: common, directory: directory, board: board, logs: logs)
-        // It ends in the opposite order: the services while there is a control plane.
+        let supervisor = try LocalSupervisor(
+            plan.servicePlans(directory: directory, hasEventLog: common.hasEventLog), folder: common.data.path,
+            allowsChaos: settings.allowsChaos, onEvent: { write("\($0)") })
+        let opening = ClusterOpening(plan: plan, settings: common, directory: directory, supervisor: supervisor)
         var configuration = ServiceGroupConfiguration(
-            services: [keepers(plan.nodes), store, directory, keepers(plan.services + plan.gateways), opening],
+            services: [store, directory, supervisor, opening],
             gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
         configuration.maximumGracefulShutdownDuration = shutdownLimit
         configuration.maximumCancellationDuration = .seconds(10)
@@ -61,10 +48,10 @@ enum ClusterProcess {
         let common = settings.common
         let ports =
             common.port == 0
-            ? try await ClusterPorts.free(ShopCluster.instanceCount)
+            ? try LoopbackPorts.free(ShopCluster.instanceCount)
             : (0..<ShopCluster.instanceCount).map { common.port + $0 }
         for port in ports { try await ShopProcess.checkAddress(common.host, port) }
-        let shop = Spawner.ownProgram
+        let shop = ProcessCommand.ownProgram
         let apus =
             settings.apus
             ?? URL(filePath: shop).deletingLastPathComponent().appending(path: "apus").path(percentEncoded: false)
@@ -75,7 +62,7 @@ enum ClusterProcess {
                     description: "\(apus) does not exist; build it (`swift build --product apus`), name it with "
                         + "--apus, or use another control plane with --endpoints")
             }
-            nodePorts = try await ClusterPorts.kept(
+            nodePorts = try ClusterPorts.kept(
                 in: common.data.appending(path: "control-plane"), count: ShopCluster.nodeCount)
         }
         return ShopCluster(
@@ -94,11 +81,5 @@ enum ClusterProcess {
         } catch {
             throw StartFailure(description: "cannot use the data folder \(path): \(error)")
         }
-    }
-
-    /// The log of the last run is kept, and no more: logs do not grow from one start to the next.
-    private static func keepOldLog(_ path: String) {
-        try? FileManager.default.removeItem(atPath: path + ".old")
-        try? FileManager.default.moveItem(atPath: path, toPath: path + ".old")
     }
 }

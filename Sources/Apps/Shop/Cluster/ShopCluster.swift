@@ -1,15 +1,11 @@
+import ApusDeployment
 import Foundation
 import Logging
 
 /// One process of a cluster: what it is and how it is started.
 struct ClusterMember: Sendable, Equatable {
-    enum Kind: Sendable, Equatable {
-        case node, service, gateway
-    }
-
     /// "node-1", "order-2", "gateway-1".
     let name: String
-    let kind: Kind
     let program: String
     let arguments: [String]
     let environment: [String: String]
@@ -23,10 +19,16 @@ struct ShopCluster: Sendable, Equatable {
     static let instanceCount = 2
 
     let nodes: [ClusterMember]
-    let services: [ClusterMember]
     let gateways: [ClusterMember]
     /// What the services and gateways use.
     let controlPlane: ControlPlaneAccess
+    /// `shop run`, with what all parts have in common.
+    private let run: ProcessCommand
+
+    /// Those that it begins with.
+    var services: [ClusterMember] {
+        ShopPart.services.flatMap { part in (1...Self.instanceCount).map { member(part, $0) } }
+    }
 
     var members: [ClusterMember] { nodes + services + gateways }
 
@@ -58,21 +60,28 @@ struct ShopCluster: Sendable, Equatable {
         inherited["SHOP_CACHE"] = settings.cache
         inherited["SHOP_FAULTS"] = settings.allowsFaults ? "1" : "0"
         let shared = ["run", "--data", data, "--log-level", settings.logLevel.rawValue]
-        func member(_ part: ShopPart, _ number: Int, _ more: [String] = [], url: String? = nil) -> ClusterMember {
-            ClusterMember(
-                name: "\(part.rawValue)-\(number)", kind: part == .gateway ? .gateway : .service,
-                program: programs.shop,
-                arguments: shared + ["--only", part.rawValue, "--number", String(number)] + more,
-                environment: inherited, url: url)
-        }
-        services = ShopPart.services.flatMap { part in (1...Self.instanceCount).map { member(part, $0) } }
+        let run = ProcessCommand(programs.shop, shared, environment: inherited)
+        self.run = run
         let origins =
             settings.corsOrigins.isEmpty ? [] : ["--cors-origins", settings.corsOrigins.joined(separator: ",")]
         gateways = gatewayPorts.enumerated().map { index, port in
-            member(
-                .gateway, index + 1, ["--host", settings.host, "--port", String(port)] + origins,
+            Self.member(
+                .gateway, index + 1, of: run, ["--host", settings.host, "--port", String(port)] + origins,
                 url: OpeningMessage.url(host: settings.host, port: port))
         }
+    }
+
+    func member(_ part: ShopPart, _ number: Int) -> ClusterMember { Self.member(part, number, of: run) }
+
+    private static func member(
+        _ part: ShopPart, _ number: Int, of run: ProcessCommand, _ more: [String] = [], url: String? = nil
+    )
+        -> ClusterMember
+    {
+        ClusterMember(
+            name: "\(part.rawValue)-\(number)", program: run.program,
+            arguments: run.arguments + ["--only", part.rawValue, "--number", String(number)] + more,
+            environment: run.environment, url: url)
     }
 
     private static func nodes(
@@ -84,7 +93,7 @@ struct ShopCluster: Sendable, Equatable {
         let cluster = zip(names, peers).map { "\($0)=\($1)" }.joined(separator: ",")
         return names.indices.map { index in
             ClusterMember(
-                name: names[index], kind: .node, program: program,
+                name: names[index], program: program,
                 arguments: [
                     "server", "--name", names[index], "--data-dir", "\(data)/control-plane/\(names[index])",
                     "--listen-client-urls", clients[index], "--advertise-client-urls", clients[index],

@@ -15,7 +15,7 @@ struct HealthCommand: AsyncParsableCommand {
             Exit status: 0 if it is ready; 1 if not; 64 for an invalid setting.
             """)
 
-    static func isReady(_ url: String, within seconds: Int64 = 1) async -> Bool {
+    private static func isReady(_ url: String, within seconds: Int64) async -> Bool {
         let answer = try? await HTTPClient.shared.execute(
             HTTPClientRequest(url: "\(url)/readyz"), timeout: .seconds(seconds))
         return answer?.status == .ok

@@ -7,14 +7,14 @@ struct LocatedItem {
 }
 
 /// A value of a YAML or JSON document.
-package struct ConfigNode {
-    package enum Content {
+package struct ConfigNode: Sendable {
+    package enum Content: Sendable {
         case scalar(String, ConfigItem.Kind)
         case list([ConfigNode])
         case mapping([Member])
     }
 
-    package struct Member {
+    package struct Member: Sendable {
         package let name: String
         package let line: Int
         package let node: ConfigNode

@@ -1,0 +1,56 @@
+import ApusCoordination
+import ApusDeployment
+import Foundation
+
+extension ShopCluster {
+    private static let maxInstances = 8
+    private static let nodeService = "node"
+    private static let probeInterval = Duration.seconds(2)
+
+    /// What the supervisor runs. The nodes and the gateways have fixed ports, so only the services can be scaled.
+    ///
+    /// - Parameter directory: tells the port that a service has taken.
+    func servicePlans(directory: ServiceDirectory, hasEventLog: Bool) -> [ServicePlan] {
+        let ground = nodes.isEmpty ? [] : [Self.fixed(Self.nodeService, nodes, after: [])]
+        let after = ground.map(\.name)
+        let services = ShopPart.services.map { part in
+            let hasLog = part == .mail && hasEventLog
+            // The messages in a log are read only by its own instance.
+            let range = (hasLog ? Self.instanceCount : 1)...Self.maxInstances
+            return ServicePlan(part.rawValue, replicas: Self.instanceCount, replicaRange: range, after: after) {
+                number in
+                let member = member(part, number)
+                return member.process {
+                    if hasLog, !directory.instances(of: EventLog.service).contains(where: { $0.id == member.name }) {
+                        return nil
+                    }
+                    return directory.instances(of: part.rawValue).first { $0.id == member.name }.map {
+                        "\($0.host):\($0.port)"
+                    }
+                }
+            }
+        }
+        return (ground + services + [Self.fixed(ShopPart.gateway.rawValue, gateways, after: after)]).map { plan in
+            var plan = plan
+            plan.probeInterval = Self.probeInterval
+            if plan.name != Self.nodeService { plan.grace = ShopProcess.shutdownLimit + .seconds(3) }
+            return plan
+        }
+    }
+
+    private static func fixed(_ name: String, _ members: [ClusterMember], after: [String]) -> ServicePlan {
+        ServicePlan(name, replicas: members.count, after: after) { number in
+            let member = members[number - 1]
+            return member.process { member.url.map { String($0.trimmingPrefix("http://")) } }
+        }
+    }
+}
+
+extension ClusterMember {
+    fileprivate func process(address: @escaping @Sendable () -> String?) -> ProcessPlan {
+        ProcessPlan(ProcessCommand(program, arguments, environment: environment), address: address) {
+            guard let address = address() else { return false }
+            return await Probe.http("http://\(address)/readyz", status: 200).failure(within: .seconds(2)) == nil
+        }
+    }
+}

@@ -1,0 +1,77 @@
+import ApusDeployment
+import ArgumentParser
+import Foundation
+
+struct ChaosCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "chaos", abstract: "Try whether a steady state outlasts a fault.",
+        discussion: """
+            The instances are those of `apus up --chaos` or `shop cluster --chaos`.
+
+              steady:
+                probes:
+                  - http: http://127.0.0.1:8080/products
+              fault: {delay: 200ms}
+              radius: {service: inventory, count: 1}
+              end: {after: 30s}
+
+            Faults: kill, pause, cut, disk-full, {cut: inbound}, {cut: outbound}, {delay: 200ms}, {loss: 30%}, \
+            {disk-slow: 500ms}, {clock: +2h}, {memory: 256MiB}, {cpu: 2}. The fault ends early when the steady state breaks \
+            or this process ends, also if it is killed.
+
+            Exit status: 0 if the steady state held; 1 if it broke and came back; 2 if it did not come back; 3 if it did not \
+            hold before the fault; 4 if the experiment could not be run; 64 for an invalid flag.
+            """)
+
+    @Argument(help: "The experiment, in YAML.") var file: String
+    @OptionGroup var options: SupervisorOptions
+    @Option(help: ArgumentHelp("Instead of the file's.", valueName: "number")) var seed: UInt64?
+    @Option(help: ArgumentHelp("Write the report there, in JSON.", valueName: "file")) var report: String?
+    @Flag(help: "Only check the file, and name the instances that would get the fault.") var dryRun = false
+
+    func run() async throws {
+        let verdict: ExperimentReport.Verdict?
+        do {
+            verdict = try await perform()
+        } catch {
+            announce(line: "Error: \(error)", to: .standardError)
+            throw ExitCode(4)
+        }
+        switch verdict {
+        case nil, .held: return
+        case .broke: throw ExitCode(1)
+        case .notRecovered: throw ExitCode(2)
+        case .notSteady: throw ExitCode(3)
+        }
+    }
+
+    private func perform() async throws -> ExperimentReport.Verdict? {
+        var experiment = try Experiment(file: file)
+        experiment.seed = seed ?? experiment.seed
+        let supervisor = SupervisorClient(folder: options.folder)
+        let targets = try await experiment.targets(on: supervisor).joined(separator: ", ")
+        announce(
+            line:
+                "\(experiment.name): \(experiment.fault) on \(targets) for \(experiment.duration.text), seed \(experiment.seed)"
+        )
+        guard !dryRun else { return nil }
+        // A path that is wrong shows before the fault, and no older report is taken for this one.
+        try save(Data())
+        let outcome = try await experiment.run(on: supervisor) { announce(line: "\($0)") }
+        announce(
+            line:
+                "Verdict: \(outcome.verdict.rawValue); \(outcome.failedRounds) of \(outcome.rounds) rounds failed during the fault."
+        )
+        try save(JSONEncoder.forPeople.encode(outcome) + [0x0A])
+        return outcome.verdict
+    }
+
+    private func save(_ bytes: Data) throws {
+        guard let report else { return }
+        do {
+            try bytes.write(to: URL(filePath: report))
+        } catch {
+            throw DeploymentError(.failed, "cannot write \(report): \(error.localizedDescription)")
+        }
+    }
+}

@@ -1,0 +1,107 @@
+import ApusDeployment
+import ArgumentParser
+import Foundation
+
+struct PsCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "ps", abstract: "List the instances of a supervisor, or of a namespace of Kubernetes.")
+
+    @Argument(help: "Only this service.") var service: String?
+    @Flag(help: "Print JSON.") var json = false
+    @OptionGroup var options: DeploymentOptions
+
+    func run() async throws {
+        let deployment = try options.open()
+        let services =
+            if let service { [try await deployment.service(service)] } else { try await deployment.services() }
+        guard !json else { return print(String(decoding: try JSONEncoder.forPeople.encode(services), as: UTF8.self)) }
+        print(InstanceTable(services).text)
+        for fault in try await (deployment as? SupervisorClient)?.faults() ?? [] {
+            print("Chaos: \(fault.fault) on \(fault.instance), until \(fault.until.formatted(.iso8601)) at the latest")
+        }
+    }
+}
+
+struct ScaleCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "scale", abstract: "Set how many instances a service has.")
+
+    @Argument(help: "Its name.") var service: String
+    @Argument(help: "Between the least and the most that it may have.") var replicas: Int
+    @OptionGroup var options: ChangeOptions
+
+    func run() async throws {
+        try await options.run { deployment in
+            try await deployment.scale(service, to: replicas)
+            return service
+        }
+    }
+}
+
+struct RestartCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "restart", abstract: "Replace one instance, or those of a service one after the other.")
+
+    @Argument(help: "A service or an instance.") var name: String
+    @Flag(help: "Kill the instance at once, whatever its grace period and disruption budget.") var force = false
+    @OptionGroup var options: ChangeOptions
+
+    func run() async throws {
+        try await options.run { deployment in
+            let services = try await deployment.services()
+            if let service = services.first(where: { $0.instances.contains { $0.name == name } }) {
+                try await deployment.restart(instance: name, force: force)
+                return service.name
+            }
+            guard services.contains(where: { $0.name == name }) else {
+                throw DeploymentError.unknown("service or instance", name, among: services.map(\.name))
+            }
+            guard !force else { throw ValidationError("--force: is for one instance, and \(name) is a service") }
+            try await deployment.restart(service: name)
+            return name
+        }
+    }
+}
+
+struct StopCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(commandName: "stop", abstract: "End all instances of a service.")
+
+    @Argument(help: "Its name.") var service: String
+    @OptionGroup var options: ChangeOptions
+
+    func run() async throws {
+        try await options.run { deployment in
+            try await deployment.stop(service)
+            return service
+        }
+    }
+}
+
+struct StartCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "start", abstract: "Give a service that was stopped its instances back.")
+
+    @Argument(help: "Its name.") var service: String
+    @OptionGroup var options: ChangeOptions
+
+    func run() async throws {
+        try await options.run { deployment in
+            try await deployment.start(service)
+            return service
+        }
+    }
+}
+
+extension JSONEncoder {
+    static var forPeople: JSONEncoder {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
+        encoder.dateEncodingStrategy = .iso8601
+        return encoder
+    }
+}
+
+/// At once, also into a file or a pipe, and whether or not anybody still reads.
+func announce(line: String, to output: FileHandle = .standardOutput) {
+    try? output.write(contentsOf: Data((line + "\n").utf8))
+}

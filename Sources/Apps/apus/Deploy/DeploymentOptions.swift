@@ -1,0 +1,74 @@
+import ApusDeployment
+import ApusKubernetes
+import ApusText
+import ArgumentParser
+import Foundation
+
+struct SupervisorOptions: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "The data folder of the supervisor: of `apus up`, or of `shop cluster`.",
+            discussion: "Environment: APUS_DATA. Default: ./apus-data.", valueName: "folder"))
+    var data: String?
+
+    var folder: String { data ?? ProcessInfo.processInfo.environment["APUS_DATA"] ?? "apus-data" }
+
+    func validate() throws {
+        guard !folder.isEmpty else { throw ValidationError("--data: the path of a folder is missing") }
+    }
+}
+
+/// Which `Deployment` a command talks to.
+struct DeploymentOptions: ParsableArguments {
+    @OptionGroup var supervisor: SupervisorOptions
+    @Flag(help: "Use Kubernetes: by KUBECONFIG, ~/.kube/config, or the service account of this pod.")
+    var kubernetes = false
+    @Option(help: ArgumentHelp("Use Kubernetes, by this file.", valueName: "file"))
+    var kubeconfig: String?
+    @Option(help: ArgumentHelp("Another context than the kubeconfig's current one.", valueName: "name"))
+    var context: String?
+    @Option(name: .shortAndLong, help: ArgumentHelp("Another namespace than the context's.", valueName: "name"))
+    var namespace: String?
+
+    private var usesKubernetes: Bool { kubernetes || kubeconfig != nil }
+
+    func validate() throws {
+        if usesKubernetes, supervisor.data != nil {
+            throw ValidationError("--data: cannot be combined with Kubernetes")
+        }
+        if !usesKubernetes, context != nil || namespace != nil {
+            throw ValidationError("--context and --namespace need --kubernetes or --kubeconfig")
+        }
+    }
+
+    func open() throws -> any Deployment {
+        guard usesKubernetes else { return SupervisorClient(folder: supervisor.folder) }
+        var access =
+            try kubeconfig.map { try KubernetesAccess.kubeconfig($0, context: context) } ?? .standard(context: context)
+        access.namespace = namespace ?? access.namespace
+        return KubernetesDeployment(access)
+    }
+}
+
+/// Those of a command that changes a service.
+struct ChangeOptions: ParsableArguments {
+    @OptionGroup var deployment: DeploymentOptions
+    @Option(
+        help: ArgumentHelp(
+            "Wait so long, such as 30s, until the change is complete; fail if it is not.", valueName: "time"))
+    var wait: String?
+
+    func validate() throws {
+        if let wait, GoDuration.parse(wait) == nil {
+            throw ValidationError("--wait: '\(wait)' is not a time like 30s or 5m")
+        }
+    }
+
+    /// Prints the service after `change`, which returns its name.
+    func run(_ change: (any Deployment) async throws -> String) async throws {
+        let deployment = try deployment.open()
+        let name = try await change(deployment)
+        if let limit = wait.flatMap(GoDuration.parse) { try await deployment.settled(name, within: limit) }
+        print(InstanceTable([try await deployment.service(name)]).text)
+    }
+}

@@ -1,0 +1,72 @@
+import ApusDeployment
+import ApusObservability
+import ApusText
+import ArgumentParser
+import Foundation
+import Logging
+import ServiceLifecycle
+import UnixSignals
+
+struct UpCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "up", abstract: "Run the services of a file on this machine, and keep them running.",
+        discussion: """
+              services:
+                web:
+                  command: python3 -m http.server --bind 127.0.0.1 $PORT
+                  replicas: {count: 2, most: 5}
+                  ports: {http: free}
+                  ready: {http: /}
+
+            The processes end with this one, also if it is killed. Their output is in logs/ of the data folder. `apus ps`, \
+            `scale`, `restart`, `stop`, `start` and `chaos` reach it with the same --data.
+
+            Exit status: 0 after SIGINT or SIGTERM; 1 for a mistake in the file, or if a service does not get ready; 64 for \
+            an invalid flag.
+            """)
+
+    @Argument(help: "The services, in YAML.") var file: String
+    @OptionGroup var options: SupervisorOptions
+    @Option(help: ArgumentHelp("How long the services may take to get ready.", valueName: "time"))
+    var timeout = "3m"
+    @Flag(help: "Let `apus chaos` inject faults into the processes.") var chaos = false
+    @Flag(help: "Only check the file.") var check = false
+
+    private struct Opening: Service {
+        let supervisor: LocalSupervisor
+        let limit: Duration
+
+        func run() async throws {
+            do {
+                _ = try await cancelWhenGracefulShutdown { try await supervisor.waitUntilReady(within: limit) }
+                announce(line: InstanceTable(supervisor.services()).text)
+                announce(line: "\nAll services are ready. Logs are in \(supervisor.logs). Ctrl-C stops them.")
+            } catch is CancellationError {}
+            try? await gracefulShutdown()
+        }
+    }
+
+    func run() async throws {
+        guard let limit = GoDuration.parse(timeout) else {
+            throw ValidationError("--timeout: '\(timeout)' is not a time like 30s or 5m")
+        }
+        let plans = try StackFile.read(file, data: options.folder)
+        guard !check else {
+            for plan in plans {
+                let range = "\(plan.replicaRange.lowerBound) to \(plan.replicaRange.upperBound)"
+                print("\(plan.name): \(plan.replicas) of \(range) instances")
+            }
+            return
+        }
+        ApusObservability.bootstrap(service: "up", logLevel: .error)
+        let supervisor = try LocalSupervisor(plans, folder: options.folder, allowsChaos: chaos) {
+            announce(line: "\($0)")
+        }
+        // Its shutdown needs no limit: each service has a grace period.
+        try await ServiceGroup(
+            services: [supervisor, Opening(supervisor: supervisor, limit: limit)],
+            gracefulShutdownSignals: [.sigterm, .sigint],
+            logger: Logger(label: "apus.up")
+        ).run()
+    }
+}

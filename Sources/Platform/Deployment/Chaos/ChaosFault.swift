@@ -1,0 +1,84 @@
+public import Foundation
+
+/// What can be done to an instance of a `LocalSupervisor` on purpose.
+///
+/// Faults of the network, the disk and the clock belong to the instance and outlast its restarts, as those of a machine would.
+/// The others end with its process.
+public enum ChaosFault: Hashable, Codable, Sendable, CustomStringConvertible {
+    public enum Direction: String, Hashable, Codable, Sendable {
+        case both, inbound, outbound
+    }
+
+    /// SIGKILL, once.
+    case kill
+    /// SIGSTOP.
+    case pause
+    /// No bytes pass its TCP connections, old or new, in this direction.
+    case cut(Direction)
+    /// What it receives over TCP arrives this much later; up to a minute.
+    case delay(Duration)
+    /// This share, above 0 and at most 1, of what it receives over TCP arrives only after TCP's retransmission timeouts.
+    case loss(Double)
+    /// Its writes to files fail with `ENOSPC`.
+    case diskFull
+    /// Each of its syncs takes this much longer; up to a minute.
+    case diskSlow(Duration)
+    /// Its time of day is off by this much, up to ten years either way.
+    case clock(Duration)
+    /// Its process takes this much more: up to 4 GiB, and half of what the machine has available.
+    case memory(bytes: Int)
+    /// So many threads of its process spin; up to 16.
+    case cpu(threads: Int)
+
+    public static let maxDuration = Duration.seconds(3600)
+    private static let maxDelay = Duration.seconds(60)
+    private static let maxOffset = Duration.seconds(10 * 365 * 86_400)
+    private static let maxBytes = 4 << 30
+    private static let maxThreads = 16
+
+    public var description: String {
+        switch self {
+        case .kill: "kill"
+        case .pause: "pause"
+        case .cut(let direction): direction == .both ? "cut" : "\(direction) cut"
+        case .delay(let time): "delay of \(time.text)"
+        case .loss(let share): "loss of \(String(format: "%g", share * 100)) %"
+        case .diskFull: "full disk"
+        case .diskSlow(let time): "disk slower by \(time.text)"
+        case .clock(let offset): "clock off by \(offset.text)"
+        case .memory(let bytes): "\(bytes >> 20) MiB of memory"
+        case .cpu(let threads): "CPU load of \(threads) thread\(threads == 1 ? "" : "s")"
+        }
+    }
+
+    /// The bound that it breaks, if any.
+    var flaw: String? {
+        switch self {
+        case .kill, .pause, .cut, .diskFull: nil
+        case .delay(let time), .diskSlow(let time):
+            time > .zero && time <= Self.maxDelay ? nil : "a delay is above 0 and at most \(Self.maxDelay.text)"
+        case .loss(let share): share > 0 && share <= 1 ? nil : "a loss is above 0 and at most 100 %"
+        case .clock(let offset):
+            offset != .zero && (.zero - Self.maxOffset...Self.maxOffset).contains(offset)
+                ? nil : "a clock is off by more than 0 and at most ten years"
+        case .memory(let bytes): (1 << 20...Self.maxBytes).contains(bytes) ? nil : "a load of memory is 1MiB to 4GiB"
+        case .cpu(let threads):
+            (1...Self.maxThreads).contains(threads) ? nil : "a load has 1 to \(Self.maxThreads) threads"
+        }
+    }
+
+    var endsWithProcess: Bool {
+        switch self {
+        case .kill, .pause, .memory, .cpu: true
+        case .cut, .delay, .loss, .diskFull, .diskSlow, .clock: false
+        }
+    }
+}
+
+/// A fault that is in force.
+public struct ActiveFault: Hashable, Codable, Sendable {
+    public let fault: ChaosFault
+    public let instance: String
+    /// When it ends at the latest.
+    public let until: Date
+}

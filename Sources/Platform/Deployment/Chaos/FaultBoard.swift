@@ -1,0 +1,144 @@
+import ApusPrimitives
+import Foundation
+
+/// The faults of a supervisor's instances.
+final class FaultBoard: Sendable {
+    private struct Lease {
+        let number: Int
+        let view: ActiveFault
+        let child: ChildProcess
+
+        var isInForce: Bool { !view.fault.endsWithProcess || child.isRunning }
+
+        func excludes(_ fault: ChaosFault) -> Bool {
+            isInForce
+                && ((fault == .pause && view.fault == .pause) || fault.slots.contains(where: view.fault.slots.contains))
+        }
+    }
+
+    private struct State {
+        var files: [String: FaultFile] = [:]
+        var leases: [Lease] = []
+        var lastNumber = 0
+
+        mutating func end(_ number: Int) {
+            let ending = leases.filter { $0.number == number }
+            leases.removeAll { $0.number == number }
+            for lease in ending where lease.isInForce {
+                if lease.view.fault == .pause { lease.child.signal(SIGCONT) }
+                for slot in lease.view.fault.slots { files[lease.view.instance]?.end(slot) }
+            }
+        }
+    }
+
+    private let folder: String
+    /// Nil if chaos is not allowed.
+    private let library: String?
+    private let state = Locked(State())
+
+    init(folder: String, library: String?) {
+        (self.folder, self.library) = (folder, library)
+    }
+
+    var active: [ActiveFault] { state.withLock { $0.leases.filter(\.isInForce).map(\.view) } }
+
+    /// The command with what its process needs to have faults.
+    func equip(_ command: ProcessCommand, of instance: String) throws -> ProcessCommand {
+        guard let library else { return command }
+        var command = command
+        command.environment[FaultFile.variable] = try state.withLock { state in
+            let file = try state.files[instance] ?? FaultFile(creating: "\(folder)/\(instance)")
+            state.files[instance] = file
+            return file.path
+        }
+        command.environment["LD_PRELOAD"] = library + (command.environment["LD_PRELOAD"].map { ":\($0)" } ?? "")
+        return command
+    }
+
+    /// - Returns: what `end` takes.
+    func begin(
+        _ fault: ChaosFault, on targets: [(name: String, child: ChildProcess?)], for duration: Duration, seed: UInt64
+    )
+        throws -> Int
+    {
+        guard library != nil else {
+            throw DeploymentError(.permissionDenied, "this supervisor does not allow chaos; start it with --chaos")
+        }
+        if let flaw = fault.flaw { throw DeploymentError(.invalid, flaw) }
+        guard duration > .zero, duration <= ChaosFault.maxDuration else {
+            throw DeploymentError(.invalid, "a fault lasts for more than 0 and at most \(ChaosFault.maxDuration.text)")
+        }
+        let children = try targets.map { try Self.child($0.child, of: $0.name, for: fault) }
+        return try state.withLock { state in
+            try Self.checkRoom(for: fault, on: targets.map(\.name), beside: state.leases)
+            state.lastNumber += 1
+            do {
+                for (name, child) in zip(targets.map(\.name), children) {
+                    let view = ActiveFault(fault: fault, instance: name, until: .now + duration.seconds)
+                    state.leases.append(Lease(number: state.lastNumber, view: view, child: child))
+                    if fault.slots.isEmpty { child.signal(fault == .kill ? SIGKILL : SIGSTOP) }
+                    let detail = fault.endsWithProcess ? Int64(child.id) : Int64(bitPattern: seed)
+                    for slot in fault.slots {
+                        try state.files[name]?.begin(slot, amount: fault.amount, detail: detail, for: duration)
+                    }
+                }
+            } catch {
+                state.end(state.lastNumber)
+                throw error
+            }
+            return state.lastNumber
+        }
+    }
+
+    func end(_ number: Int) { state.withLock { $0.end(number) } }
+
+    private static func child(_ child: ChildProcess?, of name: String, for fault: ChaosFault) throws -> ChildProcess {
+        guard let child, child.isRunning else { throw DeploymentError(.refused, "\(name) has no process now") }
+        guard fault.slots.isEmpty || child.hasLoaded(FaultFile.libraryName) else {
+            throw DeploymentError(
+                .invalid,
+                "\(name) has not loaded \(FaultFile.libraryName): it is linked statically, or has dropped LD_PRELOAD; "
+                    + "it can only be killed and paused")
+        }
+        return child
+    }
+
+    private static func checkRoom(for fault: ChaosFault, on names: [String], beside leases: [Lease]) throws {
+        if let other = leases.first(where: { names.contains($0.view.instance) && $0.excludes(fault) }) {
+            throw DeploymentError(.refused, "\(other.view.instance) has such a fault already: \(other.view.fault)")
+        }
+        guard case .memory(let bytes) = fault else { return }
+        // Other loads count in full: they may not have grown yet.
+        let others = leases.filter { $0.isInForce && $0.view.fault.slots == [.memory] }.map {
+            Int($0.view.fault.amount)
+        }
+        let (wanted, room) = (others.reduce(bytes * names.count, +), availableBytes / 2)
+        guard wanted <= room else {
+            throw DeploymentError(
+                .refused, "loads of \(wanted >> 20) MiB in all exceed half of the available memory, \(room >> 20) MiB")
+        }
+    }
+
+    private static var availableBytes: Int {
+        let text = String(
+            decoding: (try? FileHandle(forReadingAtPath: "/proc/meminfo")?.readToEnd()) ?? Data(), as: UTF8.self)
+        return (text.firstMatch(of: /MemAvailable: +(\d+) kB/).flatMap { Int($0.1) } ?? 0) << 10
+    }
+}
+
+extension LocalSupervisor {
+    /// `body` must end after `duration`: a pause does not end by itself.
+    func withFault(
+        _ fault: ChaosFault, on instances: [String], for duration: Duration, seed: UInt64,
+        _ body: () async throws -> Void
+    )
+        async throws
+    {
+        let names = try Set(instances).sorted().map { name in
+            try state.withLock { try $0.machine.id(of: name).description }
+        }
+        let lease = try faultBoard.begin(fault, on: names.map { ($0, child($0)) }, for: duration, seed: seed)
+        defer { faultBoard.end(lease) }
+        try await body()
+    }
+}

@@ -1,0 +1,72 @@
+import Foundation
+import NIOCore
+
+/// Lines of JSON over a Unix socket.
+struct ControlConnection: Sendable {
+    private static let maxLineBytes = 8 << 20
+    /// Nobody sends more before an answer.
+    private static let maxUnreadLines = 2
+    /// `sun_path`, less its zero.
+    private static let maxPathBytes = 107
+
+    private let channel: any Channel
+    private let lines: AsyncStream<Data>
+
+    private final class Splitter: ChannelInboundHandler {
+        typealias InboundIn = ByteBuffer
+
+        let lines: AsyncStream<Data>.Continuation
+        var line = Data()
+
+        init(lines: AsyncStream<Data>.Continuation) { self.lines = lines }
+
+        func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+            let parts = unwrapInboundIn(data).readableBytesView.split(separator: 0x0A, omittingEmptySubsequences: false)
+            for (index, part) in parts.enumerated() {
+                if index > 0 { lines.yield(exchange(&line, with: Data())) }
+                line.append(contentsOf: part)
+            }
+            if line.count > maxLineBytes { context.close(promise: nil) }
+        }
+
+        func errorCaught(context: ChannelHandlerContext, error: any Error) { context.close(promise: nil) }
+
+        func handlerRemoved(context: ChannelHandlerContext) { lines.finish() }
+    }
+
+    /// On the event loop of `channel`.
+    init(_ channel: any Channel) throws {
+        let (lines, continuation) = AsyncStream.makeStream(
+            of: Data.self, bufferingPolicy: .bufferingOldest(Self.maxUnreadLines))
+        try channel.pipeline.syncOperations.addHandler(Splitter(lines: continuation))
+        (self.channel, self.lines) = (channel, lines)
+    }
+
+    static func path(in folder: String) -> String { folder + "/supervisor.sock" }
+
+    /// A path that is too long for an address is reached through a descriptor of its folder.
+    static func withAddress<Result>(in folder: String, _ body: (SocketAddress) async throws -> Result) async throws
+        -> Result
+    {
+        guard path(in: folder).utf8.count > maxPathBytes else {
+            return try await body(SocketAddress(unixDomainSocketPath: path(in: folder)))
+        }
+        let descriptor = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        guard descriptor >= 0 else { throw IOError(errnoCode: errno, reason: "open") }
+        defer { Foundation.close(descriptor) }
+        return try await body(SocketAddress(unixDomainSocketPath: path(in: "/proc/self/fd/\(descriptor)")))
+    }
+
+    func send(_ message: some Encodable) async throws {
+        try await channel.writeAndFlush(ByteBuffer(bytes: JSONEncoder().encode(message) + [0x0A]))
+    }
+
+    /// Nil when the connection has ended, `limit` has passed or the task is cancelled; there are no more lines after that.
+    func receive(within limit: Duration) async -> Data? {
+        let timer = channel.eventLoop.scheduleTask(in: TimeAmount(limit)) { close() }
+        defer { timer.cancel() }
+        return await lines.first { _ in true }
+    }
+
+    func close() { channel.close(promise: nil) }
+}

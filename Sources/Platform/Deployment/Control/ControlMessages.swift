@@ -1,0 +1,25 @@
+/// What a `SupervisorClient` asks: one line of JSON on a connection of its own.
+struct ControlRequest: Codable {
+    enum Call: Codable {
+        case services
+        case scale(service: String, replicas: Int)
+        case stop(service: String)
+        case start(service: String)
+        case restartService(String)
+        case restartInstance(String, force: Bool)
+        case faults
+        /// The fault lasts until the next line, which is answered too, or until the connection ends; at most for `duration`.
+        case inject(ChaosFault, instances: [String], duration: Duration, seed: UInt64)
+    }
+
+    static let currentVersion = 1
+
+    var version = currentVersion
+    let call: Call
+}
+
+struct ControlAnswer: Codable {
+    var services: [DeployedService]?
+    var faults: [ActiveFault]?
+    var error: DeploymentError?
+}

@@ -1,0 +1,110 @@
+import Foundation
+import NIOCore
+import NIOPosix
+
+/// The socket of a supervisor, which only its user can reach, and the lock on its folder.
+struct ControlServer: Sendable {
+    /// That nobody has begun to serve.
+    private static let maxWaitingConnections = 256
+    private static let requestLimit = Duration.seconds(10)
+
+    private let supervisor: LocalSupervisor
+    private let lock: Int32
+    private let listener: any Channel
+    private let connections: AsyncStream<ControlConnection>
+
+    init(for supervisor: LocalSupervisor) async throws {
+        let lock = try Self.lock(supervisor.folder)
+        let (connections, arrivals) = AsyncStream.makeStream(
+            of: ControlConnection.self, bufferingPolicy: .bufferingOldest(Self.maxWaitingConnections))
+        do {
+            try FileManager.default.createDirectory(atPath: supervisor.logs, withIntermediateDirectories: true)
+            listener = try await ServerBootstrap(group: .singletonMultiThreadedEventLoopGroup)
+                .childChannelInitializer { channel in
+                    channel.eventLoop.makeCompletedFuture {
+                        guard case .enqueued = arrivals.yield(try ControlConnection(channel)) else {
+                            throw ChannelError.ioOnClosedChannel
+                        }
+                    }
+                }
+                .withBoundSocket(try await Self.bind(in: supervisor.folder)).get()
+        } catch {
+            Foundation.close(lock)
+            throw DeploymentError(
+                .failed, "cannot use the folder \(supervisor.folder): \(describe(connectionError: error))")
+        }
+        (self.supervisor, self.lock, self.connections) = (supervisor, lock, connections)
+    }
+
+    private static func lock(_ folder: String) throws(DeploymentError) -> Int32 {
+        // If this fails, so does the next, with a better reason.
+        try? FileManager.default.createDirectory(
+            atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
+        let descriptor = open(folder + "/supervisor.lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
+        guard descriptor >= 0 else { throw .system("cannot use the folder \(folder)") }
+        guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else {
+            Foundation.close(descriptor)
+            throw DeploymentError(
+                .failed, "another supervisor is using the folder \(folder); stop it, or choose another folder")
+        }
+        return descriptor
+    }
+
+    private static func bind(in folder: String) async throws -> Int32 {
+        unlink(ControlConnection.path(in: folder))
+        return try await ControlConnection.withAddress(in: folder) { address in
+            let descriptor = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+            // The file gets the mode of the socket, so it is at no time open to others.
+            guard fchmod(descriptor, 0o600) == 0,
+                address.withSockAddr({ Foundation.bind(descriptor, $0, socklen_t($1)) }) == 0
+            else {
+                defer { Foundation.close(descriptor) }
+                throw IOError(errnoCode: errno, reason: "bind")
+            }
+            return descriptor
+        }
+    }
+
+    /// Until it is cancelled.
+    func serve() async {
+        await withDiscardingTaskGroup { group in
+            for await connection in connections { group.addTask { await serve(connection) } }
+        }
+    }
+
+    func close() {
+        unlink(ControlConnection.path(in: supervisor.folder))
+        listener.close(promise: nil)
+        Foundation.close(lock)
+    }
+
+    private func serve(_ connection: ControlConnection) async {
+        defer { connection.close() }
+        guard let line = await connection.receive(within: Self.requestLimit) else { return }
+        var answer = ControlAnswer()
+        do {
+            guard let request = try? JSONDecoder().decode(ControlRequest.self, from: line),
+                request.version == ControlRequest.currentVersion
+            else {
+                throw DeploymentError(.invalid, "the supervisor does not know this request; is it of another version?")
+            }
+            switch request.call {
+            case .services: answer.services = supervisor.services()
+            case .scale(let service, let replicas): try supervisor.scale(service, to: replicas)
+            case .stop(let service): try supervisor.stop(service)
+            case .start(let service): try supervisor.start(service)
+            case .restartService(let service): try supervisor.restart(service: service)
+            case .restartInstance(let instance, let force): try supervisor.restart(instance: instance, force: force)
+            case .faults: answer.faults = supervisor.faultBoard.active
+            case .inject(let fault, let instances, let duration, let seed):
+                try await supervisor.withFault(fault, on: instances, for: duration, seed: seed) {
+                    try await connection.send(ControlAnswer())
+                    _ = await connection.receive(within: duration)
+                }
+            }
+        } catch {
+            answer.error = error as? DeploymentError ?? DeploymentError(.failed, "\(error)")
+        }
+        try? await connection.send(answer)
+    }
+}

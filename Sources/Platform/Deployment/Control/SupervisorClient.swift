@@ -1,0 +1,95 @@
+import Foundation
+import NIOCore
+import NIOPosix
+
+/// The `LocalSupervisor` of another process on this machine, such as `apus up` or `shop cluster`.
+///
+/// Each call has a connection of its own, so the supervisor may start later, or again.
+public struct SupervisorClient: Deployment {
+    public let folder: String
+    private let timeout: Duration
+
+    /// - Parameters:
+    ///   - folder: the supervisor's data folder.
+    ///   - timeout: for each answer.
+    public init(folder: String, timeout: Duration = .seconds(30)) {
+        (self.folder, self.timeout) = (folder, timeout)
+    }
+
+    public func services() async throws -> [DeployedService] { try await call(.services).services ?? [] }
+
+    public func scale(_ service: String, to replicas: Int) async throws {
+        try await call(.scale(service: service, replicas: replicas))
+    }
+
+    public func stop(_ service: String) async throws { try await call(.stop(service: service)) }
+
+    public func start(_ service: String) async throws { try await call(.start(service: service)) }
+
+    public func restart(service: String) async throws { try await call(.restartService(service)) }
+
+    public func restart(instance: String, force: Bool) async throws {
+        try await call(.restartInstance(instance, force: force))
+    }
+
+    /// The faults that are in force, the oldest first.
+    public func faults() async throws -> [ActiveFault] { try await call(.faults).faults ?? [] }
+
+    /// Runs `body` while instances have a fault: all of them get it, or none.
+    ///
+    /// The supervisor ends the fault when `body` ends, after `duration`, or when this process dies, whichever is first.
+    ///
+    /// - Parameters:
+    ///   - duration: at most `ChaosFault.maxDuration`.
+    ///   - seed: of what a `loss` loses.
+    /// - Throws: `.permissionDenied` if the supervisor does not allow chaos; `.refused` if an instance has no process, or such a
+    ///   fault already; `.invalid`; `.notFound`; what `body` throws.
+    public func withFault<Result>(
+        _ fault: ChaosFault, on instances: [String], for duration: Duration, seed: UInt64 = 0,
+        _ body: () async throws -> Result
+    ) async throws -> Result {
+        let connection = try await connect()
+        defer { connection.close() }
+        _ = try await ask(.inject(fault, instances: instances, duration: duration, seed: seed), on: connection)
+        let outcome: Swift.Result<Result, any Error>
+        do { outcome = .success(try await body()) } catch { outcome = .failure(error) }
+        // The supervisor answers, or has closed the connection, when the fault is gone.
+        try? await connection.send("end")
+        _ = await connection.receive(within: timeout)
+        return try outcome.get()
+    }
+
+    @discardableResult
+    private func call(_ call: ControlRequest.Call) async throws -> ControlAnswer {
+        let connection = try await connect()
+        defer { connection.close() }
+        return try await ask(call, on: connection)
+    }
+
+    private func connect() async throws -> ControlConnection {
+        do {
+            return try await ControlConnection.withAddress(in: folder) { address in
+                try await ClientBootstrap(group: .singletonMultiThreadedEventLoopGroup).connect(to: address) {
+                    channel in
+                    channel.eventLoop.makeCompletedFuture { try ControlConnection(channel) }
+                }
+            }
+        } catch let error as IOError where error.errnoCode == EACCES {
+            throw DeploymentError(.permissionDenied, "the supervisor in \(folder) is another user's")
+        } catch {
+            throw DeploymentError(
+                .unavailable, "no supervisor is running in \(folder): \(describe(connectionError: error))")
+        }
+    }
+
+    private func ask(_ call: ControlRequest.Call, on connection: ControlConnection) async throws -> ControlAnswer {
+        try? await connection.send(ControlRequest(call: call))
+        let line = await connection.receive(within: timeout)
+        try Task.checkCancellation()
+        guard let line, let answer = try? JSONDecoder().decode(ControlAnswer.self, from: line) else {
+            throw DeploymentError(.unavailable, "the supervisor in \(folder) did not answer")
+        }
+        if let error = answer.error { throw error }
+        return answer
+    }
+}

@@ -1,0 +1,67 @@
+import ApusChannels
+import ApusPrimitives
+import Foundation
+
+/// A process that was started, in a process group of its own. The group ends with it, and with this process.
+package final class ChildProcess: Sendable {
+    package struct End: Hashable, Sendable, CustomStringConvertible {
+        let status: Int32
+        let bySignal: Bool
+
+        package var description: String { bySignal ? "was killed by signal \(status)" : "ended with status \(status)" }
+    }
+
+    package let id: Int32
+    private let ended = Signal<End>()
+    private let isOver = Locked(false)
+
+    /// - Parameter log: where its output and its errors are added.
+    /// - Throws: `DeploymentError`.
+    package static func start(_ command: ProcessCommand, log: String) async throws -> ChildProcess {
+        let child = ChildProcess(id: try await Spawner.shared.start(command, log: log))
+        let thread = Thread { child.wait() }
+        thread.name = "apus.child"
+        thread.start()
+        return child
+    }
+
+    private init(id: Int32) {
+        self.id = id
+    }
+
+    package var isRunning: Bool { !isOver.withLock { $0 } }
+
+    /// By SIGSTOP, whoever sent it.
+    var isPaused: Bool { text(of: "stat").split(separator: ")").last?.hasPrefix(" T") ?? false }
+
+    func hasLoaded(_ library: String) -> Bool { text(of: "maps").contains(library) }
+
+    /// To all of its group. Without effect once it has ended.
+    package func signal(_ number: Int32) {
+        isOver.withLock { if !$0 { _ = kill(-id, number) } }
+    }
+
+    /// How it ended, when it has, whether the caller is cancelled or not.
+    package func end() async -> End {
+        let ended = ended
+        return await Task { (try? await ended.value) ?? End(status: 0, bySignal: false) }.value
+    }
+
+    private func text(of file: String) -> String {
+        let bytes = try? FileHandle(forReadingAtPath: "/proc/\(id)/\(file)")?.readToEnd()
+        return String(decoding: bytes ?? Data(), as: UTF8.self)
+    }
+
+    private func wait() {
+        // Until it is reaped, its ID cannot become another's.
+        var information = siginfo_t()
+        while waitid(P_PID, id_t(id), &information, WEXITED | WNOWAIT) != 0, errno == EINTR {}
+        signal(SIGKILL)
+        isOver.withLock { $0 = true }
+        Spawner.shared.forget(id)
+        var status: Int32 = 0
+        while waitpid(id, &status, 0) < 0, errno == EINTR {}
+        let number = status & 0x7F
+        ended.send(End(status: number == 0 ? status >> 8 & 0xFF : number, bySignal: number != 0))
+    }
+}

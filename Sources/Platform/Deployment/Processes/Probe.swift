@@ -1,0 +1,92 @@
+package import AsyncHTTPClient
+import Foundation
+import NIOCore
+import NIOHTTP1
+import NIOPosix
+
+/// A question that is asked from outside a process: of an instance's readiness, or of an experiment's steady state.
+public enum Probe: Hashable, Sendable {
+    /// A GET on a new connection. Holds if the answer has `status` (nil: 200 to 399), and `contains` in its first MiB.
+    case http(String, status: Int? = nil, contains: String? = nil)
+    /// Holds if a connection is accepted.
+    case tcp(host: String, port: Int)
+    /// Holds if it ends with status 0.
+    case command(ProcessCommand)
+    /// An instant query at a URL like Prometheus's `/api/v1/query`. Holds if there is a result, and all of its values are above
+    /// `above` and below `below`. With `allowsEmpty`, no result and NaN hold too.
+    case promQL(String, url: String, above: Double? = nil, below: Double? = nil, allowsEmpty: Bool = false)
+
+    private static let maxBodyBytes = 1 << 20
+
+    /// - Returns: why it does not hold; nil if it does.
+    public func failure(within limit: Duration) async -> String? {
+        do {
+            return try await withTimeLimit(limit) { try await ask(within: limit) }
+        } catch {
+            return describe(connectionError: error)
+        }
+    }
+
+    private func ask(within limit: Duration) async throws -> String? {
+        switch self {
+        case .http(let url, let status, let text):
+            let answer = try await Self.get(url)
+            guard status.map({ $0 == answer.status }) ?? (200..<400).contains(answer.status) else {
+                return "status \(answer.status)"
+            }
+            return text.flatMap { String(buffer: answer.body).contains($0) ? nil : "the answer lacks '\($0)'" }
+        case .tcp(let host, let port):
+            try await ClientBootstrap(group: .singletonMultiThreadedEventLoopGroup).connectTimeout(TimeAmount(limit))
+                .connect(host: host, port: port).get().close()
+            return nil
+        case .command(let command):
+            let child = try await ChildProcess.start(command, log: "/dev/null")
+            let end = await withTaskCancellationHandler {
+                await child.end()
+            } onCancel: {
+                child.signal(SIGKILL)
+            }
+            return end.status == 0 ? nil : "the command \(end)"
+        case .promQL(let query, let url, let above, let below, let allowsEmpty):
+            let unreserved = CharacterSet(charactersIn: "-._~").union(.alphanumerics)
+            let escaped = query.addingPercentEncoding(withAllowedCharacters: unreserved) ?? ""
+            let answer = try await Self.get(url + (url.contains("?") ? "&" : "?") + "query=" + escaped)
+            let values = try QueryAnswer.values(in: Data(answer.body.readableBytesView), status: answer.status)
+            guard !values.isEmpty else { return allowsEmpty ? nil : "the query has no result" }
+            for value in values where !(value.isNaN && allowsEmpty) {
+                if let above, !(value > above) { return "\(value) is not above \(above)" }
+                if let below, !(value < below) { return "\(value) is not below \(below)" }
+            }
+            return nil
+        }
+    }
+
+    private static func get(_ url: String) async throws -> (status: Int, body: ByteBuffer) {
+        var request = HTTPClientRequest(url: url)
+        request.headers.add(name: "connection", value: "close")
+        let response = try await HTTPClient.direct.execute(request, deadline: .distantFuture)
+        var body = ByteBuffer()
+        for try await part in response.body {
+            body.writeImmutableBuffer(part)
+            if body.readableBytes >= maxBodyBytes { break }
+        }
+        return (Int(response.status.code), body)
+    }
+}
+
+extension HTTPClient {
+    /// Follows no redirect, and reports a refused connection at once.
+    package static let direct: HTTPClient = {
+        var configuration = Configuration(redirectConfiguration: .disallow)
+        configuration.connectionPool.retryConnectionEstablishment = false
+        return HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
+    }()
+}
+
+/// NIO's errors list every address that was tried, and the function that failed.
+package func describe(connectionError error: any Error) -> String {
+    if let first = (error as? NIOConnectionError)?.connectionErrors.first {
+        return describe(connectionError: first.error)
+    }
+    return (error as? IOError).map { String(cString: strerror($0.errnoCode)) } ?? "\(error)"
+}

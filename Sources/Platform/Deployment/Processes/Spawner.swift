@@ -1,0 +1,132 @@
+import ApusPrimitives
+import CSpawn
+import Foundation
+
+/// Starts processes that end when this one does, even if it is killed.
+///
+/// A guardian, a shell that reads from this process, kills their process groups when its input ends. In case it is killed too,
+/// `setpriv` of util-linux asks Linux to kill a process when its parent dies (`PR_SET_PDEATHSIG`). The parent is the thread that
+/// started the process, so one thread, which never ends, starts all of them.
+final class Spawner: Sendable {
+    private struct Job {
+        let run: @Sendable () -> Void
+    }
+
+    private struct Guarded {
+        var guardian: Int32?
+        var groups: [Int32] = []
+    }
+
+    static let shared = Spawner()
+    private static let setpriv = "/usr/bin/setpriv"
+    private static let guardian =
+        #"while read -r line; do groups=$line; done; [ -z "$groups" ] || kill -s KILL -- $groups"#
+
+    /// One at a time for each process that is kept.
+    private let jobs = Locked<[Job]>([])
+    private let arrived = DispatchSemaphore(value: 0)
+    private let guarded = Locked(Guarded())
+
+    private init() {
+        let (jobs, arrived) = (jobs, arrived)
+        let thread = Thread {
+            while true {
+                arrived.wait()
+                jobs.withLock { $0.isEmpty ? nil : $0.removeFirst() }?.run()
+            }
+        }
+        thread.name = "apus.spawner"
+        thread.start()
+    }
+
+    /// - Returns: the ID of the process and of its group.
+    func start(_ command: ProcessCommand, log: String) async throws -> Int32 {
+        try await withCheckedThrowingContinuation { continuation in
+            let job = Job { continuation.resume(with: Result { try self.startGuarded(command, log: log) }) }
+            jobs.withLock { $0.append(job) }
+            arrived.signal()
+        }
+    }
+
+    func forget(_ group: Int32) { changeGroups { $0.removeAll { $0 == group } } }
+
+    private func startGuarded(_ command: ProcessCommand, log: String) throws -> Int32 {
+        if guarded.withLock({ $0.guardian == nil }) { try startGuardian() }
+        var words = [try command.executable()] + command.arguments
+        if FileManager.default.isExecutableFile(atPath: Self.setpriv) {
+            words = [Self.setpriv, "--pdeathsig", "KILL", "--"] + words
+        }
+        let output = open(log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
+        guard output >= 0 else { throw DeploymentError.system("cannot write \(log)") }
+        defer { close(output) }
+        let id = try Self.spawn(words, as: command, input: nil, output: output)
+        changeGroups { $0.append(id) }
+        return id
+    }
+
+    private func startGuardian() throws {
+        // Not a pipe: writing to one whose reader is gone raises SIGPIPE.
+        var ends: [Int32] = [0, 0]
+        guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends) == 0 else {
+            throw DeploymentError.system("cannot start the guardian")
+        }
+        defer { close(ends[1]) }
+        do {
+            let shell = ProcessCommand("/bin/sh", environment: [:], directory: "/")
+            _ = try Self.spawn(
+                [shell.program, "-c", Self.guardian, "apus-guardian"], as: shell, input: ends[1], output: nil)
+        } catch {
+            close(ends[0])
+            throw error
+        }
+        guarded.withLock { $0.guardian = ends[0] }
+    }
+
+    private func changeGroups(_ change: (inout [Int32]) -> Void) {
+        guarded.withLock { state in
+            change(&state.groups)
+            let line = Array((state.groups.map { "-\($0)" }.joined(separator: " ") + "\n").utf8)
+            if let guardian = state.guardian { _ = send(guardian, line, line.count, Int32(MSG_NOSIGNAL)) }
+        }
+    }
+
+    private static func spawn(_ words: [String], as command: ProcessCommand, input: Int32?, output: Int32?) throws
+        -> Int32
+    {
+        var (actions, attributes) = (posix_spawn_file_actions_t(), posix_spawnattr_t())
+        posix_spawn_file_actions_init(&actions)
+        posix_spawnattr_init(&attributes)
+        defer {
+            posix_spawn_file_actions_destroy(&actions)
+            posix_spawnattr_destroy(&attributes)
+        }
+        for (source, target) in [(input, STDIN_FILENO), (output, STDOUT_FILENO), (output, STDERR_FILENO)] {
+            if let source {
+                posix_spawn_file_actions_adddup2(&actions, source, target)
+            } else {
+                posix_spawn_file_actions_addopen(&actions, target, "/dev/null", O_RDWR, 0)
+            }
+        }
+        posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1)
+        if let directory = command.directory { posix_spawn_file_actions_addchdir_np(&actions, directory) }
+        // Signals that this process ignores or blocks would stay so.
+        var signals = sigset_t()
+        sigemptyset(&signals)
+        posix_spawnattr_setsigmask(&attributes, &signals)
+        sigfillset(&signals)
+        posix_spawnattr_setsigdefault(&attributes, &signals)
+        posix_spawnattr_setflags(
+            &attributes, Int16(POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF))
+        let variables: [String] = command.environment.map { "\($0)=\($1)" }.sorted()
+        let arguments: [UnsafeMutablePointer<CChar>?] = words.map { strdup($0) } + [nil]
+        let environment: [UnsafeMutablePointer<CChar>?] = variables.map { strdup($0) } + [nil]
+        defer { for text in arguments + environment { free(text) } }
+        var id: pid_t = 0
+        let failure = posix_spawn(&id, words[0], &actions, &attributes, arguments, environment)
+        guard failure == 0 else {
+            throw DeploymentError.system(
+                "cannot start \(command.program)\(command.directory.map { " in \($0)" } ?? "")", failure)
+        }
+        return id
+    }
+}

@@ -1,0 +1,66 @@
+import ApusPrimitives
+import Foundation
+
+extension LocalSupervisor: Deployment {
+    /// When a process has ended this often before all are ready, `waitUntilReady` gives up.
+    private static let maxEnds = 3
+
+    public func services() -> [DeployedService] {
+        let (services, children) = state.withLock { ($0.machine.view, $0.children) }
+        return services.map { service in
+            var service = service
+            for (index, instance) in service.instances.enumerated() {
+                guard let child = children[instance.name] else { continue }
+                service.instances[index].address = child.plan.address()
+                if instance.state == .ready, child.process.isPaused { service.instances[index].state = .unready }
+            }
+            return service
+        }
+    }
+
+    public func scale(_ service: String, to replicas: Int) throws { try change { try $0.scale(service, to: replicas) } }
+
+    public func stop(_ service: String) throws { try change { try $0.stop(service) } }
+
+    public func start(_ service: String) throws { try change { try $0.start(service) } }
+
+    public func restart(service: String) throws { try change { try $0.restart(service: service) } }
+
+    public func restart(instance: String, force: Bool) throws {
+        try change { try $0.restart(instance: instance, force: force) }
+    }
+
+    /// Waits until every instance has been ready.
+    ///
+    /// - Returns: the instances, as they are then.
+    /// - Throws: `.failed` with the last line of its log if one has ended three times; `.timedOut`; `CancellationError`.
+    @discardableResult
+    public func waitUntilReady(within limit: Duration) async throws -> [DeployedInstance] {
+        let end = ContinuousClock.now + limit
+        while true {
+            let instances = services().flatMap(\.instances)
+            let missing = instances.filter { ![.ready, .unready].contains($0.state) }
+            if missing.isEmpty {
+                state.withLock { $0.isOpen = true }
+                return instances
+            }
+            if let broken = missing.first(where: { $0.restarts >= Self.maxEnds }), let how = broken.lastEnd {
+                let words = lastWords(of: broken.name)
+                throw DeploymentError(.failed, "\(broken.name) \(how)" + (words.map { " repeatedly: \($0)" } ?? ""))
+            }
+            guard ContinuousClock.now < end else {
+                let names = missing.map(\.name).joined(separator: ", ")
+                throw DeploymentError(.timedOut, "not ready after \(limit.text): \(names); their logs are in \(logs)")
+            }
+            try await Task.sleep(for: Self.tick / 2)
+        }
+    }
+
+    /// Nil if it never ran.
+    private func lastWords(of instance: String) -> String? {
+        FileManager.default.contents(atPath: log(of: instance)).map { bytes in
+            let lines = String(decoding: bytes.suffix(4096), as: UTF8.self).split(whereSeparator: \.isNewline)
+            return lines.last.map { String($0.prefix(1000)) } ?? "its log is empty"
+        }
+    }
+}

@@ -1,0 +1,142 @@
+import ApusPrimitives
+import Foundation
+public import ServiceLifecycle
+
+/// Keeps the processes of services running on this machine: the embedded `Deployment`.
+///
+/// Its folder has their logs in `logs/`, and the socket at which a `SupervisorClient` reaches it. Graceful shutdown ends the
+/// services in the opposite order of their start; cancellation kills them, and so does the death of this process.
+public final class LocalSupervisor: Service {
+    struct State {
+        var machine: SupervisorMachine
+        var children: [String: (process: ChildProcess, plan: ProcessPlan)] = [:]
+        /// The instances that have been started, or tried, in this run.
+        var known: Set<String> = []
+        var isOpen = false
+    }
+
+    /// The precision of back-offs and grace periods, and the interval of probes until the first that holds.
+    static let tick = Duration.milliseconds(100)
+    /// After which a process without a probe is ready.
+    private static let settlingTime = Duration.milliseconds(500)
+
+    public let folder: String
+    let state: Locked<State>
+    let faultBoard: FaultBoard
+    private let plans: [ServicePlan]
+    private let onEvent: @Sendable (SupervisorEvent) -> Void
+    private let wakes = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+    private let origin = ContinuousClock.now
+
+    /// - Parameters:
+    ///   - folder: created if missing.
+    ///   - allowsChaos: accepts faults, and preloads the library that they need into every process.
+    ///   - onEvent: called from when `waitUntilReady` has returned until the shutdown begins.
+    /// - Throws: `.invalid` for plans that cannot be run; `.failed` if the library of the faults is missing.
+    public init(
+        _ plans: [ServicePlan], folder: String, allowsChaos: Bool = false,
+        onEvent: @escaping @Sendable (SupervisorEvent) -> Void = { _ in }
+    ) throws(DeploymentError) {
+        if let flaw = ServicePlan.flaw(in: plans) { throw DeploymentError(.invalid, "\(flaw.service): \(flaw.reason)") }
+        self.folder = URL(filePath: folder).standardizedFileURL.path
+        (self.plans, self.onEvent) = (plans, onEvent)
+        state = Locked(State(machine: SupervisorMachine(plans)))
+        faultBoard = FaultBoard(folder: self.folder + "/faults", library: allowsChaos ? try FaultFile.library() : nil)
+    }
+
+    public var logs: String { folder + "/logs" }
+
+    /// The file with the output of an instance. That of the run before ends in `.old`.
+    public func log(of instance: String) -> String { "\(logs)/\(instance).log" }
+
+    /// - Throws: `DeploymentError` if the folder cannot be used, or another supervisor has it.
+    public func run() async throws {
+        let server = try await ControlServer(for: self)
+        defer { server.close() }
+        await withTaskCancellationHandler {
+            await withGracefulShutdownHandler {
+                // A task of its own, so that it goes on after a cancellation until every process has ended.
+                await Task { await self.supervise(beside: server) }.value
+            } onGracefulShutdown: {
+                self.change { $0.shutDown(force: false) }
+            }
+        } onCancel: {
+            change { $0.shutDown(force: true) }
+        }
+    }
+
+    @discardableResult
+    func change<Result>(_ body: (inout SupervisorMachine) throws -> Result) rethrows -> Result {
+        defer { wakes.continuation.yield() }
+        return try state.withLock { try body(&$0.machine) }
+    }
+
+    private var now: MonotonicTime { MonotonicTime.zero + (ContinuousClock.now - origin) }
+
+    private func supervise(beside server: ControlServer) async {
+        await withDiscardingTaskGroup { group in
+            group.addTask { await server.serve() }
+            group.addTask { while (try? await Task.sleep(for: Self.tick)) != nil { self.wakes.continuation.yield() } }
+            wakes.continuation.yield()
+            for await _ in wakes.stream {
+                let (actions, isFinished) = state.withLock { ($0.machine.step(at: now), $0.machine.isFinished) }
+                for action in actions {
+                    switch action {
+                    case .start(let id): group.addTask { await self.keep(id) }
+                    // A process that is paused would not see the first.
+                    case .terminate(let id): for signal in [SIGTERM, SIGCONT] { child(id.description)?.signal(signal) }
+                    case .kill(let id): child(id.description)?.signal(SIGKILL)
+                    }
+                }
+                if isFinished { break }
+            }
+            group.cancelAll()
+        }
+    }
+
+    func child(_ name: String) -> ChildProcess? { state.withLock { $0.children[name]?.process } }
+
+    /// One process, from its start to its end.
+    private func keep(_ id: SupervisorMachine.ID) async {
+        let name = id.description
+        let isAgain = state.withLock { !$0.known.insert(name).inserted }
+        // Logs do not grow from one run to the next.
+        if !isAgain { rename(log(of: name), log(of: name) + ".old") }
+        do {
+            let plan = try plans[id.service].instance(id.number)
+            let child = try await ChildProcess.start(faultBoard.equip(plan.command, of: name), log: log(of: name))
+            state.withLock { $0.children[name] = (child, plan) }
+            change { $0.started(id, process: child.id, at: now, date: .now) }
+            tell(.started(instance: name, process: child.id, isAgain: isAgain))
+            let end = await withTaskGroup(of: Void.self) { group in
+                group.addTask { try? await self.probe(id, by: plan.isReady) }
+                defer { group.cancelAll() }
+                return await child.end()
+            }
+            state.withLock { $0.children[name] = nil }
+            tell(.ended(instance: name, process: child.id, how: "\(end)"))
+            change { $0.ended(id, how: "\(end)", at: now) }
+        } catch {
+            tell(.ended(instance: name, process: nil, how: "failed to start: \(error)"))
+            change { $0.ended(id, how: "failed to start: \(error)", at: now) }
+        }
+    }
+
+    private func probe(_ id: SupervisorMachine.ID, by isReady: (@Sendable () async -> Bool)?) async throws {
+        guard let isReady else {
+            try await Task.sleep(for: Self.settlingTime)
+            return change { $0.probed(id, isReady: true) }
+        }
+        while await !isReady() { try await Task.sleep(for: Self.tick) }
+        var holds = true
+        while true {
+            change { $0.probed(id, isReady: holds) }
+            try await Task.sleep(for: plans[id.service].probeInterval)
+            holds = await isReady()
+        }
+    }
+
+    private func tell(_ event: SupervisorEvent) {
+        if state.withLock({ $0.isOpen && !$0.machine.isShuttingDown }) { onEvent(event) }
+    }
+}

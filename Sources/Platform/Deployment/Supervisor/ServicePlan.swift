@@ -1,0 +1,87 @@
+/// A service that a `LocalSupervisor` keeps running.
+public struct ServicePlan: Sendable {
+    /// The pauses before a process that has ended is started again.
+    public struct Backoff: Hashable, Sendable {
+        /// It doubles each time that the process did not live for `calm`.
+        public var first = Duration.milliseconds(100)
+        public var longest = Duration.seconds(5)
+        public var calm = Duration.seconds(10)
+
+        public init() {}
+    }
+
+    public static let maxReplicas = 100
+
+    /// Its instances are called `name-1`, `name-2` and so on.
+    public var name: String
+    public var replicas: Int
+    /// Within 0 to `maxReplicas`.
+    public var replicaRange: ClosedRange<Int>
+    /// Services that are ready before this one first starts, and that end after it.
+    public var after: [String]
+    public var backoff = Backoff()
+    /// From SIGTERM to SIGKILL.
+    public var grace = Duration.seconds(10)
+    /// Between two probes of an instance that has been ready.
+    public var probeInterval = Duration.seconds(1)
+    /// Asked before each start of the instance with this number, from 1.
+    public var instance: @Sendable (_ number: Int) throws -> ProcessPlan
+
+    /// - Parameter replicaRange: by default the service cannot be scaled.
+    public init(
+        _ name: String, replicas: Int = 1, replicaRange: ClosedRange<Int>? = nil, after: [String] = [],
+        instance: @escaping @Sendable (_ number: Int) throws -> ProcessPlan
+    ) {
+        (self.name, self.replicas, self.replicaRange) = (name, replicas, replicaRange ?? replicas...replicas)
+        (self.after, self.instance) = (after, instance)
+    }
+
+    /// - Returns: the first service that cannot be run, and why.
+    static func flaw(in plans: [ServicePlan]) -> (service: String, reason: String)? {
+        for plan in plans {
+            if let reason = plan.flaw(among: plans) { return (plan.name, reason) }
+        }
+        var left = plans
+        while let free = left.firstIndex(where: { plan in !left.contains { plan.after.contains($0.name) } }) {
+            left.remove(at: free)
+        }
+        return left.first.map { ($0.name, "'after' has a cycle among \(left.map(\.name).joined(separator: ", "))") }
+    }
+
+    private func flaw(among plans: [ServicePlan]) -> String? {
+        if name.wholeMatch(of: /[A-Za-z][A-Za-z0-9_\-]{0,59}/) == nil {
+            return "a name has 1 to 60 letters, digits, dashes and underscores, and begins with a letter"
+        }
+        if plans.count(where: { $0.name == name }) > 1 { return "there are two services of this name" }
+        if let other = plans.first(where: {
+            name.hasPrefix($0.name + "-") && Int(name.dropFirst($0.name.count + 1)) != nil
+        }) {
+            return "this is the name of an instance of \(other.name)"
+        }
+        if replicaRange.lowerBound < 0 || replicaRange.upperBound > Self.maxReplicas {
+            return "a service has 0 to \(Self.maxReplicas) instances"
+        }
+        if !replicaRange.contains(replicas) {
+            return "\(replicas) instances are not within \(replicaRange.lowerBound) to \(replicaRange.upperBound)"
+        }
+        return after.first { name in !plans.contains { $0.name == name } }.map {
+            "'after' names '\($0)', which is no service"
+        }
+    }
+}
+
+/// One process of a service.
+public struct ProcessPlan: Sendable {
+    public var command: ProcessCommand
+    /// `host:port`, once that is known.
+    public var address: @Sendable () -> String?
+    /// Asked again and again; it must limit its own time. Without it, a process is ready when it has lived for half a second.
+    public var isReady: (@Sendable () async -> Bool)?
+
+    public init(
+        _ command: ProcessCommand, address: @escaping @Sendable () -> String? = { nil },
+        isReady: (@Sendable () async -> Bool)? = nil
+    ) {
+        (self.command, self.address, self.isReady) = (command, address, isReady)
+    }
+}

@@ -1,0 +1,149 @@
+import ApusDeployment
+import ApusKubernetes
+import Foundation
+import TestSupport
+import Testing
+
+/// What holds for every `Deployment`. Each has `web`, with 2 of 1 to 4 instances, and `db`, with exactly one.
+struct ConformanceTests {
+    enum Engine: CaseIterable {
+        case supervisor, client, kubernetes
+
+        /// `crash` kills an instance behind the engine's back.
+        func run(_ body: (any Deployment, _ crash: (DeployedInstance) throws -> Void) async throws -> Void) async throws
+        {
+            guard self != .kubernetes else {
+                return try await APIServer.run { server in
+                    let deployment = try server.deployment()
+                    for name in ["web", "db"] { try await deployment.settled(name) }
+                    try await body(deployment) { try server.order("crash \($0.name)") }
+                }
+            }
+            let common = "command: [sleep, 600], ports: {http: free}, ready: {command: 'true'}"
+            try await RunningStack.run(
+                "web: {\(common), replicas: {count: 2, most: 4}}", "db: {\(common), replicas: {most: 1}}"
+            ) {
+                try await body(self == .client ? $0.client : $0.supervisor) { kill(try #require($0.process), SIGKILL) }
+            }
+        }
+    }
+
+    @Test(arguments: Engine.allCases) func `it lists services and their instances`(engine: Engine) async throws {
+        let before = Date.now - 2
+        try await engine.run { deployment, _ in
+            let services = try await deployment.services()
+            #expect(services.map(\.name) == ["db", "web"])
+            #expect(services.map(\.replicaRange) == [1...1, 1...4])
+            #expect(services.map(\.instances.count) == [1, 2])
+            for service in services {
+                for instance in service.instances {
+                    #expect(instance.service == service.name && instance.name.hasPrefix(service.name + "-"))
+                    #expect(instance.state == .ready && instance.revision == service.revision)
+                    #expect(instance.restarts == 0 && instance.lastEnd == nil && instance.address != nil)
+                    #expect((before...Date.now).contains(try #require(instance.started)))
+                }
+            }
+        }
+    }
+
+    @Test(arguments: Engine.allCases) func `scaling keeps the revision and the instances that stay`(engine: Engine)
+        async throws
+    {
+        try await engine.run { deployment, _ in
+            let before = try await deployment.service("web")
+            try await deployment.scale("web", to: 4)
+            let more = try await deployment.settled("web")
+            #expect(more.instances.count == 4 && more.revision == before.revision)
+            #expect(Set(more.instances).isSuperset(of: before.instances))
+            try await deployment.scale("web", to: 1)
+            let fewer = try await deployment.settled("web")
+            #expect(fewer.instances.count == 1 && more.instances.contains(fewer.instances[0]))
+        }
+    }
+
+    @Test(arguments: Engine.allCases) func `a service that is stopped starts with as many as it had`(engine: Engine)
+        async throws
+    {
+        try await engine.run { deployment, _ in
+            try await deployment.scale("web", to: 3)
+            for _ in 0..<2 { try await deployment.stop("web") }
+            #expect(try await deployment.settled("web").instances.isEmpty)
+            try await deployment.start("web")
+            #expect(try await deployment.settled("web").instances.count == 3)
+            try await deployment.scale("web", to: 2)
+            try await deployment.start("web")
+            #expect(try await deployment.settled("web").instances.count == 2)
+        }
+    }
+
+    @Test(arguments: Engine.allCases) func `a restart brings a new revision, and some instance is always ready`(
+        engine: Engine
+    )
+        async throws
+    {
+        try await engine.run { deployment, _ in
+            var revisions = [try await deployment.service("web").revision]
+            for _ in 0..<2 {
+                try await deployment.restart(service: "web")
+                let revision = try await deployment.service("web").revision
+                #expect(!revisions.contains(revision))
+                revisions.append(revision)
+                try await eventually {
+                    let web = try await deployment.service("web")
+                    #expect(web.instances.contains { $0.state == .ready })
+                    return web.isSettled
+                }
+            }
+            #expect(try await deployment.service("web").instances.map(\.restarts) == [0, 0])
+        }
+    }
+
+    @Test(arguments: Engine.allCases, [false, true])
+    func `one instance is replaced, and the other stays`(engine: Engine, force: Bool) async throws {
+        try await engine.run { deployment, _ in
+            let before = try await deployment.service("web")
+            try await deployment.restart(instance: before.instances[0].name, force: force)
+            let after = try await deployment.settled("web")
+            #expect(!after.instances.contains(before.instances[0]) && after.instances.contains(before.instances[1]))
+            #expect(after.revision == before.revision && after.instances.map(\.restarts) == [0, 0])
+        }
+    }
+
+    @Test(arguments: Engine.allCases) func `a crash is counted and described`(engine: Engine) async throws {
+        try await engine.run { deployment, crash in
+            try crash(await deployment.service("db").instances[0])
+            try await eventually { try await deployment.service("db").instances[0].restarts == 1 }
+            let end = try await deployment.settled("db").instances[0].lastEnd
+            #expect(end == (engine == .kubernetes ? "ended with status 137 (OOMKilled)" : "was killed by signal 9"))
+        }
+    }
+
+    @Test(arguments: Engine.allCases) func `what is unknown or out of range is refused, and changes nothing`(
+        engine: Engine
+    ) async throws {
+        try await engine.run { deployment, _ in
+            let before = try await deployment.services()
+            for count in [-1, 0, 5] {
+                await expectFailure(.outOfRange, "web can have 1 to 4 instances, not \(count)") {
+                    try await deployment.scale("web", to: count)
+                }
+            }
+            for name in ["nobody", "../web", "stray"] {
+                await expectFailure(.notFound, name) { _ = try await deployment.service(name) }
+                await expectFailure(.notFound, name) { try await deployment.scale(name, to: 1) }
+                await expectFailure(.notFound, name) { try await deployment.stop(name) }
+                await expectFailure(.notFound, name) { try await deployment.start(name) }
+                await expectFailure(.notFound, name) { try await deployment.restart(service: name) }
+                await expectFailure(.notFound, name) { try await deployment.restart(instance: name, force: true) }
+            }
+            #expect(try await deployment.services() == before)
+        }
+    }
+}
+
+extension Deployment {
+    @discardableResult
+    func settled(_ name: String) async throws -> DeployedService {
+        try await settled(name, within: RunningStack.patience)
+    }
+}
