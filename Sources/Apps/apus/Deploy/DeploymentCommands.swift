@@ -15,7 +15,7 @@ struct PsCommand: AsyncParsableCommand {
         let services =
             if let service { [try await deployment.service(service)] } else { try await deployment.services() }
         guard !json else { return print(String(decoding: try JSONEncoder.forPeople.encode(services), as: UTF8.self)) }
-        print(InstanceTable(services).text)
+        print(DeploymentTable(services).text)
         for fault in try await (deployment as? SupervisorClient)?.faults() ?? [] {
             print("Chaos: \(fault.fault) on \(fault.instance), until \(fault.until.formatted(.iso8601)) at the latest")
         }

@@ -69,6 +69,6 @@ struct ChangeOptions: ParsableArguments {
         let deployment = try deployment.open()
         let name = try await change(deployment)
         if let limit = wait.flatMap(GoDuration.parse) { try await deployment.settled(name, within: limit) }
-        print(InstanceTable([try await deployment.service(name)]).text)
+        print(DeploymentTable([try await deployment.service(name)]).text)
     }
 }

@@ -39,7 +39,7 @@ struct UpCommand: AsyncParsableCommand {
         func run() async throws {
             do {
                 _ = try await cancelWhenGracefulShutdown { try await supervisor.waitUntilReady(within: limit) }
-                announce(line: InstanceTable(supervisor.services()).text)
+                announce(line: DeploymentTable(supervisor.services()).text)
                 announce(line: "\nAll services are ready. Logs are in \(supervisor.logs). Ctrl-C stops them.")
             } catch is CancellationError {}
             try? await gracefulShutdown()

@@ -2,7 +2,7 @@ import ApusDeployment
 import Foundation
 
 /// A line for each instance, and for each service that has none.
-struct InstanceTable {
+struct DeploymentTable {
     private let rows: [[String]]
 
     init(_ services: [DeployedService]) {
