@@ -188,7 +188,7 @@ struct ChaosFaultTests {
             let name = "/proc/\(try #require(stack.instance("bare-1").process))/comm"
             try await eventually { try FileHandle(forReadingAtPath: name)?.readToEnd() == Data("sleep\n".utf8) }
             await expectFailure(.invalid, "bare-1 has not loaded") { try await inject(.diskFull, "web-1", "bare-1") }
-            try await stack.client.withFault(.cut(.inbound), on: ["web-2"], for: long) {
+            try await stack.client.withFault(.cut(.inbound), on: ["web-2"], for: long) { () async throws in
                 await expectFailure(.refused, "web-2 has such a fault already") {
                     try await inject(.cut(.both), "web-1", "web-2")
                 }
@@ -200,7 +200,7 @@ struct ChaosFaultTests {
     }
 
     @Test func `a supervisor that does not allow chaos refuses every fault, and preloads nothing`() async throws {
-        try await RunningStack.run(RunningStack.web(replicas: "1")) { stack in
+        try await RunningStack.run(RunningStack.web(replicas: "1")) { stack async throws in
             await expectFailure(.permissionDenied, "--chaos") {
                 try await stack.client.withFault(.kill, on: ["web-1"], for: long) {}
             }

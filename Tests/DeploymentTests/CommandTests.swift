@@ -108,7 +108,7 @@ struct CommandTests {
     @Test func `a load ends at its time while the supervisor hangs`() async throws {
         let up = try await up("web: {command: [sleep, 600]}")
         let process = try #require(await client.service("web").instances[0].process)
-        try await client.withFault(.memory(bytes: 64 << 20), on: ["web-1"], for: .seconds(3)) {
+        try await client.withFault(.memory(bytes: 64 << 20), on: ["web-1"], for: .seconds(5)) {
             kill(up.id, SIGSTOP)
             defer { kill(up.id, SIGCONT) }
             func isLarge() -> Bool {

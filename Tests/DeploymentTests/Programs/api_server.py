@@ -216,14 +216,16 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def respond(self):
         body = json.loads(self.rfile.read(int(self.headers.get("content-length", 0))) or "{}")
+        # As Kubernetes has it; its Python client often names none.
+        content_type = self.headers.get("content-type", "application/json")
         with lock, open(f"{FOLDER}/token") as token, open(f"{FOLDER}/requests", "a") as requests:
             obey()
             if self.command != "GET":
-                print(json.dumps([self.command, self.path, self.headers["content-type"], body]), file=requests)
+                print(json.dumps([self.command, self.path, content_type, body]), file=requests)
             try:
                 if not self.connection.getpeercert() and self.headers["authorization"] != f"Bearer {token.read().strip()}":
                     raise Refusal(401, "Unauthorized", "Unauthorized")
-                code, answer = route(self.command, urllib.parse.urlparse(self.path), self.headers["content-type"], body)
+                code, answer = route(self.command, urllib.parse.urlparse(self.path), content_type, body)
             except Refusal as refusal:
                 code, answer = refusal.args[0], status(*refusal.args)
             text = json.dumps(answer).encode()

@@ -1,3 +1,4 @@
+import ApusDeployment
 import ApusPrimitives
 import ApusRPC
 import AsyncHTTPClient
@@ -78,6 +79,35 @@ extension LiveTests {
             _ = try await cluster.end(SIGKILL)
             try await checkEnd(of: cluster, "--database", server.url())
             try await server.stop()
+        }
+
+        @Test(.timeLimit(.minutes(5)))
+        func `it is scaled, restarted and cut off from outside while customers order`() async throws {
+            let cluster = try await LiveCluster(arguments: ["--chaos"])
+            let (supervisor, patience) = (SupervisorClient(folder: cluster.data), Duration.seconds(120))
+            try await load(cluster, "cluster under an operator") { record in
+                for count in [3, 1] {
+                    try await supervisor.scale("order", to: count)
+                    #expect(try await supervisor.settled("order", within: patience).instances.count == count)
+                    try await record.waitForAnswers(10)
+                }
+                for name in ["payment", "gateway"] {
+                    let paused = try cluster.process(of: "\(name)-1")
+                    kill(paused, SIGSTOP)
+                    try await supervisor.restart(instance: "\(name)-1", force: name == "gateway")
+                    #expect(try await supervisor.settled(name, within: patience).instances[0].process != paused)
+                }
+                let probe = Probe.http(try #require(cluster.url(of: "inventory-1")) + "/livez")
+                for fault in [ChaosFault.cut(.inbound), .cut(.outbound), .delay(.seconds(1))] {
+                    try await supervisor.withFault(fault, on: ["inventory-1"], for: patience) {
+                        #expect(await probe.failure(within: .milliseconds(500)) != nil, "\(fault)")
+                    }
+                    #expect(await probe.failure(within: patience) == nil, "\(fault)")
+                }
+            }
+            #expect(try await supervisor.service("inventory").instances.map(\.restarts) == [0, 0])
+            #expect(try await cluster.end(SIGINT) == 0, "\(cluster.log)")
+            try await checkEnd(of: cluster)
         }
 
         /// While a few pieces are fought over, an order service and an inventory die together, and then PostgreSQL.
