@@ -172,6 +172,7 @@ house.core("KV", on: ["Primitives"], using: [.deque])
 house.core("Raft", on: ["Primitives"], using: [.deque])
 house.core("Agreement", on: ["Primitives"])
 house.core("Bcrypt", on: ["Primitives"])
+house.core("Anomaly", on: ["Primitives"])
 
 house.platform("Text", on: [])
 house.platform(
@@ -307,6 +308,7 @@ house.app(
         "Primitives", "Channels", "GRPC", "EtcdAPI", "Text", "Observability", "ControlPlane", "Etcd", "Resilience",
         "KV", "Coordination", "Messaging", "Hosting", "Config", "Dialects", "Console", "RabbitMQ", "ConfigBus", "HTTP",
         "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement", "Patterns", "Alerting", "OTLP", "TelemetryStore",
+        "Anomaly",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,
@@ -338,6 +340,9 @@ house.tests(
     "RaftSimulation", on: ["simulate", "Primitives", "Raft"], support: ["RaftSimulation", "TestSupport"],
     except: ["Mutations"])
 house.tests("Agreement", on: ["Primitives", "Agreement"], support: ["TestSupport"], except: ["Mutations"])
+house.support("NAB", on: ["Primitives"])
+house.program("AnomalyBenchmark", product: "anomaly-benchmark", on: ["Primitives", "Anomaly", "NAB"])
+house.tests("Anomaly", on: ["Primitives", "Anomaly"], support: ["NAB", "TestSupport"])
 house.tests(
     "Observability", on: ["Primitives", "Resilience", "Observability"], support: ["TestSupport"],
     using: [.logging, .metrics])

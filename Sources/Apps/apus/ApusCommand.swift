@@ -15,7 +15,7 @@ struct ApusCommand: AsyncParsableCommand {
             ServerCommand.self, DialectsCommand.self, GatewayCommand.self, CtlCommand.self, BrokerCommand.self,
             ConsoleCommand.self, TopCommand.self, TraceCommand.self, LogsCommand.self,
             BenchCommand.self, LearnCommand.self,
-            RulesCommand.self,
+            RulesCommand.self, AnomalyCommand.self,
         ])
 
     static func main() async {
