@@ -1,5 +1,6 @@
 import ApusConsole
 import ApusCoordination
+import ApusDeployment
 import ApusEtcd
 import ApusObservability
 import Foundation
@@ -12,7 +13,7 @@ enum ClusterProcess {
     /// A service may take its time to answer its last requests; the nodes end after all services.
     static let shutdownLimit = Duration.seconds(45)
 
-    /// - Throws: `StartFailure`, with a line for the operator.
+    /// - Throws: `StartFailure` or `DeploymentError`, with a line for the operator.
     static func run(_ settings: ClusterSettings) async throws {
         ApusObservability.bootstrap(service: "shop-cluster", logLevel: .error)
         let logger = Logger(label: "shop.cluster")
@@ -20,7 +21,6 @@ enum ClusterProcess {
         try ShopFolder.prepare(common.data)
         let lock = try await lock(common.data)
         defer { withExtendedLifetime(lock) {} }
-        let logs = common.data.appending(path: "logs")
         var consolePort: Int?
         if let port = common.console {
             consolePort = try await ShopConsole.choose(port, besides: [common.port, common.port + 1])
@@ -31,32 +31,18 @@ enum ClusterProcess {
             let opened = try await ServiceData.open(common, logger: logger)
             for data in opened.values { data.database.close() }
         }
-        do {
-            try FileManager.default.createDirectory(at: logs, withIntermediateDirectories: true)
-        } catch {
-            throw StartFailure(description: "cannot create \(logs.path(percentEncoded: false)): \(error)")
-        }
-        let board = ClusterBoard { line in write(line) }
-        let spawner = Spawner()
-        func keepers(_ members: [ClusterMember]) -> MemberKeepers {
-            MemberKeepers(
-                keepers: members.map { member in
-                    let log = logs.appending(path: "\(member.name).log").path(percentEncoded: false)
-                    keepOldLog(log)
-                    return MemberKeeper(member, log: log, spawner: spawner, board: board)
-                })
-        }
         let store = try plan.controlPlane.openStore(logger: logger)
         let directory = ServiceDirectory(store: store, logger: logger)
+        let supervisor = try LocalSupervisor(
+            plan.servicePlans(directory: directory, hasEventLog: common.hasEventLog), folder: common.data.path,
+            allowsChaos: settings.allowsChaos, onEvent: { write("\($0)") })
         let console = try consolePort.map {
             try ShopConsole(port: $0, data: common.data, store: store, additions: ConsoleAdditions(), logger: logger)
         }
         let opening = ClusterOpening(
-            plan: plan, settings: common, directory: directory, board: board, logs: logs, console: console)
-        let ground: [any Service] = [keepers(plan.nodes), store, directory]
-        // It ends in the opposite order: the services while there is a control plane.
+            plan: plan, settings: common, directory: directory, supervisor: supervisor, console: console)
         var configuration = ServiceGroupConfiguration(
-            services: ground + (console?.services ?? []) + [keepers(plan.services + plan.gateways), opening],
+            services: [store, directory] + (console?.services ?? []) + [supervisor, opening],
             gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
         configuration.maximumGracefulShutdownDuration = shutdownLimit
         configuration.maximumCancellationDuration = .seconds(10)
@@ -71,10 +57,10 @@ enum ClusterProcess {
         let common = settings.common
         let ports =
             common.port == 0
-            ? try await ClusterPorts.free(ShopCluster.instanceCount)
+            ? try LoopbackPorts.free(ShopCluster.instanceCount)
             : (0..<ShopCluster.instanceCount).map { common.port + $0 }
         for port in ports { try await ShopProcess.checkAddress(common.host, port) }
-        let shop = Spawner.ownProgram
+        let shop = ProcessCommand.ownProgram
         let apus =
             settings.apus
             ?? URL(filePath: shop).deletingLastPathComponent().appending(path: "apus").path(percentEncoded: false)
@@ -85,7 +71,7 @@ enum ClusterProcess {
                     description: "\(apus) does not exist; build it (`swift build --product apus`), name it with "
                         + "--apus, or use another control plane with --endpoints")
             }
-            nodePorts = try await ClusterPorts.kept(
+            nodePorts = try ClusterPorts.kept(
                 in: common.data.appending(path: "control-plane"), count: ShopCluster.nodeCount)
         }
         let environment = ProcessInfo.processInfo.environment
@@ -105,11 +91,5 @@ enum ClusterProcess {
         } catch {
             throw StartFailure(description: "cannot use the data folder \(path): \(error)")
         }
-    }
-
-    /// The log of the last run is kept, and no more: logs do not grow from one start to the next.
-    private static func keepOldLog(_ path: String) {
-        try? FileManager.default.removeItem(atPath: path + ".old")
-        try? FileManager.default.moveItem(atPath: path, toPath: path + ".old")
     }
 }

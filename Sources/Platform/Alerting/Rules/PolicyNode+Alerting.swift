@@ -11,14 +11,6 @@ extension PolicyNode {
         return documents.first
     }
 
-    static func document(at path: String) throws -> PolicyNode {
-        let texts = try PolicyText.read([path])
-        guard texts.count == 1, let node = try document(in: texts[0]) else {
-            throw PolicyError("expected one file that is not empty", file: path)
-        }
-        return node
-    }
-
     func milliseconds(minimum: Int64 = 0) throws -> Int64 {
         try value("a duration like 30s, 5m or 1h30m" + (minimum > 0 ? ", above zero" : "")) {
             PrometheusDuration.milliseconds($0).flatMap { $0 >= minimum ? $0 : nil }
