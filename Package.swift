@@ -165,11 +165,14 @@ house.core("Primitives", using: [.nioConcurrency])
 house.core("Channels", on: ["Primitives"], using: [.deque, .heap])
 house.core("Resilience", on: ["Primitives", "Channels"])
 house.core("Placement", on: ["Primitives", "Resilience"])
-house.core("Traffic", on: ["Primitives", "Resilience", "Placement"])
+house.core("Patterns")
+house.core("Traffic", on: ["Primitives", "Resilience", "Placement", "Patterns"])
+house.core("PromQL", on: ["Primitives", "Patterns"])
 house.core("KV", on: ["Primitives"], using: [.deque])
 house.core("Raft", on: ["Primitives"], using: [.deque])
 house.core("Agreement", on: ["Primitives"])
 house.core("Bcrypt", on: ["Primitives"])
+house.core("Anomaly", on: ["Primitives"])
 
 house.platform("Text", on: [])
 house.platform(
@@ -230,7 +233,7 @@ house.platform(
     "Gateway",
     on: [
         "Primitives", "Resilience", "Placement", "Traffic", "Observability", "HTTP", "Security", "Coordination", "RPC",
-        "Channels", "CEpoll",
+        "Channels", "CEpoll", "Patterns",
     ],
     using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .nioTLS])
 house.platform(
@@ -240,13 +243,13 @@ house.platform(
     "Participants", on: ["Primitives", "Channels", "Resilience", "Observability", "GRPC", "RPC", "Transactions"],
     using: [.asyncHTTPClient, .httpTypes, .hummingbird, .nioCore, .nioHTTP1, .protobuf])
 house.platform(
-    "Config", on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Coordination"],
+    "Config", on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Coordination", "Patterns"],
     using: [.crypto, .lifecycle, .logging, .yams])
 house.platform(
     "GatewayConfig",
     on: [
         "Resilience", "Placement", "Traffic", "Text", "HTTP", "Security", "Coordination", "Gateway", "Config",
-        "Observability",
+        "Observability", "Patterns",
     ],
     using: [.lifecycle, .logging, .metrics, .nioCore, .nioPosix])
 house.platform(
@@ -265,8 +268,18 @@ house.platform(
     "Deployment", on: ["Primitives", "Channels", "Text", "Config", "CSpawn"],
     using: [.asyncHTTPClient, .lifecycle, .nioCore, .nioHTTP1, .nioPosix])
 house.platform(
-    "Console", on: ["Primitives", "Resilience", "Coordination", "RPC", "Hosting", "Config"],
-    using: [.httpTypes, .hummingbird, .lifecycle, .logging, .nioCore])
+    "Alerting",
+    on: ["Primitives", "Channels", "Resilience", "Patterns", "PromQL", "Storage", "Coordination", "Config"],
+    using: [.asyncHTTPClient, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL])
+house.platform(
+    "TelemetryStore", on: ["Primitives", "PromQL", "Observability", "Storage"], using: [.lifecycle, .logging])
+house.platform(
+    "Console",
+    on: [
+        "Primitives", "Resilience", "KV", "PromQL", "Observability", "Coordination", "RPC", "Hosting", "Config",
+        "TelemetryStore", "Alerting", "Text", "GRPC", "OTLP",
+    ],
+    using: [.asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .nioCore, .nioHTTP1])
 
 house.adapter(
     "Etcd", on: ["Primitives", "Channels", "Resilience", "KV", "GRPC", "EtcdAPI", "Coordination"],
@@ -290,11 +303,11 @@ house.app(
     on: [
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
         "Gateway", "Transactions", "Storage", "Etcd", "Postgres", "Messaging", "RabbitMQ", "Security", "HTTP", "Cache",
-        "Redis", "OTLP", "Deployment",
+        "Redis", "OTLP", "Config", "Alerting", "TelemetryStore", "Console", "Deployment",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .configuration, .crypto, .cryptoExtras, .httpTypes, .hummingbird,
-        .lifecycle, .logging, .metrics, .mustache, .nioCore, .nioHTTP1, .nioPosix, .nioSSL,
+        .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL,
     ])
 
 house.app(
@@ -302,7 +315,8 @@ house.app(
     on: [
         "Primitives", "Channels", "GRPC", "EtcdAPI", "Text", "Observability", "ControlPlane", "Etcd", "Resilience",
         "KV", "Coordination", "Messaging", "Hosting", "Config", "Dialects", "Console", "RabbitMQ", "ConfigBus", "HTTP",
-        "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement", "OTLP", "Deployment", "Kubernetes",
+        "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement", "Patterns", "Alerting", "OTLP", "TelemetryStore",
+        "Anomaly", "Deployment", "Kubernetes",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,
@@ -334,6 +348,9 @@ house.tests(
     "RaftSimulation", on: ["simulate", "Primitives", "Raft"], support: ["RaftSimulation", "TestSupport"],
     except: ["Mutations"])
 house.tests("Agreement", on: ["Primitives", "Agreement"], support: ["TestSupport"], except: ["Mutations"])
+house.support("NAB", on: ["Primitives"])
+house.program("AnomalyBenchmark", product: "anomaly-benchmark", on: ["Primitives", "Anomaly", "NAB"])
+house.tests("Anomaly", on: ["Primitives", "Anomaly"], support: ["NAB", "TestSupport"])
 house.tests(
     "Observability", on: ["Primitives", "Resilience", "Observability"], support: ["TestSupport"],
     using: [.logging, .metrics])
@@ -416,7 +433,7 @@ house.tests(
     "Shop",
     on: [
         "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
-        "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Deployment",
+        "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Console", "Deployment",
     ],
     support: ["TestSupport"],
     using: [
@@ -442,13 +459,25 @@ house.tests(
     ],
     support: ["TestSupport"], using: [.hummingbird, .lifecycle, .logging, .nioCore, .nioPosix])
 house.tests(
-    "Console", on: ["Channels", "Coordination", "Hosting", "Config", "Console"], support: ["TestSupport"],
-    using: [.logging])
+    "TelemetryStore", on: ["Primitives", "PromQL", "Observability", "Storage", "TelemetryStore"],
+    support: ["TestSupport"], using: [.logging])
+house.tests(
+    "Console",
+    on: [
+        "Primitives", "Channels", "PromQL", "Observability", "GRPC", "Coordination", "RPC", "OTLP", "Hosting", "Config",
+        "TelemetryStore", "Alerting", "Console",
+    ],
+    support: ["TestSupport"], using: [.hummingbird, .logging, .nioCore])
+house.tests("ConsoleProgram", on: ["apus", "shop"], support: ["TestSupport"])
 house.tests(
     "HTTP", on: ["Primitives", "HTTP"], support: ["TestSupport"], using: [.nioCore])
 house.tests(
     "Security", on: ["Primitives", "Resilience", "Security"], support: ["TestSupport"], using: [.crypto])
-house.tests("Traffic", on: ["Primitives", "Traffic"])
+house.tests("Traffic", on: ["Primitives", "Patterns", "Traffic"])
+house.tests(
+    "Alerting", on: ["Primitives", "Resilience", "PromQL", "Config", "Alerting"], support: ["TestSupport"],
+    using: [.logging], except: ["Files"])
+house.tests("PromQL", on: ["Primitives", "Patterns", "PromQL"], support: ["TestSupport"])
 house.tests(
     "GatewayConfig",
     on: [

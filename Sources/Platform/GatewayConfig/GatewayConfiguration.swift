@@ -1,4 +1,4 @@
-import ApusConfig
+package import ApusConfig
 package import ApusGateway
 import ApusTraffic
 

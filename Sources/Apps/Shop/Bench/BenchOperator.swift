@@ -1,4 +1,5 @@
 import ApusChannels
+import ApusConsole
 
 /// What the bench does at the dashboard's own port.
 struct BenchOperator: Sendable {

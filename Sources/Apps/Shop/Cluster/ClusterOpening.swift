@@ -12,18 +12,19 @@ struct ClusterOpening: Service {
     let settings: RunSettings
     let directory: ServiceDirectory
     let supervisor: LocalSupervisor
+    let console: ShopConsole?
 
     func run() async throws {
         do {
             try await cancelWhenGracefulShutdown {
                 let instances = try await supervisor.waitUntilReady(within: Self.limit)
-                ClusterProcess.write(announcement(instances))
+                ClusterProcess.write(announcement(instances, console: try await console?.announcement()))
             }
         } catch is CancellationError {}
         try? await gracefulShutdown()
     }
 
-    private func announcement(_ instances: [DeployedInstance]) -> String {
+    private func announcement(_ instances: [DeployedInstance], console: String?) -> String {
         let width = plan.members.map(\.name.count).max() ?? 0
         func list(_ members: [ClusterMember]) -> String {
             members.map { member in
@@ -48,7 +49,7 @@ struct ClusterOpening: Service {
             Gateways:
             \(list(plan.gateways))
 
-            The shop is open at \(doors.joined(separator: " and "))
+            The shop is open at \(doors.joined(separator: " and "))\(console.map { "\n\($0)" } ?? "")
 
             Paste this to place an order, and watch its saga at \(doors.first ?? ""):
 

@@ -1,3 +1,4 @@
+import ApusConsole
 import ApusCoordination
 import ApusDeployment
 import ApusEtcd
@@ -20,7 +21,11 @@ enum ClusterProcess {
         try ShopFolder.prepare(common.data)
         let lock = try await lock(common.data)
         defer { withExtendedLifetime(lock) {} }
-        let plan = try await plan(settings)
+        var consolePort: Int?
+        if let port = common.console {
+            consolePort = try await ShopConsole.choose(port, besides: [common.port, common.port + 1])
+        }
+        let plan = try await plan(settings, consolePort: consolePort)
         if common.database != nil {
             // A mistake is told here once, and not in twelve logs.
             let opened = try await ServiceData.open(common, logger: logger)
@@ -31,9 +36,13 @@ enum ClusterProcess {
         let supervisor = try LocalSupervisor(
             plan.servicePlans(directory: directory, hasEventLog: common.hasEventLog), folder: common.data.path,
             allowsChaos: settings.allowsChaos, onEvent: { write("\($0)") })
-        let opening = ClusterOpening(plan: plan, settings: common, directory: directory, supervisor: supervisor)
+        let console = try consolePort.map {
+            try ShopConsole(port: $0, data: common.data, store: store, additions: ConsoleAdditions(), logger: logger)
+        }
+        let opening = ClusterOpening(
+            plan: plan, settings: common, directory: directory, supervisor: supervisor, console: console)
         var configuration = ServiceGroupConfiguration(
-            services: [store, directory, supervisor, opening],
+            services: [store, directory] + (console?.services ?? []) + [supervisor, opening],
             gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
         configuration.maximumGracefulShutdownDuration = shutdownLimit
         configuration.maximumCancellationDuration = .seconds(10)
@@ -44,7 +53,7 @@ enum ClusterProcess {
         FileHandle.standardOutput.write(Data((line + "\n").utf8))
     }
 
-    private static func plan(_ settings: ClusterSettings) async throws -> ShopCluster {
+    private static func plan(_ settings: ClusterSettings, consolePort: Int?) async throws -> ShopCluster {
         let common = settings.common
         let ports =
             common.port == 0
@@ -65,9 +74,10 @@ enum ClusterProcess {
             nodePorts = try ClusterPorts.kept(
                 in: common.data.appending(path: "control-plane"), count: ShopCluster.nodeCount)
         }
+        let environment = ProcessInfo.processInfo.environment
         return ShopCluster(
             common, programs: .init(shop: shop, apus: apus), nodePorts: nodePorts, gatewayPorts: ports,
-            environment: ProcessInfo.processInfo.environment)
+            environment: consolePort.map { ShopConsole.environment(environment, port: $0) } ?? environment)
     }
 
     private static func lock(_ data: URL) async throws -> FileLock {

@@ -1,5 +1,6 @@
 import ApusConfig
 import ApusGateway
+import ApusPatterns
 import ApusTraffic
 import Foundation
 
