@@ -112,9 +112,9 @@ struct House {
                 swiftSettings: settings))
     }
 
-    /// A library in C that tests load into another process; a product only because nothing else makes a shared object.
-    mutating func preloaded(_ name: String) {
-        targets.append(.target(name: name, path: "Tests/\(name)"))
+    /// A library in C that is loaded into another process; a product only because nothing else makes a shared object.
+    mutating func preloaded(_ name: String, in folder: String = "Tests") {
+        targets.append(.target(name: name, path: "\(folder)/\(name)"))
         products.append(.library(name: name, type: .dynamic, targets: [name]))
     }
 
@@ -261,6 +261,11 @@ house.platform(
         .asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1,
         .nioPosix, .nioSSL, .protobuf,
     ])
+house.system("CSpawn", folder: "Platform")
+house.preloaded("ApusFaults", in: "Sources/Platform")
+house.platform(
+    "Deployment", on: ["Primitives", "Channels", "Text", "Config", "CSpawn"],
+    using: [.asyncHTTPClient, .lifecycle, .nioCore, .nioHTTP1, .nioPosix])
 house.platform(
     "Alerting",
     on: ["Primitives", "Channels", "Resilience", "Patterns", "PromQL", "Storage", "Coordination", "Config"],
@@ -288,13 +293,16 @@ house.adapter(
 house.adapter(
     "ConfigBus", on: ["Primitives", "Channels", "Coordination", "Messaging", "Config", "RabbitMQ"],
     using: [.lifecycle, .logging])
+house.adapter(
+    "Kubernetes", on: ["Primitives", "RPC", "Config", "Deployment"],
+    using: [.asyncHTTPClient, .nioCore, .nioHTTP1, .nioSSL])
 
 house.app(
     "Shop", product: "shop",
     on: [
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
         "Gateway", "Transactions", "Storage", "Etcd", "Postgres", "Messaging", "RabbitMQ", "Security", "HTTP", "Cache",
-        "Redis", "OTLP", "Config", "Alerting", "TelemetryStore", "Console",
+        "Redis", "OTLP", "Config", "Alerting", "TelemetryStore", "Console", "Deployment",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .configuration, .crypto, .cryptoExtras, .httpTypes, .hummingbird,
@@ -307,7 +315,7 @@ house.app(
         "Primitives", "Channels", "GRPC", "EtcdAPI", "Text", "Observability", "ControlPlane", "Etcd", "Resilience",
         "KV", "Coordination", "Messaging", "Hosting", "Config", "Dialects", "Console", "RabbitMQ", "ConfigBus", "HTTP",
         "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement", "Patterns", "Alerting", "OTLP", "TelemetryStore",
-        "Anomaly",
+        "Anomaly", "Deployment", "Kubernetes",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,
@@ -424,7 +432,7 @@ house.tests(
     "Shop",
     on: [
         "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
-        "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Console",
+        "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Console", "Deployment",
     ],
     support: ["TestSupport"],
     using: [
@@ -495,6 +503,9 @@ house.tests(
         "Transactions", "Postgres",
     ],
     support: ["TestSupport"], using: [.hummingbird, .lifecycle, .logging, .metrics, .tracing])
+house.tests(
+    "Deployment", on: ["Primitives", "Deployment", "Kubernetes"], support: ["TestSupport"],
+    using: [.lifecycle, .logging], except: ["Programs"])
 house.tests("Tidy", on: [], support: ["TestSupport"])
 
 let package = Package(

@@ -14,7 +14,8 @@ struct ApusCommand: AsyncParsableCommand {
         subcommands: [
             ServerCommand.self, DialectsCommand.self, GatewayCommand.self, CtlCommand.self, BrokerCommand.self,
             ConsoleCommand.self, TopCommand.self, TraceCommand.self, LogsCommand.self, BenchCommand.self,
-            LearnCommand.self, RulesCommand.self, AnomalyCommand.self,
+            LearnCommand.self, RulesCommand.self, AnomalyCommand.self, UpCommand.self, PsCommand.self,
+            ScaleCommand.self, RestartCommand.self, StopCommand.self, StartCommand.self, ChaosCommand.self,
         ])
 
     static func main() async {

@@ -3,6 +3,7 @@ import ApusConfig
 import ApusConsole
 import ApusCoordination
 import ApusHosting
+import ApusDeployment
 import ApusOTLP
 import ApusObservability
 import ApusTelemetryStore
@@ -71,7 +72,7 @@ struct ShopConsole: Sendable {
             return (try? await ShopProcess.checkAddress(host, number)) != nil
         }
         if port == .auto, await isFree(ConsoleSettings.usualPort) { return ConsoleSettings.usualPort }
-        guard case .number(let number) = port, number != 0 else { return try await ClusterPorts.free(1)[0] }
+        guard case .number(let number) = port, number != 0 else { return try LoopbackPorts.free(1)[0] }
         guard await isFree(number) else {
             throw StartFailure(
                 description:

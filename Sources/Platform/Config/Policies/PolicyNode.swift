@@ -3,7 +3,7 @@ import ApusText
 import Foundation
 
 /// A value in a policy file, such as the gateway's routes or alert rules. Its accessors throw a `PolicyError` with file, line and field.
-package struct PolicyNode {
+package struct PolicyNode: Sendable {
     private static let maxDuration = Duration.seconds(10 * 365 * 86_400)
 
     package let file: String
