@@ -1,3 +1,4 @@
+import ApusObservability
 import ApusResilience
 import Logging
 import ServiceLifecycle
@@ -16,7 +17,10 @@ struct PeriodicWork: Service {
             var isFailing = false
             while !Task.isCancelled {
                 do {
-                    try await work()
+                    // Not sampled, or its turns would bury the traces of orders.
+                    try await TraceContext.$current.withValue(TelemetryRecorder.isOn ? .single() : nil) {
+                        try await work()
+                    }
                     isFailing = false
                 } catch {
                     if Task.isCancelled { return }
