@@ -102,7 +102,8 @@ class Browser:
         return f"/element/{identifier}"
 
     def click(self, label):
-        self.call(self.element(f"(//a|//button|//summary)[normalize-space()='{label}']") + "/click")
+        # A page that refreshes itself may replace the element between the two calls.
+        eventually(lambda: self.call(self.element(f"(//a|//button|//summary)[normalize-space()='{label}']") + "/click"))
 
     def type(self, name, text):
         field = self.element(f"//*[@name='{name}' and not(@type='hidden')]")

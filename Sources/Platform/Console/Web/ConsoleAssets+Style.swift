@@ -35,6 +35,7 @@ extension ConsoleAssets {
         b.bad, b.warning { color: var(--tone); }
         .long, td code.long { white-space: pre-wrap; overflow-wrap: anywhere; }
         td > .long:not(small) { display: inline-block; min-width: min(12em, 20vw); }
+        td > *, .badge { baseline-source: first; }
         td time:not(.number) { display: inline-block; min-width: 6.5em; white-space: normal; }
         .lead { display: block; }
         [hidden] { display: none; }
