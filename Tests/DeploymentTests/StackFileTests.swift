@@ -22,7 +22,7 @@ struct StackFileTests {
         ])
         let (db, web) = (try plans[0].instance(1).command, try plans[1].instance(2).command)
         let (admin, port) = (web.arguments[3], try #require(web.environment["PORT"]))
-        #expect(db.program == "/bin/sh" && db.arguments == ["-c", "serve \(admin) ${HOME} ${port}"])
+        #expect(db.program == "/bin/sh" && db.arguments == ["-c", "exec serve \(admin) ${HOME} ${port}"])
         #expect(web.arguments == ["web-2", "2", port, admin, "/data", "/home/a"])
         let sql = try #require(db.environment["PORT"])
         #expect(

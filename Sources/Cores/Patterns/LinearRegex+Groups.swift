@@ -18,9 +18,12 @@ extension LinearRegex {
     /// Whether any part of the text matches.
     package func isFound(in text: String) -> Bool { slots(in: Array(text.utf8), from: 0, isWhole: false) != nil }
 
+    /// Beyond what any caller accepts, so a text that is cut here is refused there.
+    private static let maxExpandedBytes = 1 << 20
+
     private func expand(_ template: String, in text: [UInt8], slots: [Int]) -> [UInt8] {
         var (rest, result) = (Array(template.utf8)[...], [UInt8]())
-        while let byte = rest.popFirst() {
+        while result.count <= Self.maxExpandedBytes, let byte = rest.popFirst() {
             let braces = rest.first == UInt8(ascii: "{") ? 1 : 0
             let name = byte == 0x24 ? rest.dropFirst(braces).prefix { ScalarSet.word.contains(UInt32($0)) } : []
             guard !name.isEmpty, braces == 0 || rest.dropFirst(name.count + 1).first == UInt8(ascii: "}") else {

@@ -146,6 +146,7 @@ extension AlertService: Service {
                 try folder.write(saved, to: Self.stateFile)
             }
         } catch {
+            state.withLock { $0.isUnsaved = true }
             logger.error("the alerts were not saved", metadata: ["error": "\(error)"])
         }
     }

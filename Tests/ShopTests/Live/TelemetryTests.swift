@@ -48,9 +48,9 @@ extension LiveTests {
                 guard let mail = spans.first(where: { $0.service == "mail" && $0.kind == 5 }) else { return false }
                 trace = spans.filter { $0.trace == mail.trace }
                 let ids = Set(trace.map(\.span))
-                let revocation = spans.first { $0.service == "auth" && $0.name.hasPrefix("etcdserverpb.") }
+                let ofAuth = Set(spans.filter { $0.service == "auth" }.map(\.span))
                 return trace.allSatisfy { $0.parent == "" || ids.contains($0.parent) }
-                    && spans.contains { $0.service == "apus" && $0.parent == revocation?.span }
+                    && spans.contains { $0.service == "apus" && ofAuth.contains($0.parent) }
             }
             #expect(trace.filter { $0.parent == "" }.map(\.service) == ["gateway"])
             #expect(

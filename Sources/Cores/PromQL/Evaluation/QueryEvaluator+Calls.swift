@@ -52,6 +52,7 @@ extension QueryEvaluator {
 
     /// For each step, the arguments that are scalars.
     private func numbers(among arguments: [QueryNode], _ steps: Steps) throws(QueryError) -> [[Double]] {
+        try hold(steps.count)
         var numbers = [[Double]](repeating: [], count: steps.count)
         for argument in arguments where argument.type == .scalar {
             for (step, value) in try scalar(argument, steps).enumerated() { numbers[step].append(value) }

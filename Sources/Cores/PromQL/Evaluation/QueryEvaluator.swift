@@ -51,6 +51,7 @@ final class QueryEvaluator {
     /// No two rows have the same labels, and none is absent at all steps. A scalar is a row without labels.
     func rows(_ node: QueryNode, _ steps: Steps) throws(QueryError) -> [Row] {
         if node.type == .scalar { return [try row(Labels(), try scalar(node, steps))] }
+        try visit(steps.count)
         let before = held
         let result: [Row]
         switch node.kind {
@@ -161,7 +162,7 @@ final class QueryEvaluator {
         QueryError(.invalid, "expected a scalar or an instant vector, found a \(node.type.rawValue)")
     }
 
-    private func hold(_ count: Int) throws(QueryError) {
+    func hold(_ count: Int) throws(QueryError) {
         held += count
         guard held <= engine.limits.maxSamples else {
             throw QueryError(

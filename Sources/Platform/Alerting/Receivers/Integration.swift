@@ -1,6 +1,7 @@
 import ApusConfig
 import ApusCoordination
 import ApusResilience
+import AsyncHTTPClient
 import Foundation
 import NIOSSL
 
@@ -55,8 +56,9 @@ struct Integration: Sendable {
             try await retry.run(classify: { ($0 as? Failure)?.isFinal == true ? .stop : .retry }) { _ in
                 do { try await attempt(message) } catch {
                     let isLate = (error as? ResilienceError)?.code == .deadlineExceeded
-                    last =
-                        error as? Failure ?? Failure(description: isLate ? "no answer within \(timeout)" : "\(error)")
+                    // The long description quotes an invalid header, which may be a token.
+                    let why = (error as? HTTPClientError)?.shortDescription ?? "\(error)"
+                    last = error as? Failure ?? Failure(description: isLate ? "no answer within \(timeout)" : why)
                     throw last ?? error
                 }
             }

@@ -16,8 +16,10 @@ enum PlatformRules {
               summary: "{{ $labels.instance }} of {{ $labels.job }} sends no metrics."
           - alert: HighErrorRate
             expr: >-
-              sum by (service) (rate(http_server_request_duration_seconds_count{status=~"5.."}[2m]))
-              / sum by (service) (rate(http_server_request_duration_seconds_count[2m])) > 0.05
+              sum by (service) (rate(http_server_request_duration_seconds_count{
+              status=~"5..", route!~"/livez|/readyz|/metrics"}[2m]))
+              / sum by (service) (rate(http_server_request_duration_seconds_count{
+              route!~"/livez|/readyz|/metrics"}[2m])) > 0.05
             for: 1m
             labels: {severity: critical}
             annotations:
@@ -43,7 +45,8 @@ enum PlatformRules {
           - alert: SlowRequests
             expr: >-
               histogram_quantile(0.99,
-              sum by (service, route, le) (rate(http_server_request_duration_seconds_bucket[5m]))) > 1
+              sum by (service, route, le) (rate(http_server_request_duration_seconds_bucket{
+              service!="apus-dialects"}[5m]))) > 1
             for: 5m
             labels: {severity: warning}
             annotations:

@@ -7,11 +7,19 @@ import NIOCore
 
 /// The fields of a request's query and form, of which a name may have several.
 struct QueryFields: Sendable {
+    private static let maximumFields = 256
+
     private(set) var pairs: [(name: String, value: String)] = []
 
     init(_ request: Request, _ context: ServiceContext) async throws {
         let form = String(buffer: try await request.body.collect(upTo: context.maxUploadSize))
-        for pair in [request.uri.query ?? "", form].flatMap({ $0.utf8.split(separator: UInt8(ascii: "&")) }) {
+        let texts = [request.uri.query ?? "", form].flatMap {
+            $0.utf8.split(separator: UInt8(ascii: "&"), maxSplits: Self.maximumFields)
+        }
+        guard texts.count <= Self.maximumFields else {
+            throw Problem.badRequest("A request may have \(Self.maximumFields) fields.")
+        }
+        for pair in texts {
             let name = pair.prefix { $0 != UInt8(ascii: "=") }
             pairs.append((try Self.decoded(name), try Self.decoded(pair.dropFirst(name.count + 1))))
         }

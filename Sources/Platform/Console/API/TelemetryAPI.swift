@@ -14,9 +14,12 @@ struct TelemetryAPI: Sendable {
     func addRoutes(to router: Router<ServiceContext>) {
         get("top", on: router) { fields, _ in
             let window = try duration("window", in: fields) ?? .seconds(60)
-            return TopReport(
-                routes: store.routes(last: window), graph: store.serviceGraph(last: window), processes: store.processes,
-                store: store.statistics)
+            return try await SerialWork.pages.perform {
+                TopReport(
+                    routes: store.routes(last: window), graph: store.serviceGraph(last: window),
+                    processes: store.processes,
+                    store: store.statistics)
+            }
         }
         get("traces/:id", on: router) { _, text in
             guard let id = TraceContext.TraceID(text.lowercased()) else {

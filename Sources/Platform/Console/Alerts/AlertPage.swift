@@ -45,10 +45,11 @@ struct AlertPage: Sendable {
         let all = try await telemetry.spans(query)
         query.onlyFailed = true
         let failed = try await telemetry.spans(query)
+        let among = all.count < Self.spansSearched ? "" : ", among the latest \(Self.spansSearched) spans"
         let (whose, none) = (service.map { " of \($0)" } ?? "", "None was recorded in this time.")
         return """
             \(if: !failed.isEmpty, .card("Failed traces\(whose)", TracesSection.table(failed, limit: Self.shownTraces, whenEmpty: none)))
-            \(HTML.card("Slowest traces\(whose)", TracesSection.table(all, slowestFirst: true, limit: Self.shownTraces, whenEmpty: none)))
+            \(HTML.card("Slowest traces\(whose)\(among)", TracesSection.table(all, slowestFirst: true, limit: Self.shownTraces, whenEmpty: none)))
             """
     }
 

@@ -11,7 +11,7 @@ struct OverviewSection: ConsoleSection {
     func addRoutes(to routes: PageRoutes) {
         routes.get(tab.path) { visit in
             let period = try Period(visit, standard: "5m", in: telemetry)
-            var graph = telemetry.serviceGraph(last: period.length)
+            var graph = try await SerialWork.pages.perform { telemetry.serviceGraph(last: period.length) }
             graph.edges.removeAll { $0.calls.calls == 0 }
             graph.edges.sort { $0.calls.trouble > $1.calls.trouble }
             graph.nodes.sort { $0.calls.trouble > $1.calls.trouble }

@@ -50,8 +50,8 @@ struct RoutesSection: ConsoleSection {
     private func route(_ visit: Visit) async throws -> ConsolePage {
         let period = try Period(visit, standard: "5m", in: telemetry)
         let key = RouteSeries.Key(service: visit["service"], route: visit["route"])
-        let calls = telemetry.routes(last: period.length).first { $0.service == key.service && $0.route == key.route }?
-            .calls
+        let all = try await SerialWork.pages.perform { telemetry.routes(last: period.length) }
+        let calls = all.first { $0.service == key.service && $0.route == key.route }?.calls
         let exemplars = Array(
             telemetry.exemplars(service: key.service, route: key.route, last: period.length).prefix(
                 Self.maximumExemplars))

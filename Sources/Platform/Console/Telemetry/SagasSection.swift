@@ -22,7 +22,9 @@ struct SagasSection: ConsoleSection {
     /// - Parameter kind: in the names of the metrics, their label, and the attributes of the spans.
     private func part(_ kind: String, _ heading: String, _ period: Period) async throws -> HTML {
         let query = SpanQuery(text: "\(kind).name=", time: period.nanoseconds, limit: 200)
-        let spans = try await telemetry.spans(query)
+        // Without a match, a search reads every span of the period.
+        let isUsed = try !telemetry.instant("count(apus_\(kind)_active)", in: period).isEmpty
+        let spans = isUsed ? try await telemetry.spans(query) : []
         return try await SerialWork.pages.perform { try content(kind, heading, period, spans: spans) }
     }
 

@@ -119,10 +119,15 @@ final class FaultBoard: Sendable {
         }
     }
 
+    /// On the machine, and within the limit of a container.
     private static var availableBytes: Int {
-        let text = String(
-            decoding: (try? FileHandle(forReadingAtPath: "/proc/meminfo")?.readToEnd()) ?? Data(), as: UTF8.self)
-        return (text.firstMatch(of: /MemAvailable: +(\d+) kB/).flatMap { Int($0.1) } ?? 0) << 10
+        func number(in path: String, _ pattern: Regex<(Substring, Substring)>) -> Int? {
+            let bytes = (try? FileHandle(forReadingAtPath: path)?.readToEnd()) ?? Data()
+            return String(decoding: bytes, as: UTF8.self).firstMatch(of: pattern).flatMap { Int($0.1) }
+        }
+        let machine = (number(in: "/proc/meminfo", /MemAvailable: +(\d+) kB/) ?? 0) << 10
+        guard let limit = number(in: "/sys/fs/cgroup/memory.max", /(\d+)/) else { return machine }
+        return min(machine, max(0, limit - (number(in: "/sys/fs/cgroup/memory.current", /(\d+)/) ?? 0)))
     }
 }
 

@@ -79,6 +79,8 @@ extension HTTPClient {
     package static let direct: HTTPClient = {
         var configuration = Configuration(redirectConfiguration: .disallow)
         configuration.connectionPool.retryConnectionEstablishment = false
+        // No probe waits for another.
+        configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = 64
         return HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
     }()
 }

@@ -28,14 +28,33 @@ struct Placeholders {
 
     /// A list is a program and its arguments; one text is for `sh -c`.
     func command(_ node: PolicyNode, variables: [String: String] = [:], directory: String) throws -> ProcessCommand {
+        let environment = environment.merging(variables) { $1 }
+        let own = Placeholders(examples: examples, environment: environment, value: value)
         let words =
-            node.isScalar ? ["/bin/sh", "-c", try fill(node, isForShell: true)] : try node.list().map { try fill($0) }
+            node.isScalar
+            ? ["/bin/sh", "-c", Self.script(try fill(node, isForShell: true))]
+            : try node.list().map { try own.fill($0) }
         guard let program = words.first, !program.isEmpty, !(node.isScalar && words[2].isEmpty) else {
             throw node.error("the command is empty")
         }
-        return ProcessCommand(
-            program, Array(words.dropFirst()), environment: environment.merging(variables) { $1 }, directory: directory)
+        return ProcessCommand(program, Array(words.dropFirst()), environment: environment, directory: directory)
     }
+
+    /// A single program takes the place of its shell, which would end at the first SIGTERM and get the program's faults.
+    private static func script(_ text: String) -> String {
+        let text = text.trimmingCharacters(in: .whitespacesAndNewlines)
+        let first = text.prefix { !$0.isWhitespace }
+        let isSingle =
+            !first.isEmpty && !first.contains("=") && !shellWords.contains(first)
+            && !text.replacing(">&", with: "").contains { ";&|(`\n".contains($0) }
+        return isSingle ? "exec \(text)" : text
+    }
+
+    /// What `exec` cannot run.
+    private static let shellWords: Set<Substring> = [
+        "!", ".", ":", "cd", "command", "eval", "exec", "exit", "export", "kill", "read", "set", "trap", "type",
+        "ulimit", "umask", "wait",
+    ]
 
     func url(_ node: PolicyNode) throws -> String {
         let text = try fill(node)

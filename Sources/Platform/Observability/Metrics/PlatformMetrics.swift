@@ -1,6 +1,7 @@
 /// The metrics that the platform's modules make. They count through swift-metrics, which has no place for a help text.
 enum PlatformMetrics {
     static let help = [
+        "apus_alert_notices_total": "Notices to the receivers of alerts.",
         "apus_cache_entries": "Entries in the local tier of a cache.",
         "apus_cache_failed_loads_total": "Loads that threw.",
         "apus_cache_filtered_reads_total": "Reads of keys that the filter knows not to exist.",
@@ -46,6 +47,7 @@ enum PlatformMetrics {
         "apus_raft_snapshots_taken_total": "Snapshots that were taken.",
         "apus_raft_term": "The current term.",
         "apus_registry_preserved_instances": "Silent instances that self-preservation keeps.",
+        "apus_rule_failures_total": "Evaluations of rules that failed.",
         "apus_saga_active": "Sagas that this coordinator runs.",
         "apus_saga_alerts_total": "Steps that became overdue.",
         "apus_saga_compensations_total": "Attempts of compensations and cancels.",
@@ -69,6 +71,7 @@ enum PlatformMetrics {
         "apus_workflow_step_duration_seconds": "Time that attempts of steps took.",
         "apus_workflow_stuck": "Runs that cannot go on.",
         "apus_workflow_total": "Runs that have ended.",
+        "db_client_connection_wait_time_seconds": "Time that work waited for a connection to PostgreSQL.",
         "etcd_disk_backend_commit_duration_seconds": "Time that writing a snapshot took.",
         "etcd_disk_wal_fsync_duration_seconds": "Time that syncing the log took.",
         "etcd_network_peer_received_bytes_total": "Bytes received from peers.",

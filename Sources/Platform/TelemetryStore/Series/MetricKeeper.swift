@@ -30,6 +30,9 @@ struct MetricKeeper: Sendable {
     /// How long `up` stays 0 for a process that neither returns nor is replaced.
     static let forgetAfter: Int64 = 900_000
 
+    /// How long a process may have run beside the one that it replaces.
+    static let overlap: Int64 = 120_000
+
     var table: StreamTable
     private var processes: [TelemetryOrigin: Process] = [:]
     /// Nobody is silent for the time that the store was not there.
@@ -99,9 +102,9 @@ struct MetricKeeper: Sendable {
 
     /// A process that restarts under a new instance ID is not down.
     private mutating func claimSuccessor(of origin: TelemetryOrigin, _ silent: Process) -> Bool {
-        let later = processes.filter {
-            $0.service == origin.service && $1.firstHeard > silent.lastHeard && !$1.isSuccessor
-        }
+        // In a rolling deployment the new one comes first. One that came together with the silent one is its sibling.
+        let since = min(silent.lastHeard, max(silent.lastHeard - Self.overlap, silent.firstHeard + Self.overlap))
+        let later = processes.filter { $0.service == origin.service && $1.firstHeard > since && !$1.isSuccessor }
         guard let first = later.min(by: { $0.value.firstHeard < $1.value.firstHeard }) else { return false }
         processes[first.key]?.isSuccessor = true
         return true
