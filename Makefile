@@ -23,7 +23,7 @@ SOAK_SECONDS ?= 240
 # How long the thread sanitizer watches.
 TSAN_SECONDS ?= 20
 
-.PHONY: help run run-cluster flash-sale profile-orders package test prove prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-gateway bench-grpc bench-kv bench-log bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql bench-transactions smoke soak format lint tidy clean
+.PHONY: help run run-cluster flash-sale profile-orders package test prove prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-gateway bench-grpc bench-healing bench-kv bench-log bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql bench-transactions smoke soak format lint tidy clean
 
 help:
 	@echo 'make run      build and start the order platform;  PORT=8080 CONSOLE=auto DATA=shop-data CONFIGURATION=debug'
@@ -40,6 +40,7 @@ help:
 	@echo 'make tsan     run channels and their like under the thread sanitizer;  TSAN_SECONDS=20'
 	@echo 'make bench    compare with the peers (Go, go-resiliency, grpc-go, hashicorp/raft, the disk), side by side on this machine; make bench-cache, bench-channels, bench-gateway, bench-grpc, bench-kv, bench-log, bench-messages, bench-orders, bench-raft, bench-resilience, bench-rpc, bench-sql, bench-transactions  only one table'
 	@echo 'make bench-anomaly NAB=FOLDER  score the anomaly detectors on the Numenta Anomaly Benchmark'
+	@echo 'make bench-healing  twelve faults with and without the healer, used-up connections, and quiet days;  SEED=1'
 	@echo 'make soak     a long, steady load on the control plane and on etcd, one after the other;  SOAK_SECONDS=240'
 	@echo 'make smoke    place orders with curl, as docs/shop.md does'
 	@echo 'make format   format the sources;  make lint  only check them;  make tidy  check the rules of the house'
@@ -146,6 +147,14 @@ bench-gateway:
 bench-grpc:
 	@scripts/prepare bench
 	Benchmarks/grpc.py
+
+# On the debug build; takes a quarter of an hour.
+bench-healing:
+	@scripts/prepare
+	scripts/build
+	Benchmarks/healing.py connections
+	Benchmarks/healing.py matrix --seed $(SEED)
+	swift run --configuration release quiet-day 101 102 103
 
 # The control plane beside etcd 3.5.1, both with fsync; takes a quarter of an hour.
 bench-kv:

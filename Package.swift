@@ -173,6 +173,7 @@ house.core("Raft", on: ["Primitives"], using: [.deque])
 house.core("Agreement", on: ["Primitives"])
 house.core("Bcrypt", on: ["Primitives"])
 house.core("Anomaly", on: ["Primitives"])
+house.core("Healing", on: ["Primitives", "Anomaly"])
 
 house.platform("Text", on: [])
 house.platform(
@@ -280,11 +281,17 @@ house.platform(
         "TelemetryStore", "Alerting", "Text", "GRPC", "OTLP",
     ],
     using: [.asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .nioCore, .nioHTTP1])
+house.platform(
+    "Healer",
+    on: [
+        "Primitives", "KV", "PromQL", "Healing", "Observability", "Coordination", "RPC", "Config", "Deployment",
+        "Alerting", "TelemetryStore", "Console",
+    ], using: [.lifecycle, .logging])
 
 house.adapter(
     "Etcd", on: ["Primitives", "Channels", "Resilience", "KV", "GRPC", "EtcdAPI", "Coordination"],
     using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf])
-house.adapter("Postgres", on: ["Primitives", "Resilience", "SQL"], using: [.deque])
+house.adapter("Postgres", on: ["Primitives", "Resilience", "SQL"], using: [.deque, .metrics])
 house.adapter(
     "Redis", on: ["Primitives", "Channels", "Resilience", "Coordination", "Cache"],
     using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
@@ -303,7 +310,7 @@ house.app(
     on: [
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
         "Gateway", "Transactions", "Storage", "Etcd", "Postgres", "Messaging", "RabbitMQ", "Security", "HTTP", "Cache",
-        "Redis", "OTLP", "Config", "Alerting", "TelemetryStore", "Console", "Deployment",
+        "Redis", "OTLP", "Config", "Alerting", "TelemetryStore", "Console", "Deployment", "Healing", "Healer",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .configuration, .crypto, .cryptoExtras, .httpTypes, .hummingbird,
@@ -316,7 +323,7 @@ house.app(
         "Primitives", "Channels", "GRPC", "EtcdAPI", "Text", "Observability", "ControlPlane", "Etcd", "Resilience",
         "KV", "Coordination", "Messaging", "Hosting", "Config", "Dialects", "Console", "RabbitMQ", "ConfigBus", "HTTP",
         "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement", "Patterns", "Alerting", "OTLP", "TelemetryStore",
-        "Anomaly", "Deployment", "Kubernetes",
+        "Anomaly", "Deployment", "Kubernetes", "Healing", "Healer",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,
@@ -350,6 +357,9 @@ house.tests(
 house.tests("Agreement", on: ["Primitives", "Agreement"], support: ["TestSupport"], except: ["Mutations"])
 house.support("NAB", on: ["Primitives"])
 house.program("AnomalyBenchmark", product: "anomaly-benchmark", on: ["Primitives", "Anomaly", "NAB"])
+house.support("HealingModel", on: ["Primitives", "Healing"])
+house.program("QuietDay", product: "quiet-day", on: ["HealingModel"])
+house.tests("Healing", on: ["Primitives", "Healing"], support: ["HealingModel", "TestSupport"])
 house.tests("Anomaly", on: ["Primitives", "Anomaly"], support: ["NAB", "TestSupport"])
 house.tests(
     "Observability", on: ["Primitives", "Resilience", "Observability"], support: ["TestSupport"],
@@ -468,6 +478,12 @@ house.tests(
         "TelemetryStore", "Alerting", "Console",
     ],
     support: ["TestSupport"], using: [.hummingbird, .logging, .nioCore])
+house.tests(
+    "Healer",
+    on: [
+        "Primitives", "KV", "Healing", "Observability", "Coordination", "Hosting", "Config", "TelemetryStore", "Console",
+        "Healer",
+    ], support: ["TestSupport"], using: [.logging])
 house.tests("ConsoleProgram", on: ["apus", "shop"], support: ["TestSupport"])
 house.tests(
     "HTTP", on: ["Primitives", "HTTP"], support: ["TestSupport"], using: [.nioCore])

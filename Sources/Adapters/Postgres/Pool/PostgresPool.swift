@@ -1,6 +1,7 @@
 import ApusPrimitives
 import ApusResilience
 import ApusSQL
+import CoreMetrics
 import Foundation
 
 /// Hands jobs to workers, a thread and a connection each, which are started on demand and end when they are idle.
@@ -28,9 +29,13 @@ final class PostgresPool: Sendable {
 
     let target: PostgresTarget
     private let state = Locked(State())
+    /// OpenTelemetry's `db.client.connection.wait_time`.
+    private let waits: CoreMetrics.Timer
 
     init(_ target: PostgresTarget) {
         self.target = target
+        waits = CoreMetrics.Timer(
+            label: "db_client_connection_wait_time_seconds", dimensions: [("pool", target.settings.schema ?? "default")])
     }
 
     var isClosed: Bool { state.withLock { $0.isClosed } }
@@ -80,6 +85,10 @@ final class PostgresPool: Sendable {
         if !hasRoom { job.caller.answer(SQLError(.overloaded, "\(limit) calls are already waiting")) }
     }
 
+    private func recordWait(of job: PostgresJob?) {
+        if let job { waits.recordNanoseconds((ContinuousClock.now - job.submitted).nanoseconds) }
+    }
+
     /// Changes the state, and starts what can start then.
     private func update(_ change: (inout State) -> Void) {
         var deliveries: [(job: PostgresJob?, mailbox: Mailbox?)] = []
@@ -99,6 +108,7 @@ final class PostgresPool: Sendable {
         }
         for job in refused { job.caller.answer(Self.closed) }
         for (job, idle) in deliveries {
+            recordWait(of: job)
             let mailbox = idle ?? Mailbox()
             mailbox.job.withLock { $0 = job }
             mailbox.bell.signal()
@@ -109,7 +119,11 @@ final class PostgresPool: Sendable {
 
 /// What workers call.
 extension PostgresPool {
-    func companion(in lane: PostgresLane) -> PostgresJob? { state.withLock { $0.queue.companion(in: lane) } }
+    func companion(in lane: PostgresLane) -> PostgresJob? {
+        let job = state.withLock { $0.queue.companion(in: lane) }
+        recordWait(of: job)
+        return job
+    }
 
     func leave(_ lane: PostgresLane) { update { $0.queue.leave(lane) } }
 

@@ -45,6 +45,9 @@ struct ClusterCommand: AsyncParsableCommand {
     @Option(help: ShopConsole.help)
     var console: String?
 
+    @OptionGroup(title: "Healer")
+    var healing: HealingOptions
+
     @Option(
         help: ArgumentHelp(
             "The data folder; created if missing.",
@@ -103,7 +106,7 @@ struct ClusterCommand: AsyncParsableCommand {
             flags: .init(
                 host: host, port: port, publicURL: publicURL, data: data, logLevel: logLevel, corsOrigins: corsOrigins,
                 controlPlane: controlPlane.given, database: database.given, broker: events.broker, cache: caches.cache,
-                console: console),
+                console: console, heal: healing.heal, playbooks: healing.playbooks),
             apus: apus, environment: ProcessInfo.processInfo.environment)
     }
 }

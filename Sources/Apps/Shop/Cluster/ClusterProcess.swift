@@ -37,12 +37,14 @@ enum ClusterProcess {
             plan.servicePlans(directory: directory, hasEventLog: common.hasEventLog), folder: common.data.path,
             allowsChaos: settings.allowsChaos, onEvent: { write("\($0)") })
         let console = try consolePort.map {
-            try ShopConsole(port: $0, data: common.data, store: store, additions: ConsoleAdditions(), logger: logger)
+            try ShopConsole(port: $0, settings: common, store: store, additions: ConsoleAdditions(), deployment: supervisor, logger: logger)
         }
         let opening = ClusterOpening(
             plan: plan, settings: common, directory: directory, supervisor: supervisor, console: console)
+        var services: [any Service] = [store, directory] + (console?.services ?? []) + [supervisor]
+        if let healer = console?.healer { services.append(healer) }
         var configuration = ServiceGroupConfiguration(
-            services: [store, directory] + (console?.services ?? []) + [supervisor, opening],
+            services: services + [opening],
             gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
         configuration.maximumGracefulShutdownDuration = shutdownLimit
         configuration.maximumCancellationDuration = .seconds(10)
@@ -77,7 +79,7 @@ enum ClusterProcess {
         let environment = ProcessInfo.processInfo.environment
         return ShopCluster(
             common, programs: .init(shop: shop, apus: apus), nodePorts: nodePorts, gatewayPorts: ports,
-            environment: consolePort.map { ShopConsole.environment(environment, port: $0) } ?? environment)
+            environment: consolePort.map { ShopConsole.environment(environment, port: $0, isHealed: common.healing != nil) } ?? environment)
     }
 
     private static func lock(_ data: URL) async throws -> FileLock {

@@ -52,6 +52,9 @@ struct RunCommand: AsyncParsableCommand {
     @Option(help: ShopConsole.help)
     var console: String?
 
+    @OptionGroup(title: "Healer")
+    var healing: HealingOptions
+
     @Option(
         help: ArgumentHelp(
             "The data folder; created if missing.", discussion: "Environment: SHOP_DATA. Default: ./shop-data.",
@@ -161,7 +164,7 @@ struct RunCommand: AsyncParsableCommand {
                 logLevel: logLevel, corsOrigins: corsOrigins, controlPlane: controlPlane.given,
                 database: database.given, broker: events.broker, cache: caches.cache, internalHost: internalHost,
                 internalPort: internalPort,
-                name: name, console: console),
+                name: name, console: console, heal: healing.heal, playbooks: healing.playbooks),
             environment: ProcessInfo.processInfo.environment)
     }
 }

@@ -2,6 +2,7 @@ import ApusCoordination
 import ApusGateway
 import ApusPostgres
 import ApusPrimitives
+import ApusHealing
 import ArgumentParser
 import Foundation
 import Logging
@@ -41,6 +42,9 @@ struct RunSettings: Sendable, Equatable {
     /// Whether faults can be switched on, for tests of what the shop bears.
     var allowsFaults = false
     var console: ShopConsole.Port?
+    var healing: HealingLevel?
+    /// The path of their file.
+    var playbooks: String?
 
     /// The text of each setting as it came; nil where it was not given.
     struct Given: Sendable {
@@ -61,6 +65,8 @@ struct RunSettings: Sendable, Equatable {
         var internalPort: String?
         var name: String?
         var console: String?
+        var heal: String?
+        var playbooks: String?
     }
 
     init() {}
@@ -82,6 +88,7 @@ struct RunSettings: Sendable, Equatable {
         }
         publicURL = try Self.pick(flags.publicURL, "--public-url", environment, "SHOP_PUBLIC_URL").map(PublicURL.origin)
         console = try Self.pick(flags.console, "--console", environment, "SHOP_CONSOLE").map(ShopConsole.Port.init)
+        try readHealing(flags, environment)
         if let (text, name) = Self.pick(flags.data, "--data", environment, "SHOP_DATA", exactly: true) {
             guard !text.isEmpty else { throw ValidationError("\(name): the path of a folder is missing") }
             data = URL(filePath: text, directoryHint: .isDirectory)

@@ -4,6 +4,8 @@ import ApusConsole
 import ApusCoordination
 import ApusHosting
 import ApusDeployment
+import ApusHealer
+import ApusHealing
 import ApusOTLP
 import ApusObservability
 import ApusTelemetryStore
@@ -35,29 +37,46 @@ struct ShopConsole: Sendable {
         "Serve the console on this port of the loopback: traces, logs, metrics, alerts and settings.",
         discussion: """
             auto takes \(ConsoleSettings.usualPort) if it is free, otherwise any. Every request is traced unless \
-            OTEL_TRACES_SAMPLER_ARG names a share. SHOP_RULES names further files of alert rules, with commas. \
-            Environment: SHOP_CONSOLE. Default: no console.
+            OTEL_TRACES_SAMPLER_ARG names a share. SHOP_RULES names further files of alert rules, with commas, \
+            and SHOP_RECEIVERS the file of who is told. Environment: SHOP_CONSOLE. Default: no console.
             """, valueName: "port")
     private static let host = "127.0.0.1"
+    private static let receiversVariable = "SHOP_RECEIVERS"
+    private static let intervalVariable = "OTEL_METRIC_EXPORT_INTERVAL"
     private static let rulesVariable = "SHOP_RULES"
     private static let samplerVariable = "OTEL_TRACES_SAMPLER_ARG"
 
     let url: String
+    /// It comes after what it watches, so that it does not see it end.
+    let healer: Healer?
     private let server: ConsoleServer
     private let config: ConfigManager
 
     /// - Parameter port: from `choose`.
     /// - Throws: `StartFailure`.
-    init(port: Int, data: URL, store: any CoordinationStore, additions: ConsoleAdditions, logger: Logger) throws {
+    init(
+        port: Int, settings: RunSettings, store: any CoordinationStore, additions: ConsoleAdditions,
+        deployment: (any Deployment)? = nil, logger: Logger
+    ) throws {
         url = Self.url(port: port)
         config = ConfigManager(store: store, logger: logger)
         do {
-            let folder = data.appending(path: "console").path(percentEncoded: false)
+            let folder = settings.data.appending(path: "console").path(percentEncoded: false)
             let telemetry = try TelemetryStore(folder: folder, logger: logger)
             var sources = ConsoleSources(store: store, config: config, telemetry: telemetry, additions: additions)
-            let rules = ProcessInfo.processInfo.environment[Self.rulesVariable]?.split(separator: ",") ?? []
+            healer = try settings.healing.map { level in
+                try Healer(
+                    level, playbooks: settings.playbooks.map { try Playbook.all(inFile: $0) } ?? Playbook.standard,
+                    joining: &sources, deployment: deployment, folder: "\(folder)/healer", logger: logger)
+            }
+            let environment = ProcessInfo.processInfo.environment.filter { !$0.value.isEmpty }
+            let rules = try RuleSet(files: environment[Self.rulesVariable]?.split(separator: ",").map(String.init) ?? [])
+            var alerting = AlertSettings()
+            alerting.externalURL = url
             try sources.addAlerts(
-                rules: RuleSet(files: rules.map(String.init)), folder: "\(folder)/alerts", logger: logger)
+                rules: healer == nil ? rules : rules.withHealer(),
+                routing: environment[Self.receiversVariable].map { try AlertRouting(file: $0) } ?? AlertRouting.none,
+                folder: "\(folder)/alerts", settings: alerting, logger: logger)
             server = ConsoleServer(sources, settings: ConsoleSettings(host: Self.host, port: port), logger: logger)
         } catch {
             throw StartFailure(description: "cannot start the console: \(error)")
@@ -82,8 +101,8 @@ struct ShopConsole: Sendable {
     }
 
     /// With what makes a process send its telemetry to the console on this port, and nowhere else.
-    static func environment(_ inherited: [String: String], port: Int) -> [String: String] {
-        var environment = tracingAll(inherited).filter { !$0.key.hasPrefix("OTEL_EXPORTER_OTLP_") }
+    static func environment(_ inherited: [String: String], port: Int, isHealed: Bool) -> [String: String] {
+        var environment = watched(inherited, isHealed: isHealed).filter { !$0.key.hasPrefix("OTEL_EXPORTER_OTLP_") }
         environment["OTEL_EXPORTER_OTLP_ENDPOINT"] = url(port: port)
         return environment
     }
@@ -96,7 +115,7 @@ struct ShopConsole: Sendable {
         let environment = ProcessInfo.processInfo.environment
         var settings = TelemetrySettings(environment: environment)
         // A process has one share of traces, and another collector is not to be flooded.
-        if settings.destinations.isEmpty { settings = TelemetrySettings(environment: Self.tracingAll(environment)) }
+        if settings.destinations.isEmpty { settings = TelemetrySettings(environment: Self.watched(environment, isHealed: healer != nil)) }
         return TelemetryExporter(settings: settings) { [server] in await server.receive($0) }
     }
 
@@ -108,8 +127,9 @@ struct ShopConsole: Sendable {
 
     private static func url(port: Int) -> String { OpeningMessage.url(host: host, port: port) }
 
-    /// Who tries the shop looks for the one order that they have placed.
-    private static func tracingAll(_ environment: [String: String]) -> [String: String] {
-        environment.merging([samplerVariable: "1"]) { given, all in given.isEmpty ? all : given }
+    /// Who tries the shop looks for the one order that they have placed. A healer needs three samples to see anything.
+    private static func watched(_ environment: [String: String], isHealed: Bool) -> [String: String] {
+        let defaults = isHealed ? [samplerVariable: "1", intervalVariable: "1000"] : [samplerVariable: "1"]
+        return environment.merging(defaults) { given, standard in given.isEmpty ? standard : given }
     }
 }

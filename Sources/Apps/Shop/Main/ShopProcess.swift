@@ -31,10 +31,11 @@ enum ShopProcess {
             if let wish = settings.console {
                 let port = try await ShopConsole.choose(wish, besides: [settings.port] + settings.internalPorts)
                 let made = try ShopConsole(
-                    port: port, data: settings.data, store: shop.store, additions: shop.consoleAdditions, logger: logger
+                    port: port, settings: settings, store: shop.store, additions: shop.consoleAdditions, logger: logger
                 )
                 // After the store, and so there for the last spans of all else.
                 services.insert(contentsOf: made.services + [made.exporter as any Service], at: 1)
+                if let healer = made.healer { services.append(healer) }
                 console = made
             }
             services.append(Announcer(shop: shop, console: console, settings: settings, logger: logger))

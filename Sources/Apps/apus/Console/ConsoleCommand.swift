@@ -6,6 +6,7 @@ import ApusCoordination
 import ApusDialects
 import ApusEtcd
 import ApusGRPC
+import ApusHealer
 import ApusHosting
 import ApusObservability
 import ApusTelemetryStore
@@ -76,6 +77,7 @@ struct ConsoleCommand: AsyncParsableCommand {
     var configKeyFile: String?
     @Option(help: "Of its own log, which is JSON on standard error.")
     var logLevel = "notice"
+    @OptionGroup(title: "Healer") var healing: HealerOptions
     @OptionGroup(title: "Control plane (only with --endpoints)") var connection: GlobalOptions
 
     func validate() throws {
@@ -113,12 +115,15 @@ struct ConsoleCommand: AsyncParsableCommand {
             settings.consulLocks = { try await store.consulLocks() }
             (sources.store, sources.config, services) = (store, config, [store, config])
         }
+        let healer = try healing.healer(joining: &sources, folder: "\(dataDir)/healer", logger: logger)
         try sources.addAlerts(
-            rules: ruleSet, routing: routing, folder: "\(dataDir)/alerts", settings: alertSettings(settings),
+            rules: healer == nil ? ruleSet : ruleSet.withHealer(), routing: routing, folder: "\(dataDir)/alerts", settings: alertSettings(settings),
             logger: logger)
         let console = ConsoleServer(sources, settings: settings, logger: logger)
+        services.append(console)
+        if let healer { services.append(healer) }
         var group = ServiceGroupConfiguration(
-            services: services + [console], gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
+            services: services, gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
         group.maximumGracefulShutdownDuration = ServerProcess.shutdownLimit
         group.maximumCancellationDuration = ServerProcess.shutdownLimit
         let lastLines = remarks

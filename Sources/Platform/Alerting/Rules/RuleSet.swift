@@ -1,4 +1,4 @@
-import ApusConfig
+package import ApusConfig
 import ApusPromQL
 
 /// Recording and alerting rules whose queries and templates were checked.
@@ -23,6 +23,14 @@ public struct RuleSet: Sendable {
             do { try read(text, problems: &problems) } catch { problems.append("\(error)") }
         }
         guard problems.isEmpty else { throw PolicyError(problems: problems) }
+    }
+
+    /// With the groups of a text, but for those whose names it has.
+    package func adding(_ text: PolicyText) throws(AlertingError) -> RuleSet {
+        var result = self
+        let more = try AlertingError.reading { try Self([text]) }
+        result.groups += more.groups.filter { group in !groups.contains { $0.name == group.name } }
+        return result
     }
 
     /// Of all groups.

@@ -31,6 +31,8 @@ public struct AuditEntry: Sendable {
     public var undo: Undo?
     /// The namespace of the config center whose readers may see it; nil for everybody in the console.
     public var namespace: String?
+    /// Where a `ChangeDesk` can take it back.
+    package var origin: ChangeOrigin?
 
     public init(
         time: Date, author: String, action: String, subject: String, old: String? = nil, new: String? = nil,

@@ -12,17 +12,23 @@ struct FileHistory: AuditSource {
 
     func entries() async throws -> [AuditEntry] {
         let access = config.administrator("console")
-        let files = Dictionary(try access.list().map { ($0.path.description, $0.path) }) { first, _ in first }
+        let files = Dictionary(try access.list().map { ($0.path.description, $0) }) { first, _ in first }
         let granted = try access.grants().flatMap(\.permissions.keys)
         let namespaces = Set(config.mirror.contents.applications.map(\.namespace) + granted + ["*", Gate.namespace])
         var entries: [AuditEntry] = []
         for namespace in namespaces.sorted().prefix(Self.maximumNamespaces) {
             entries += try await access.audit(of: namespace, limit: Self.recordsOfANamespace).map { record in
-                AuditEntry(
+                let file = files[record.subject]
+                var entry = AuditEntry(
                     time: Date(unixMilliseconds: record.unixMilliseconds), author: record.author,
                     action: record.action.rawValue + (record.version.map { " version \($0)" } ?? ""),
-                    subject: record.subject, note: record.note, link: files[record.subject]?.link("file"),
+                    subject: record.subject, note: record.note, link: file?.path.link("file"),
                     namespace: namespace)
+                if let file, record.version == file.version, ![.draft, .discard, .abort].contains(record.action) {
+                    entry.origin =
+                        file.gray == nil ? .file(file.path, version: file.version) : .gray(file.path, version: file.version)
+                }
+                return entry
             }
         }
         return entries

@@ -46,22 +46,27 @@ struct LiveSettingsHistory: AuditSource {
         let scope = ConfigScope(
             namespace: visit["namespace"], application: visit["application"], environment: visit["environment"])
         try visit.require([.publish], in: scope.namespace)
-        // As text, any value fits. The old one passed its checks when it was set.
+        try await takeBack(number, of: key, in: scope, by: visit.author)
+    }
+
+    /// As text, any value fits. An old one passed its checks when it was set.
+    func center(for key: String, in scope: ConfigScope) async throws -> ConfigCenter {
         let center = ConfigCenter(store: store, scope: scope, defaults: [key: ""], logger: logger)
         try await center.refresh()
+        return center
+    }
+
+    func takeBack(_ number: Int, of key: String, in scope: ConfigScope, by author: String, reason: String? = nil) async throws {
+        let center = try await center(for: key, in: scope)
         let versions = try await center.history().filter { $0.changes.contains { $0.key == key } }
         guard let change = versions.first(where: { $0.version == number })?.changes.first(where: { $0.key == key }),
             let entry = center.entry(for: key)
         else { throw Problem.notFound("There is no such change, or it is no longer kept.") }
-        guard versions.first?.version == number, (entry.revision == .zero ? nil : entry.value.text) == change.new else {
+        guard versions.first?.version == number, entry.storedText == change.new else {
             throw Problem.conflict("\(key) has been changed again since. Look at the later change first.")
         }
-        let note = SignedNote(reason: "takes back change \(number)", author: visit.author).text
-        if let old = change.old {
-            try await center.set(key, to: .string(old), expecting: entry.revision, note: note)
-        } else {
-            try await center.reset(key, expecting: entry.revision, note: note)
-        }
+        let reason = "takes back change \(number)" + (reason.map { ": \($0)" } ?? "")
+        try await center.store(change.old, of: entry, note: SignedNote(reason: reason, author: author))
     }
 
     private func entry(
@@ -80,13 +85,15 @@ struct LiveSettingsHistory: AuditSource {
             "namespace": scope.namespace, "application": scope.application, "environment": scope.environment,
             "key": change.key, "version": String(version.version),
         ])
-        return AuditEntry(
+        var entry = AuditEntry(
             time: Date(unixMilliseconds: version.unixMilliseconds), author: note.author ?? "a program",
             action: change.new == nil ? "reset" : "set",
             subject: "\(isPlain ? scope.application : scope.description)/\(change.key)", old: shown(change.old),
             new: shown(change.new), note: note.reason,
             link: known.map { _ in LiveSettingsPages.link(to: change.key, of: scope.application) },
             undo: isLast ? AuditEntry.Undo(target: undo) : nil, namespace: scope.namespace)
+        if isLast { entry.origin = .setting(scope, key: change.key, version: version.version) }
+        return entry
     }
 }
 
@@ -111,7 +118,21 @@ struct SignedNote {
     var text: String { reason + (author.map { Self.mark + $0 } ?? "") }
 }
 
+extension ConfigCenter {
+    /// Unless the setting has changed since `entry`; nil resets it.
+    func store(_ text: String?, of entry: Entry, note: SignedNote) async throws {
+        if let text {
+            try await set(entry.key, to: .string(text), expecting: entry.revision, note: note.text)
+        } else {
+            try await reset(entry.key, expecting: entry.revision, note: note.text)
+        }
+    }
+}
+
 extension ConfigCenter.Entry {
+    /// Nil without an override.
+    var storedText: String? { revision == .zero ? nil : value.text }
+
     /// A number or a duration is no secret, whatever its key says: `card_token_seconds`.
     var isSecret: Bool {
         switch defaultValue {

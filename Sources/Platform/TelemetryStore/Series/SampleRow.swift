@@ -18,7 +18,7 @@ struct RowCoder: Sendable {
     private static let wholeLimit = Double(1 << 52)
 
     private var time: Int64 = 0
-    private var values: [Double]
+    private(set) var values: [Double]
 
     init(width: Int) { values = [Double](repeating: 0, count: width) }
 

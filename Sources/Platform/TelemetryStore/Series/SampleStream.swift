@@ -25,6 +25,8 @@ struct SampleStream: Sendable {
 
     var firstTime: Int64 { chunks.first?.first ?? .max }
     var lastTime: Int64 { chunks.last?.last ?? .min }
+    /// Nil once it has ended.
+    var lastValues: [Double]? { isEnded ? nil : coder.values }
     /// Of memory, with what an array costs besides its elements.
     var bytes: Int { chunks.reduce(0) { $0 + $1.writer.bytes.capacity + 64 } }
 

@@ -1,0 +1,282 @@
+#!/usr/bin/env python3
+"""The healer on `shop cluster` under load; docs/benchmarks.md says what the columns mean.
+
+matrix        twelve faults, with the healer at the level act and without one
+connections   the connections of a database are used up (needs PostgreSQL)
+
+Exit status 1 if a fault ends worse with the healer, or the connections are not healed and told.
+"""
+
+import argparse
+import contextlib
+import http.client
+import json
+import os
+import queue
+import random
+import re
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import uuid
+
+from programs import HERE
+from sql import postgres
+
+SERVICES = ["cart", "inventory", "order", "payment"]
+SETTING = "bad setting"
+FAULTS = {
+    "kill": "kill", "pause": "pause", "cut": "cut", "one-way cut": "{cut: inbound}", "delay 400 ms": "{delay: 400ms}",
+    "loss 40 %": "{loss: 40%}", "full disk": "disk-full", "disk 700 ms slower": "{disk-slow: 700ms}",
+    "clock +2 h": "{clock: +2h}", "memory +512 MiB": "{memory: 512MiB}", "CPU, 1 thread": "{cpu: 1}", SETTING: None,
+}
+FAULT_SECONDS, LAST_SECONDS, WARM_SECONDS, PATIENCE = 18, 5, 18, 2
+# The standard drain, but for a budget and a time to keep that allow for a fault every half minute.
+PLAYBOOKS = """playbooks:
+- {name: drain, do: drain, budget: {times: 3, per: 1m, at_once: 2}, undo_after: 8s}
+"""
+
+
+def call(url, method, path, body=None, headers=(), timeout=PATIENCE):
+    connection = http.client.HTTPConnection(url.removeprefix("http://"), timeout=timeout)
+    with contextlib.closing(connection):
+        connection.request(method, path, body and json.dumps(body), {"content-type": "application/json", **dict(headers)})
+        response = connection.getresponse()
+        text = response.read()
+    if response.status >= 400:
+        raise OSError(f"{method} {path}: {response.status} {text[:200]}")
+    return json.loads(text) if text else None
+
+
+def until(condition, seconds):
+    end = time.time() + seconds
+    while not (found := condition()) and time.time() < end:
+        time.sleep(0.2)
+    return found
+
+
+class Cluster:
+    def __init__(self, programs, folder, flags):
+        self.apus, self.folder, self.data = os.path.join(programs, "apus"), folder, os.path.join(folder, "data")
+        # The receiver writes down when it was told what.
+        told = ["sh", "-c", f'echo "$(date +%s.%N) $(tr -d "\\n")" >> {folder}/told']
+        receivers = {"route": {"receiver": "people", "group_by": ["alertname", "incident", "event"], "group_wait": "0s"},
+                     "receivers": [{"name": "people", "command_configs": [{"command": told, "send_resolved": False}]}]}
+        environment = dict(os.environ, OTEL_TRACES_SAMPLER_ARG="0.05", OTEL_METRIC_EXPORT_INTERVAL="1000",
+                           SHOP_RECEIVERS=self.file("receivers.yml", json.dumps(receivers)))
+        with open(self.file("output", ""), "w", encoding="utf-8") as output:
+            self.process = subprocess.Popen(
+                [os.path.join(programs, "shop"), "cluster", "--port", "0", "--console", "0", "--chaos", "--data", self.data,
+                 *flags], stdout=output, stderr=output, env=environment)
+
+    def open(self, buyers):
+        until(lambda: "Ctrl-C" in self.read("output") or self.process.poll() is not None, 120)
+        output = self.read("output")
+        if "Ctrl-C" not in output:
+            sys.exit(f"the cluster did not open: {output}")
+        self.doors = re.findall(r"gateway-\d +process \d+ +(\S+)", output)
+        self.dashboard = re.search(r"dashboard-1 +process \d+ +(\S+)", output)[1]
+        self.set("user/scrypt_log2_n", 10)
+        self.set("user/scrypt_p", 1)
+        self.buyers = queue.Queue()
+        for number in range(buyers):
+            account = {"email": f"buyer{number}@example.com", "password": "swifts sleep aloft"}
+            call(self.doors[0], "POST", "/users", {"name": "Ada", **account}, timeout=30)
+            token = call(self.doors[0], "POST", "/auth/login", account, timeout=30)["access_token"]
+            self.buyers.put({"authorization": f"Bearer {token}"})
+
+    def file(self, name, text):
+        with open(os.path.join(self.folder, name), "w", encoding="utf-8") as file:
+            file.write(text)
+        return file.name
+
+    def read(self, name):
+        with contextlib.suppress(FileNotFoundError), open(os.path.join(self.folder, name), encoding="utf-8") as file:
+            return file.read()
+        return ""
+
+    def set(self, setting, value):
+        call(self.dashboard, "DELETE" if value is None else "PUT", f"/internal/settings/{setting}",
+             value and {"value": value}, timeout=30)
+
+    def story(self, since):
+        """The lines of the healer's audit log, with times in seconds after `since`."""
+        lines = [json.loads(line) for line in self.read("data/console/healer/audit.jsonl").split("\n")[:-1]]
+        events = [dict(line["event"], time=line["event"]["time"] / 1000 - since, causes=line.get("causes")) for line in lines]
+        return [event for event in events if event["time"] >= 0]
+
+    def told(self, since, event=r"\w+"):
+        lines = [line for line in self.read("told").splitlines() if re.search(rf'"event" ?: ?"{event}"', line)]
+        return min((moment - since for line in lines if (moment := float(line.split()[0])) >= since), default=None)
+
+    def is_calm(self):
+        kinds = [event["kind"] for event in self.story(0)]
+        states = subprocess.run([self.apus, "ps", "--data", self.data], capture_output=True, text=True, check=True).stdout
+        return kinds.count("seen") == kinds.count("ended") and not re.search("unready|starting|waiting|stopping", states)
+
+
+@contextlib.contextmanager
+def cluster(arguments, level, flags=(), playbooks=None, buyers=24):
+    with tempfile.TemporaryDirectory() as folder:
+        flags = [*flags, *(["--heal", level] if level else [])]
+        if level and playbooks:
+            with open(os.path.join(folder, "playbooks.yml"), "w", encoding="utf-8") as file:
+                file.write(playbooks)
+            flags += ["--playbooks", file.name]
+        shop = Cluster(arguments.programs, folder, flags)
+        try:
+            shop.open(buyers)
+            yield shop
+        finally:
+            # Its processes end with it.
+            shop.process.kill()
+            shop.process.wait()
+            time.sleep(1)
+
+
+class Load:
+    """Visits begin at `rate` a second, however slow the shop is. One is bad if it fails or takes longer than PATIENCE."""
+
+    def __init__(self, visit, rate):
+        self.visit, self.rate, self.outcomes, self.is_over = visit, rate, [], False
+
+    def __enter__(self):
+        threading.Thread(target=self.run, daemon=True).start()
+        return self
+
+    def __exit__(self, *_):
+        self.is_over = True
+
+    def run(self):
+        due, number = time.time(), 0
+        while not self.is_over:
+            threading.Thread(target=self.one, args=(number,), daemon=True).start()
+            due, number = due + 1 / self.rate, number + 1
+            time.sleep(max(0, due - time.time()))
+
+    def one(self, number):
+        outcome = [time.time(), False]
+        self.outcomes.append(outcome)
+        with contextlib.suppress(OSError, http.client.HTTPException, queue.Empty):
+            outcome[1] = self.visit(number) and time.time() - outcome[0] <= PATIENCE
+
+    def bad(self, start, end):
+        """In percent."""
+        outcomes = [is_good for began, is_good in self.outcomes if start <= began < end]
+        return round(100 * outcomes.count(False) / max(1, len(outcomes)))
+
+
+def purchase(shop, number):
+    door, buyer, end = shop.doors[number % 2], shop.buyers.get_nowait(), time.time() + PATIENCE
+    try:
+        call(door, "POST", "/cart", {"product_id": "sky-notebook", "quantity": 1}, buyer)
+        order = call(door, "POST", "/orders", {"card_number": "4242424242424242"}, {**buyer, "idempotency-key": uuid.uuid4().hex})
+        while order["status"] == "pending" and time.time() < end:
+            time.sleep(0.3)
+            order = call(door, "GET", f"/orders/{order['id']}", headers=buyer)
+        return order["status"] == "confirmed"
+    finally:
+        shop.buyers.put(buyer)
+
+
+def inject(shop, fault, target):
+    """Returns when the fault is over, and when it began."""
+    if fault == SETTING:
+        start = time.time()
+        shop.set(target, {"deadlineMilliseconds": 1})
+        time.sleep(FAULT_SECONDS)
+        shop.set(target, None)
+        return start
+    # The steady state always holds, so that the fault runs its full time with and without the healer.
+    experiment = shop.file("experiment.yml", f"""steady: {{probes: [{{command: ["true"]}}], every: 1s}}
+fault: {FAULTS[fault]}
+radius: {{instances: [{target}]}}
+end: {{after: {FAULT_SECONDS}s, recovery: 10ms}}
+""")
+    with subprocess.Popen([shop.apus, "chaos", experiment, "--data", shop.data], stdout=subprocess.PIPE, text=True) as chaos:
+        lines = [(time.time(), line) for line in chaos.stdout]
+    if chaos.returncode > 2:
+        sys.exit(f"apus chaos failed: {lines}")
+    return [moment for moment, line in lines if target in line][1]
+
+
+def series(arguments, level, plan):
+    """For each fault: the bad visits in all of it and in its last seconds, the healer's story, and when people were told."""
+    rows = []
+    with cluster(arguments, level, playbooks=PLAYBOOKS) as shop, Load(lambda n: purchase(shop, n), arguments.rate) as load:
+        time.sleep(WARM_SECONDS)
+        for fault, target in plan:
+            start = inject(shop, fault, target)
+            time.sleep(3)
+            until(lambda: shop.is_calm() and load.bad(time.time() - 3, time.time() - 1) == 0, 7)
+            end = start + FAULT_SECONDS
+            rows.append((load.bad(start, end), load.bad(end - LAST_SECONDS, end), shop.story(start), shop.told(start)))
+            print(f"healer {level or 'off'}: {fault} on {target}: {rows[-1][0]} % bad, at the end {rows[-1][1]} %", file=sys.stderr)
+            for event in rows[-1][2]:
+                print(f"  {event['time']:5.1f} s  {event['kind']}: {event['text'][:arguments.width]}", file=sys.stderr)
+    return rows
+
+
+def seconds(value):
+    return "no" if value is None else f"{value:.1f} s"
+
+
+def matrix(arguments):
+    draw = random.Random(arguments.seed)
+    plan = [(fault, f"resilience/{service}-host" if fault == SETTING else f"{service}-{draw.randint(1, 2)}")
+            for fault in draw.sample(list(FAULTS), len(FAULTS)) for service in [draw.choice(SERVICES)]]
+    plan = [(fault, target) for fault, target in plan if re.search(arguments.only, fault)]
+    on, off, is_worse = series(arguments, "act", plan), series(arguments, None, plan), False
+    print("| fault | target | seen | right cause | first named | told | actions | healed | bad visits, on / off | at the end |")
+    print("| --- " * 10 + "|")
+    for (fault, target), (bad, last, story, told), (bad_off, last_off, _, _) in zip(plan, on, off):
+        during = [event for event in story if event["time"] <= FAULT_SECONDS]
+        named = [event for event in during if event["kind"] == "cause"]
+        right = next((event["time"] for event in named if target in [cause["subject"] for cause in event["causes"][:2]]), None)
+        seen, helped = (next((event["time"] for event in during if event["kind"] in kinds), None)
+                        for kinds in (("seen", "cause"), ("helped",)))
+        actions = ", ".join(f"{event['text'].split(' (')[0]} at {event['time']:.1f} s" for event in story if event["kind"] == "acted")
+        # Five points are one visit in the last seconds.
+        worse = last > last_off + 5
+        is_worse |= worse
+        print(f"| {fault} | {target} | {seconds(seen)} | {seconds(right)} | {named[0]['subject'] if named else 'none'} | {seconds(told)} "
+              f"| {actions or 'none'} | {seconds(helped)} | {bad} / {bad_off} % | {last} / {last_off} %{' **worse**' if worse else ''} |")
+    return not is_worse
+
+
+def connections(arguments):
+    with postgres() as new_database:
+        url = new_database()
+        with cluster(arguments, "act", ["--database", url], buyers=1) as shop:
+            # A read of a cart takes 100 ms, so the two connections for queries of an instance serve 20 a second.
+            subprocess.run(["psql", "-q", url, "-c", """ALTER TABLE shop_cart.carts RENAME TO cart_rows;
+                CREATE VIEW shop_cart.carts AS SELECT * FROM shop_cart.cart_rows WHERE (SELECT pg_sleep(0.1)::text) = ''"""], check=True)
+            buyer = shop.buyers.get()
+            with Load(lambda n: call(shop.doors[n % 2], "GET", "/cart", headers=buyer, timeout=10) is not None, 10) as load:
+                time.sleep(WARM_SECONDS)
+                start, load.rate = time.time(), 46
+                told = until(lambda: shop.told(start, "helped"), 60)
+                for event in shop.story(start):
+                    print(f"{event['time']:5.1f} s  {event['kind']}: {event['text'][:arguments.width]}")
+                print(f"People were told of the cause: {seconds(shop.told(start, 'cause'))}; that it is healed: {seconds(told)}")
+                return told is not None
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("case", choices=["matrix", "connections"])
+    parser.add_argument("--programs", default=os.path.join(HERE, "..", ".build", "debug"), help="the folder of shop and apus")
+    parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="of the faults' order and targets")
+    parser.add_argument("--only", default="", help="a regular expression for the names of faults")
+    parser.add_argument("--rate", type=float, default=5, help="purchases a second")
+    parser.add_argument("--width", type=int, default=160, help="of a line of a story")
+    arguments = parser.parse_args()
+    if arguments.case == "matrix":
+        print(f"seed {arguments.seed}", flush=True)
+    sys.exit(0 if {"matrix": matrix, "connections": connections}[arguments.case](arguments) else 1)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,31 @@
+import ApusHealing
+import ArgumentParser
+
+struct HealingOptions: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "Run a healer beside the console: it tells what it would do, asks first, or acts.",
+            discussion: "Environment: SHOP_HEAL. Default: no healer.", valueName: "tell|ask|act"))
+    var heal: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "The healer's playbooks, in YAML.", discussion: "Environment: SHOP_PLAYBOOKS. Default: the standard ones.",
+            valueName: "file"))
+    var playbooks: String?
+}
+
+extension RunSettings {
+    /// After `console`.
+    mutating func readHealing(_ flags: Given, _ environment: [String: String]) throws {
+        if let (text, name) = Self.pick(flags.heal, "--heal", environment, "SHOP_HEAL") {
+            healing = HealingLevel(rawValue: text)
+            guard healing != nil else { throw ValidationError("\(name): '\(text)' is not tell, ask or act") }
+            guard console != nil else { throw ValidationError("\(name): needs --console") }
+        }
+        if let (text, name) = Self.pick(flags.playbooks, "--playbooks", environment, "SHOP_PLAYBOOKS", exactly: true) {
+            guard healing != nil else { throw ValidationError("\(name): needs --heal") }
+            playbooks = text
+        }
+    }
+}

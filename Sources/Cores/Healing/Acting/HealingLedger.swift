@@ -1,0 +1,93 @@
+/// All that healers must share and that must outlast them. Times are Unix milliseconds.
+public struct HealingLedger: Hashable, Codable, Sendable {
+    /// A remedy from its start until it is undone, or stays for good.
+    struct Attempt: Hashable, Codable, Sendable {
+        enum Phase: Hashable, Codable, Sendable {
+            /// Leaves to `kept` or the ledger when it has helped, to `undoing` when its time is over or it has failed.
+            case checking(until: Int64)
+            /// Leaves to `undoing` when its time is over, or what it drained is needed.
+            case kept(until: Int64)
+            /// Leaves the ledger when it is undone, or after `HealingMachine.maximumUndoings`.
+            case undoing(tries: Int, next: Int64)
+        }
+
+        let id: Int
+        let incident: Int
+        let playbook: String
+        let remedy: Remedy
+        /// From the playbook, which may be gone after a restart.
+        let within: Int64
+        let wellFor: Int64
+        let keep: Int64?
+        /// A service that has lost all its calls has no symptoms either.
+        let needsCalls: Bool
+        let hadErrors: Bool
+        var phase: Phase
+
+        var isChecking: Bool { if case .checking = phase { true } else { false } }
+    }
+
+    struct Use: Hashable, Codable, Sendable {
+        let playbook: String
+        let target: String
+        /// When it no longer counts against the budget.
+        let until: Int64
+    }
+
+    /// The one that is open, which is the last, and those that have a remedy in force or were not taken yet.
+    public internal(set) var incidents: [Incident] = []
+    var attempts: [Attempt] = []
+    var uses: [Use] = []
+    var owner = ""
+    var ownedUntil: Int64 = 0
+    var lastIncident = 0
+    var lastID = 0
+
+    public init() {}
+
+    /// Removes the incidents about which there is no more to say.
+    public mutating func takeFinished() -> [Incident] {
+        let finished = incidents.filter { incident in
+            incident.ended != nil && !attempts.contains { $0.incident == incident.number }
+        }
+        incidents.removeAll(where: finished.contains)
+        return finished
+    }
+
+    /// Records a person's answer. What was approved is done at the next look, if it is still right then.
+    ///
+    /// - Returns: false if that question is no longer open.
+    public mutating func answer(_ id: Int, approves: Bool, by person: String, at time: Int64) -> Bool {
+        guard let question = open?.question, question.id == id, !question.isApproved else { return false }
+        let remedy = question.remedy
+        open?.note(approves ? .approved : .refused, remedy.words, on: remedy.target, by: person, at: time)
+        if approves {
+            open?.question?.isApproved = true
+        } else {
+            open?.question = nil
+            open?.tried.append([question.playbook, remedy.target])
+        }
+        return true
+    }
+
+    var open: Incident? {
+        get { incidents.last.flatMap { $0.ended == nil ? $0 : nil } }
+        set { if let newValue, open != nil { incidents[incidents.count - 1] = newValue } }
+    }
+
+    mutating func nextID() -> Int {
+        lastID += 1
+        return lastID
+    }
+
+    mutating func note(_ kind: Incident.Event.Kind, _ text: String, of attempt: Attempt, at time: Int64) {
+        guard let index = incidents.firstIndex(where: { $0.number == attempt.incident }) else { return }
+        incidents[index].note(kind, text, on: attempt.remedy.target, at: time)
+    }
+
+    /// - Parameter phase: nil removes it.
+    mutating func move(_ attempt: Attempt, to phase: Attempt.Phase?) {
+        guard let index = attempts.firstIndex(where: { $0.id == attempt.id }) else { return }
+        if let phase { attempts[index].phase = phase } else { attempts.remove(at: index) }
+    }
+}

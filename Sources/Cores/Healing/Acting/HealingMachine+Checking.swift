@@ -1,0 +1,84 @@
+extension HealingMachine {
+    mutating func review(_ attempt: HealingLedger.Attempt, _ diagnosis: Diagnosis, _ view: SystemView, isWarm: Bool) {
+        let (now, remedy) = (view.time, attempt.remedy)
+        let instances = view.instances(of: remedy.service)
+        let drained = instances.filter { remedy.drained.contains($0.place) && $0.isRouted == false }
+        if case .undoing = attempt.phase { return }
+        // An ill instance is better than none.
+        if !drained.isEmpty, !instances.contains(where: { $0.isRouted == true && $0.state == .ready }) {
+            ledger.note(.failed, "\(remedy.service) has no other instance left", of: attempt, at: now)
+            return takeBack(attempt, at: now)
+        }
+        switch attempt.phase {
+        case .checking where !isWarm: prolong(attempt, at: now)
+        case .checking(let until): check(attempt, until: until, diagnosis, view)
+        case .kept(let until):
+            // An instance that registers anew has lost its mark.
+            let isVoid = !remedy.drained.isEmpty && drained.isEmpty
+            let isIll = diagnosis.symptoms.contains { diagnosis.blamed(for: $0) == remedy.service }
+            if isVoid && remedy.addedInstances == 0 || now >= until && !isIll { takeBack(attempt, at: now) }
+        case .undoing: break
+        }
+    }
+
+    /// Time in which the healer could not judge is not held against the remedy.
+    mutating func prolong(_ attempt: HealingLedger.Attempt, at now: Int64) {
+        guard case .checking(let until) = attempt.phase, until - now < attempt.within / 2 else { return }
+        ledger.move(attempt, to: .checking(until: now + attempt.within))
+    }
+
+    mutating func takeBack(_ attempt: HealingLedger.Attempt, at now: Int64) {
+        ledger.move(attempt, to: attempt.remedy.undoing.isEmpty ? nil : .undoing(tries: 0, next: now))
+    }
+
+    /// The next undoing that is due.
+    mutating func undoing(_ symptoms: [Symptom], _ view: SystemView) -> Order? {
+        for attempt in ledger.attempts {
+            guard case .undoing(let tries, let next) = attempt.phase, view.time >= next else { continue }
+            // Which instances a deployment ends is not ours to choose, and they must not be the only good ones.
+            let (service, leaving) = (attempt.remedy.service, attempt.remedy.addedInstances)
+            let good = view.goodInstances(of: service, symptoms).count
+            if good > 0, good <= leaving, view.instances(of: service).count > good { continue }
+            ledger.move(attempt, to: .undoing(tries: tries + 1, next: view.time + Self.undoingPause))
+            suspected = [:]
+            return order(attempt.remedy.undoing, of: attempt, at: view.time)
+        }
+        return nil
+    }
+
+    private mutating func check(
+        _ attempt: HealingLedger.Attempt, until: Int64, _ diagnosis: Diagnosis, _ view: SystemView
+    ) {
+        let (now, remedy) = (view.time, attempt.remedy)
+        let instances = view.instances(of: remedy.service)
+        let left = symptoms(after: remedy, diagnosis, instances)
+        let flaw = left.first?.description ?? instances.first { $0.state == .starting }.map { "\($0.place) is not ready" }
+        let hasCalls = recovery?.hasCalls == true || view.hasCalls(of: remedy.service)
+        recovery = flaw == nil ? (recovery?.since ?? now, hasCalls) : nil
+        let isWell = recovery.map { now - $0.since >= attempt.wellFor && (hasCalls || !attempt.needsCalls) } ?? false
+        guard isWell || now >= until + (recovery == nil ? 0 : attempt.wellFor) else { return }
+        suspected = [:]
+        // Undoing it for what is only slow or busy would bring the failures back.
+        let isBetter =
+            attempt.hadErrors && hasCalls && !left.isEmpty
+            && left.allSatisfy { [.latency, .cpu, .memory].contains($0.signal) }
+        guard isWell || isBetter else {
+            let reason = flaw ?? "\(remedy.service) gets no more calls"
+            ledger.note(.failed, "“\(remedy.words)” did not help: \(reason)", of: attempt, at: now)
+            return takeBack(attempt, at: now)
+        }
+        let outcome = isWell ? "is well after “\(remedy.words)”" : "no longer fails after “\(remedy.words)”, but \(left[0])"
+        ledger.note(.helped, "\(remedy.service) \(outcome)", of: attempt, at: now)
+        ledger.move(attempt, to: attempt.keep.map { .kept(until: now + $0) })
+    }
+
+    /// Those that speak against the remedy having helped.
+    private func symptoms(after remedy: Remedy, _ diagnosis: Diagnosis, _ instances: [InstanceView]) -> [Symptom] {
+        // Shedding refuses calls on purpose.
+        let sheds = remedy.steps.contains { if case .set = $0 { true } else { false } }
+        let away = instances.filter { remedy.drained.contains($0.place) && $0.isRouted != true }.map(\.place)
+        return diagnosis.symptoms.filter {
+            diagnosis.blamed(for: $0) == remedy.service && !away.contains($0.place) && !(sheds && $0.signal == .errors)
+        }
+    }
+}

@@ -1,0 +1,120 @@
+extension HealingMachine {
+    /// A cause with a lower score is named, but not acted on.
+    private static let likely = 0.7
+    /// The first symptoms arrive one by one, so a cause is named when it has led for this long.
+    private static let settling: Int64 = 900
+
+    mutating func name(_ diagnosis: Diagnosis, at now: Int64) {
+        let likeliest = diagnosis.causes.filter { $0.score >= Self.likely }.map(\.description)
+        suspected = Dictionary(uniqueKeysWithValues: likeliest.map { ($0, suspected[$0] ?? now) })
+        // What a remedy leaves of the symptoms, or what is left as they fade, would point elsewhere.
+        guard let first = diagnosis.causes.first, now - (suspected[first.description] ?? now) >= Self.settling,
+            !ledger.attempts.contains(where: \.isChecking)
+        else { return }
+        record(diagnosis, at: now)
+    }
+
+    /// The first playbook that answers one of the likeliest causes and may run.
+    mutating func choose(_ diagnosis: Diagnosis, _ view: SystemView) -> Order? {
+        let now = view.time
+        ledger.uses.removeAll { $0.until <= now }
+        for cause in diagnosis.causes {
+            guard let since = suspected[cause.description] else { continue }
+            for playbook in candidates(for: cause) {
+                guard let remedy = remedy(playbook, for: cause, diagnosis, view) else { continue }
+                // It keeps its turn while it waits, or the order of the playbooks would mean nothing.
+                guard now - since >= playbook.after.wholeMilliseconds else { return nil }
+                record(diagnosis, at: now)
+                guard !playbook.isDryRun else {
+                    ledger.open?.noteOnce(.would, "\(remedy.words) (dry run of \(playbook.name))", at: now)
+                    continue
+                }
+                return pursue(remedy, of: playbook, hadErrors: cause.signals.contains(.errors), view)
+            }
+        }
+        ledger.open?.question = nil
+        return nil
+    }
+
+    private mutating func record(_ diagnosis: Diagnosis, at now: Int64) {
+        guard let first = diagnosis.causes.first, let incident = ledger.open,
+            !incident.events.contains(where: { $0.kind == .cause && $0.subject == first.subject })
+        else { return }
+        ledger.open?.causes = diagnosis.causes
+        ledger.open?.note(.cause, "\(first): \(first.reasons.joined(separator: "; "))", on: first.subject, at: now)
+    }
+
+    /// What was used on this target lately comes last: if the trouble is back, it did not last.
+    private func candidates(for cause: Cause) -> [Playbook] {
+        let fitting = playbooks.filter { $0.answers(cause) }
+        func wasUsed(_ playbook: Playbook) -> Bool {
+            ledger.uses.contains { $0.playbook == playbook.name && $0.target == cause.subject }
+        }
+        return fitting.filter { !wasUsed($0) } + fitting.filter(wasUsed)
+    }
+
+    private mutating func remedy(
+        _ playbook: Playbook, for cause: Cause, _ diagnosis: Diagnosis, _ view: SystemView
+    ) -> Remedy? {
+        do throws(Remedy.Refusal) {
+            guard let remedy = try Remedy.plan(playbook.action, for: cause, diagnosis.symptoms, view),
+                ledger.open?.tried.contains([playbook.name, remedy.target]) == false
+            else { return nil }
+            guard ledger.uses.count(where: { $0.playbook == playbook.name }) < playbook.times else {
+                let seconds = playbook.period.components.seconds
+                throw .init(reason: "its budget of \(playbook.times) in \(seconds) s is used up")
+            }
+            guard ledger.attempts.count(where: { $0.playbook == playbook.name }) < playbook.atOnce else {
+                throw .init(reason: "as many of its remedies are in force as it allows at once (\(playbook.atOnce))")
+            }
+            // Each undoing expects the number that its own remedy left.
+            guard remedy.addedInstances == 0
+                || !ledger.attempts.contains(where: { $0.remedy.service == remedy.service && $0.remedy.addedInstances > 0 })
+            else { throw .init(reason: "\(remedy.service) is scaled up already") }
+            return remedy
+        } catch {
+            if view.time - (suspected[cause.description] ?? view.time) >= playbook.after.wholeMilliseconds {
+                ledger.open?.noteOnce(.held, "\(playbook.name) is not run: \(error.reason)", at: view.time)
+            }
+            return nil
+        }
+    }
+
+    private mutating func pursue(_ remedy: Remedy, of playbook: Playbook, hadErrors: Bool, _ view: SystemView) -> Order? {
+        guard let incident = ledger.open else { return nil }
+        let (now, words) = (view.time, "\(remedy.words) (playbook \(playbook.name))")
+        switch min(level, playbook.level) {
+        case .tell:
+            ledger.open?.noteOnce(.would, words, at: now)
+            ledger.open?.question = nil
+            return nil
+        case .ask where incident.question?.remedy != remedy || incident.question?.playbook != playbook.name:
+            let question = Incident.Question(id: ledger.nextID(), playbook: playbook.name, remedy: remedy)
+            ledger.open?.question = question
+            ledger.open?.note(.asked, words, on: remedy.target, at: now)
+            return nil
+        case .ask where incident.question?.isApproved != true:
+            return nil
+        case .ask, .act:
+            let within = playbook.within.wholeMilliseconds
+            let attempt = HealingLedger.Attempt(
+                id: ledger.nextID(), incident: incident.number, playbook: playbook.name, remedy: remedy, within: within,
+                wellFor: playbook.wellFor.wholeMilliseconds, keep: playbook.keep?.wholeMilliseconds,
+                needsCalls: view.hasCalls(of: remedy.service), hadErrors: hadErrors, phase: .checking(until: now + within))
+            ledger.attempts.append(attempt)
+            ledger.uses.append(
+                .init(playbook: playbook.name, target: remedy.target, until: now + playbook.period.wholeMilliseconds))
+            ledger.open?.question = nil
+            ledger.open?.tried.append([playbook.name, remedy.target])
+            ledger.note(.acted, words, of: attempt, at: now)
+            recovery = nil
+            return order(remedy.steps, of: attempt, at: now)
+        }
+    }
+}
+
+extension SystemView {
+    func hasCalls(of service: String) -> Bool {
+        calls.contains { ($0.peer ?? $0.place.service) == service && $0.count > 0 }
+    }
+}

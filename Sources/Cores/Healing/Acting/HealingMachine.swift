@@ -1,0 +1,133 @@
+/// Decides, look by look, what to tell, to do and to undo.
+///
+/// The shell's part: after `step`, store `ledger` with a compare-and-swap, and only if that succeeds carry out the order and
+/// report it to `finished`. So budgets and undoing hold when a healer dies at any point, or when several run. One remedy is
+/// on trial at a time, so that what follows can be put down to it. Times are Unix milliseconds.
+public struct HealingMachine: Sendable {
+    /// What the shell is to do now.
+    public struct Order: Hashable, Sendable {
+        public let steps: [HealingStep]
+        public let incident: Int
+        /// Later, another healer may be in charge: do not begin it.
+        public let notAfter: Int64
+        let attempt: Int
+    }
+
+    /// How long the others leave an incident to a healer that shows no sign of life.
+    public static let ownership: Int64 = 30_000
+    /// Tries to undo one remedy; then it is left to people.
+    public static let maximumUndoings = 5
+    /// Beyond these, incidents that nobody takes from the ledger are dropped.
+    static let maximumIncidents = 50
+    static let undoingPause: Int64 = 5_000
+    /// An incident ends after this long without a symptom.
+    static let calm: Int64 = 3_000
+    /// A new healer has no symptoms yet, which proves nothing.
+    static let warmUp: Int64 = 15_000
+
+    public var ledger: HealingLedger
+    let name: String
+    let level: HealingLevel
+    let playbooks: [Playbook]
+    /// Since when each of the likeliest causes has been among them.
+    var suspected: [String: Int64] = [:]
+    /// Since when the service on trial has had no symptom, and whether it has served calls since.
+    var recovery: (since: Int64, hasCalls: Bool)?
+    private var calmSince: Int64?
+    private var firstLook: Int64?
+
+    /// - Parameter name: differs from that of every other healer that runs.
+    public init(name: String, level: HealingLevel, playbooks: [Playbook], ledger: HealingLedger = HealingLedger()) {
+        (self.name, self.level, self.playbooks, self.ledger) = (name, level, playbooks, ledger)
+    }
+
+    public mutating func step(_ symptoms: [Symptom], in view: SystemView) -> Order? {
+        let now = view.time
+        firstLook = firstLook ?? now
+        let blindness = view.blindness ?? Self.silence(in: view)
+        guard !symptoms.isEmpty || blindness != nil || ledger.open != nil || !ledger.attempts.isEmpty, takeCharge(at: now)
+        else {
+            (suspected, recovery, calmSince) = ([:], nil, nil)
+            return nil
+        }
+        if ledger.open == nil, let first = blindness ?? symptoms.first?.description { begin(with: first, at: now) }
+        if let blindness {
+            hold("it cannot see: \(blindness)", at: now)
+            (recovery, calmSince) = (nil, nil)
+            for attempt in ledger.attempts where attempt.isChecking { prolong(attempt, at: now) }
+            return nil
+        }
+        let diagnosis = Diagnosis(symptoms, in: view)
+        let isWarm = now - (firstLook ?? now) >= Self.warmUp
+        name(diagnosis, at: now)
+        for attempt in ledger.attempts { review(attempt, diagnosis, view, isWarm: isWarm) }
+        if let order = undoing(symptoms, view) { return order }
+        guard !ledger.attempts.contains(where: \.isChecking) else { return nil }
+        calmSince = symptoms.isEmpty ? calmSince ?? now : nil
+        if let calmSince {
+            ledger.open?.question = nil
+            if isWarm, now - calmSince >= Self.calm { end(at: now) }
+            return nil
+        }
+        guard !diagnosis.isEverythingIll else {
+            hold("everything looks ill at once, so the cause is probably something that all services stand on", at: now)
+            return nil
+        }
+        return choose(diagnosis, view)
+    }
+
+    /// - Parameter failure: why the order was not carried out, or not all of it.
+    public mutating func finished(_ order: Order, failure: String?, at now: Int64) {
+        guard let attempt = ledger.attempts.first(where: { $0.id == order.attempt }) else { return }
+        let words = attempt.remedy.words
+        switch (attempt.phase, failure) {
+        case (.checking, let failure?):
+            ledger.note(.failed, "could not \(words): \(failure)", of: attempt, at: now)
+            takeBack(attempt, at: now)
+        case (.undoing, nil) where order.steps == attempt.remedy.undoing:
+            ledger.note(.undone, words, of: attempt, at: now)
+            ledger.move(attempt, to: nil)
+        case (.undoing(let tries, _), let failure?) where tries >= Self.maximumUndoings:
+            ledger.note(.failed, "could not undo “\(words)”, which is left to you: \(failure)", of: attempt, at: now)
+            ledger.move(attempt, to: nil)
+        default: break
+        }
+    }
+
+    func order(_ steps: [HealingStep], of attempt: HealingLedger.Attempt, at now: Int64) -> Order {
+        Order(steps: steps, incident: attempt.incident, notAfter: now + Self.ownership / 3, attempt: attempt.id)
+    }
+
+    private static func silence(in view: SystemView) -> String? {
+        let heard = view.instances.compactMap(\.isSilent)
+        return heard.count(where: \.self) > max(1, heard.count / 2) ? "most instances send no telemetry" : nil
+    }
+
+    private mutating func takeCharge(at now: Int64) -> Bool {
+        guard ledger.owner == name || now >= ledger.ownedUntil else { return false }
+        if ledger.owner != name || ledger.ownedUntil - now < Self.ownership * 2 / 3 {
+            (ledger.owner, ledger.ownedUntil) = (name, now + Self.ownership)
+        }
+        return true
+    }
+
+    private mutating func begin(with sign: String, at now: Int64) {
+        if ledger.incidents.count >= Self.maximumIncidents { _ = ledger.takeFinished() }
+        ledger.lastIncident += 1
+        ledger.incidents.append(Incident(number: ledger.lastIncident, began: now))
+        ledger.open?.note(.seen, sign, at: now)
+    }
+
+    private mutating func end(at now: Int64) {
+        let wasHelped = ledger.open?.events.contains { $0.kind == .helped } ?? false
+        ledger.open?.note(.ended, wasHelped ? "no symptom is left" : "the symptoms went away", at: now)
+        ledger.open?.ended = now
+        if ledger.attempts.isEmpty { ledger.ownedUntil = 0 }
+    }
+
+    private mutating func hold(_ reason: String, at now: Int64) {
+        ledger.open?.noteOnce(.held, reason, at: now)
+        ledger.open?.question = nil
+        suspected = [:]
+    }
+}

@@ -1,0 +1,118 @@
+/// One thing that the shell does. All but `restart` are without effect when they are done already.
+public enum HealingStep: Hashable, Codable, Sendable {
+    case restart(instance: String, force: Bool)
+    case route(Place, isOn: Bool)
+    /// Unless somebody has scaled it to another number meanwhile.
+    case scale(service: String, from: Int, to: Int)
+    /// By `Change.handle`, unless it has been changed again.
+    case rollBack(String)
+    /// Undoes a `rollBack`, unless it has been changed again.
+    case reapply(String)
+    /// Only if the setting has its default.
+    case set(String, to: String)
+    /// Only if the setting still has this value.
+    case reset(String, from: String)
+
+    var opposite: HealingStep? {
+        switch self {
+        case .restart, .reapply, .reset: nil
+        case .route(let place, let isOn): .route(place, isOn: !isOn)
+        case .scale(let service, let from, let to): .scale(service: service, from: to, to: from)
+        case .rollBack(let handle): .reapply(handle)
+        case .set(let setting, let value): .reset(setting, from: value)
+        }
+    }
+}
+
+/// A playbook's action on one target.
+struct Remedy: Hashable, Codable, Sendable {
+    /// Why a playbook that answers a cause may not run.
+    struct Refusal: Error {
+        let reason: String
+    }
+
+    let service: String
+    let target: String
+    /// Such as "drain order-2".
+    let words: String
+    let steps: [HealingStep]
+
+    var undoing: [HealingStep] { steps.reversed().compactMap(\.opposite) }
+    var drained: [Place] { steps.compactMap { if case .route(let place, false) = $0 { place } else { nil } } }
+
+    var addedInstances: Int {
+        steps.reduce(0) { if case .scale(_, let from, let to) = $1 { $0 + to - from } else { $0 } }
+    }
+
+    /// - Returns: nil where the action has no meaning, such as draining what is not registered.
+    static func plan(
+        _ action: Playbook.Action, for cause: Cause, _ symptoms: [Symptom], _ view: SystemView
+    ) throws(Refusal) -> Remedy? {
+        let (service, instances) = (cause.service, view.instances(of: cause.service))
+        let suspect = instances.first { cause.kind == .instance && $0.place.instance == cause.subject }
+        func remedy(_ verb: String, _ target: String, _ more: String = "", _ steps: [HealingStep]) -> Remedy {
+            Remedy(service: service, target: target, words: "\(verb) \(target)\(more)", steps: steps)
+        }
+        switch action {
+        case .restart:
+            guard let suspect, suspect.state != .starting, view.sizes[service] != nil else { return nil }
+            if suspect.state == .ready { try view.spare([suspect.place], symptoms) }
+            return remedy(
+                "restart", cause.subject, "", [.restart(instance: cause.subject, force: suspect.state == .unready)])
+        case .scale(let count):
+            guard let size = view.sizes[service], size.replicas > 0 else { return nil }
+            let to = try size.grown(by: count, service)
+            return remedy(
+                "scale", service, " from \(size.replicas) to \(to) instances",
+                [.scale(service: service, from: size.replicas, to: to)])
+        case .drain, .eject:
+            guard let suspect, suspect.isRouted == true, suspect.state != .starting else { return nil }
+            try view.spare([suspect.place], symptoms)
+            let drain = HealingStep.route(suspect.place, isOn: false)
+            if action == .drain { return remedy("drain", cause.subject, "", [drain]) }
+            guard let size = view.sizes[service] else { return nil }
+            let grow = HealingStep.scale(service: service, from: size.replicas, to: try size.grown(by: 1, service))
+            return remedy("eject", cause.subject, " and start another", [drain, grow])
+        case .rollBack:
+            return cause.handle.map { remedy("roll back", cause.subject, "", [.rollBack($0)]) }
+        case .shed(let pattern, let value):
+            let setting = pattern.replacing("${service}", with: service)
+            return remedy("shed load of", service, " by \(setting)", [.set(setting, to: value)])
+        case .failOver:
+            let ill = instances.filter { instance in
+                instance.place == suspect?.place || symptoms.contains { $0.place == instance.place }
+            }
+            guard let zone = ill.first?.zone, ill.allSatisfy({ $0.zone == zone }) else { return nil }
+            let leaving = instances.filter { $0.zone == zone && $0.isRouted == true }.map(\.place)
+            guard !leaving.isEmpty else { return nil }
+            try view.spare(leaving, symptoms)
+            return remedy("fail over", service, " from the zone \(zone)", leaving.map { .route($0, isOn: false) })
+        }
+    }
+}
+
+extension ServiceSize {
+    fileprivate func grown(by count: Int, _ service: String) throws(Remedy.Refusal) -> Int {
+        guard replicas < maximum else { throw .init(reason: "\(service) may have no more than \(maximum) instances") }
+        return min(replicas + count, maximum)
+    }
+}
+
+extension SystemView {
+    /// Those that are ready, get calls and have no symptom.
+    func goodInstances(of service: String, _ symptoms: [Symptom]) -> [Place] {
+        let all = instances(of: service)
+        let isRegistered = all.contains { $0.isRouted != nil }
+        return all.filter { $0.state == .ready && (!isRegistered || $0.isRouted == true) }.map(\.place)
+            .filter { place in !symptoms.contains { $0.place == place } }
+    }
+
+    /// Half must stay: fewer may not bear the load, or may be no quorum.
+    fileprivate func spare(_ leaving: [Place], _ symptoms: [Symptom]) throws(Remedy.Refusal) {
+        let service = leaving[0].service
+        let (good, all) = (goodInstances(of: service, symptoms).count { !leaving.contains($0) }, instances(of: service))
+        guard good * 2 >= all.count else {
+            throw .init(reason: "only \(good) of the \(all.count) instances of \(service) would be left in good order")
+        }
+    }
+}

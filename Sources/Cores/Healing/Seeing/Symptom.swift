@@ -1,0 +1,64 @@
+/// What can be wrong.
+public enum Signal: String, CaseIterable, Codable, Sendable {
+    /// The share of calls that fail.
+    case errors
+    /// The mean time of a call.
+    case latency
+    /// The mean wait for a connection to a database.
+    case connections
+    case cpu
+    case memory
+    /// The instance fails its probe, is paused, or does not get ready.
+    case down
+    /// It has just ended by itself, or was killed.
+    case crashed
+    /// It sends no more telemetry.
+    case silent
+    /// Its time of day is off.
+    case clock
+
+    /// Whether it may be the echo of trouble in a service that is called.
+    var travels: Bool { self == .errors || self == .latency }
+}
+
+/// Something that is wrong now.
+public struct Symptom: Hashable, Sendable, CustomStringConvertible {
+    public var signal: Signal
+    /// Where it was measured.
+    public var place: Place
+    /// The service that was called; nil for what `place` says about itself.
+    public var peer: String?
+    /// Unix milliseconds.
+    public var since: Int64
+    /// 0 to 1.
+    public var confidence: Double
+    /// The numbers behind it.
+    public var detail: String
+
+    public init(
+        _ signal: Signal, at place: Place, peer: String? = nil, since: Int64, confidence: Double = 1,
+        detail: String = ""
+    ) {
+        (self.signal, self.place, self.peer) = (signal, place, peer)
+        (self.since, self.confidence, self.detail) = (since, confidence, detail)
+    }
+
+    public var description: String {
+        let calls = peer.map { "calls from \(place) to \($0)" } ?? "calls served by \(place)"
+        let what =
+            switch signal {
+            case .errors: "\(calls) fail"
+            case .latency: "\(calls) are slow"
+            case .connections: "the database connections of \(place) are used up"
+            case .cpu: "\(place) takes more CPU"
+            case .memory: "\(place) takes more memory"
+            case .down: "\(place) is not ready"
+            case .crashed: "\(place) has crashed"
+            case .silent: "\(place) sends no telemetry"
+            case .clock: "the clock of \(place) is off"
+            }
+        return detail.isEmpty ? what : "\(what) (\(detail))"
+    }
+
+    var weight: Double { (signal == .latency || signal == .cpu || signal == .memory ? 1 : 2) * (0.5 + confidence / 2) }
+}

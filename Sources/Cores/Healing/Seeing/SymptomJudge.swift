@@ -1,0 +1,158 @@
+import ApusAnomaly
+import ApusPrimitives
+
+/// Finds the symptoms in a sequence of looks, with an `AnomalyDetector` for each metric of each instance and edge.
+public struct SymptomJudge: Sendable {
+    private struct Key: Hashable, Comparable {
+        let place: Place
+        let peer: String?
+        let signal: Signal
+
+        static func < (left: Self, right: Self) -> Bool {
+            (left.place, left.peer ?? "", left.signal.rawValue) < (right.place, right.peer ?? "", right.signal.rawValue)
+        }
+    }
+
+    private struct Metric {
+        var detector: AnomalyDetector
+        var sampledAt: Int64
+        /// Between its last two samples.
+        var pace: Int64 = 0
+        /// When it left its usual band, and the calls that have failed since.
+        var excursion: (since: Int64, errors: Double)?
+        var symptom: Symptom?
+    }
+
+    private struct Life {
+        var crashes: Int
+        var crashedAt: Int64?
+        var startingSince: Int64?
+        var since: [Signal: Int64] = [:]
+    }
+
+    /// Further metrics are not judged.
+    public static let maximumMetrics = 5_000
+    /// Calls are gathered until there are this many, or for `gathering`: one call alone makes a wild sample.
+    private static let callsOfASample = 4.0
+    private static let gathering: Int64 = 2_000
+    /// Fewer failures are bad luck, whatever their share.
+    private static let leastErrors = 5.0
+    /// A symptom ends when its metric has had no sample for this long, and for three times its pace.
+    private static let staleAfter: Int64 = 5_000
+    private static let forgetAfter: Int64 = 3_600_000
+    private static let crashLasts: Int64 = 8_000
+    private static let startTakes: Int64 = 60_000
+    private static let clockSlackSeconds = 30.0
+
+    private var metrics: [Key: Metric] = [:]
+    private var gathered: [Key: (calls: SystemView.Calls, since: Int64)] = [:]
+    private var lives: [Place: Life] = [:]
+    private var clocks: [Place: Double] = [:]
+
+    public init() {}
+
+    /// - Returns: what is wrong now, the oldest first.
+    public mutating func judge(_ view: SystemView) -> [Symptom] {
+        let now = view.time
+        gather(view.calls, at: now)
+        for gauge in view.gauges where gauge.signal != .clock {
+            observe(gauge.value, of: Key(place: gauge.place, peer: nil, signal: gauge.signal), at: now)
+        }
+        for gauge in view.gauges where gauge.signal == .clock { clocks[gauge.place] = gauge.value }
+        var symptoms: [(Key, Symptom)] = []
+        for index in metrics.indices {
+            let (key, age) = (metrics.keys[index], now - metrics.values[index].sampledAt)
+            guard let symptom = metrics.values[index].symptom else { continue }
+            if age <= max(Self.staleAfter, 3 * metrics.values[index].pace) { symptoms.append((key, symptom)) }
+        }
+        for key in metrics.keys.filter({ now - (metrics[$0]?.sampledAt ?? now) > Self.forgetAfter }) {
+            metrics[key] = nil
+        }
+        symptoms += states(view).map { (Key(place: $0.place, peer: nil, signal: $0.signal), $0) }
+        return symptoms.sorted { ($0.1.since, $0.0) < ($1.1.since, $1.0) }.map(\.1)
+    }
+
+    private mutating func gather(_ all: [SystemView.Calls], at now: Int64) {
+        for calls in all where calls.count > 0 {
+            let key = Key(place: calls.place, peer: calls.peer, signal: .errors)
+            guard var sum = gathered[key] else {
+                gathered[key] = (calls, now)
+                continue
+            }
+            sum.calls.count += calls.count
+            sum.calls.errors += calls.errors
+            sum.calls.seconds += calls.seconds
+            gathered[key] = sum
+        }
+        for (key, (calls, since)) in gathered.sorted(by: { $0.key < $1.key })
+        where calls.count >= Self.callsOfASample || now - since >= Self.gathering {
+            gathered[key] = nil
+            observe(100 * calls.errors / calls.count, of: key, at: now, errors: calls.errors)
+            observe(calls.seconds / calls.count, of: Key(place: key.place, peer: key.peer, signal: .latency), at: now)
+        }
+    }
+
+    private mutating func observe(_ value: Double, of key: Key, at now: Int64, errors: Double = 0) {
+        guard value.isFinite, metrics[key] != nil || metrics.count < Self.maximumMetrics else { return }
+        let (settings, scale, unit) = Self.measure(of: key.signal)
+        var metric = metrics[key] ?? Metric(detector: AnomalyDetector(settings), sampledAt: now)
+        let verdict = metric.detector.observe(value * scale, at: MonotonicTime(nanoseconds: now &* 1_000_000))
+        // A pause in its calls is not its pace.
+        (metric.pace, metric.sampledAt) = (min(now - metric.sampledAt, 2 * metric.pace + Self.gathering), now)
+        defer { metrics[key] = metric }
+        guard verdict.samplesOutside > 0, verdict.direction == .above else {
+            (metric.excursion, metric.symptom) = (nil, nil)
+            return
+        }
+        let excursion = (since: metric.excursion?.since ?? now, errors: (metric.excursion?.errors ?? 0) + errors)
+        metric.excursion = excursion
+        // A sample inside the band neither begins a symptom nor describes it.
+        guard verdict.isAnomalous, verdict.seen > verdict.usual.upperBound,
+            key.signal != .errors || excursion.errors >= Self.leastErrors
+        else { return }
+        metric.symptom = Symptom(
+            key.signal, at: key.place, peer: key.peer, since: excursion.since, confidence: verdict.confidence,
+            detail: "in \(unit): \(verdict.reason)")
+    }
+
+    /// The tolerances are what nobody would want to be told of, however unusual it is.
+    private static func measure(of signal: Signal) -> (AnomalySettings, scale: Double, unit: String) {
+        let (tolerance, relative, scale, unit): (Double, Double, Double, String) =
+            switch signal {
+            case .errors: (5, 0, 1, "percent")
+            case .cpu: (0.4, 1, 1, "cores")
+            case .memory: (128, 0.5, 1 / 1_048_576, "MiB")
+            default: (100, 1, 1_000, "ms")
+            }
+        let settings = AnomalySettings(
+            warmUpSamples: AnomalySettings.minWarmUpSamples, tolerance: tolerance, relativeTolerance: relative,
+            acceptAfterSamples: signal == .errors ? 86_400 : 3_600)
+        return (settings, scale, unit)
+    }
+
+    /// What needs no learning.
+    private mutating func states(_ view: SystemView) -> [Symptom] {
+        var (next, symptoms) = ([Place: Life](), [Symptom]())
+        for instance in view.instances {
+            let known = lives[instance.place] ?? Life(crashes: instance.crashes)
+            var life = Life(crashes: instance.crashes)
+            life.crashedAt = instance.crashes > known.crashes ? view.time : known.crashedAt
+            life.startingSince = instance.state == .starting ? known.startingSince ?? view.time : nil
+            let offset = clocks[instance.place] ?? 0
+            let signs: [(Signal, Bool, String)] = [
+                (.crashed, life.crashedAt.map { view.time - $0 < Self.crashLasts } ?? false, ""),
+                (.down, instance.state == .unready || view.time - (life.startingSince ?? view.time) > Self.startTakes, ""),
+                (.silent, instance.isSilent == true && instance.state != .starting, ""),
+                (.clock, abs(offset) > Self.clockSlackSeconds, "by \(Int64(min(max(offset, -1e15), 1e15))) s"),
+            ]
+            for (signal, holds, detail) in signs where holds {
+                let since = known.since[signal] ?? view.time
+                life.since[signal] = since
+                symptoms.append(Symptom(signal, at: instance.place, since: since, detail: detail))
+            }
+            next[instance.place] = life
+        }
+        (lives, clocks) = (next, clocks.filter { next[$0.key] != nil })
+        return symptoms
+    }
+}

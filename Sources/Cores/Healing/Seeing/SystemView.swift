@@ -1,0 +1,100 @@
+/// One look at a system. Times are Unix milliseconds.
+public struct SystemView: Sendable {
+    /// Calls that have ended since the look before.
+    public struct Calls: Sendable {
+        public var place: Place
+        /// Whom `place` called; nil for calls that it served.
+        public var peer: String?
+        public var count: Double
+        public var errors: Double
+        /// Of all together.
+        public var seconds: Double
+
+        public init(at place: Place, peer: String? = nil, count: Double, errors: Double, seconds: Double) {
+            (self.place, self.peer) = (place, peer)
+            (self.count, self.errors, self.seconds) = (count, errors, seconds)
+        }
+    }
+
+    /// A new sample: seconds for `connections` and `clock`, cores for `cpu`, bytes for `memory`.
+    public struct Gauge: Sendable {
+        public var signal: Signal
+        public var place: Place
+        public var value: Double
+
+        public init(_ signal: Signal, at place: Place, _ value: Double) {
+            (self.signal, self.place, self.value) = (signal, place, value)
+        }
+    }
+
+    public var time: Int64
+    public var calls: [Calls] = []
+    public var gauges: [Gauge] = []
+    public var instances: [InstanceView] = []
+    /// Of the services that a deployment runs.
+    public var sizes: [String: ServiceSize] = [:]
+    /// Failed and slow spans of the last seconds. Only needed while there are symptoms, as are the changes.
+    public var clues: [SpanClue] = []
+    public var changes: [Change] = []
+    /// Why this look cannot be trusted, such as "the registry does not answer".
+    public var blindness: String?
+
+    public init(time: Int64) { self.time = time }
+
+    func instances(of service: String) -> [InstanceView] { instances.filter { $0.place.service == service } }
+}
+
+/// An instance, by what its deployment and the registry say.
+public struct InstanceView: Sendable {
+    public enum State: Sendable {
+        case starting, ready, unready
+    }
+
+    public var place: Place
+    public var state = State.ready
+    /// Whether the registry sends it calls; nil if it is not registered.
+    public var isRouted: Bool?
+    public var zone: String?
+    /// How often it has ended by itself.
+    public var crashes = 0
+    /// Whether its telemetry is overdue; nil if it has never sent any.
+    public var isSilent: Bool?
+
+    public init(_ place: Place) { self.place = place }
+}
+
+/// How many instances a service should have, and may have.
+public struct ServiceSize: Sendable {
+    public var replicas: Int
+    public var maximum: Int
+
+    public init(replicas: Int, maximum: Int) { (self.replicas, self.maximum) = (replicas, maximum) }
+}
+
+/// A span that failed or was slow.
+public struct SpanClue: Sendable {
+    /// Who answered.
+    public var place: Place
+    /// Its name, and its error or duration.
+    public var text: String
+    public var traceID: String
+
+    public init(at place: Place, text: String, traceID: String) {
+        (self.place, self.text, self.traceID) = (place, text, traceID)
+    }
+}
+
+/// Something that somebody changed, and that is still in force.
+public struct Change: Sendable {
+    public var kind: Cause.Kind
+    /// Such as `resilience/payment-host`. A service whose name is a word of it counts as affected.
+    public var subject: String
+    public var author: String
+    public var time: Int64
+    /// What the shell finds it by to roll it back; nil if it cannot be.
+    public var handle: String?
+
+    public init(_ kind: Cause.Kind, of subject: String, by author: String, at time: Int64, handle: String? = nil) {
+        (self.kind, self.subject, self.author, self.time, self.handle) = (kind, subject, author, time, handle)
+    }
+}

@@ -1,0 +1,92 @@
+import ApusConfig
+package import ApusCoordination
+import ApusPrimitives
+import ApusRPC
+package import Logging
+
+/// A change that is the last word on its subject.
+package enum ChangeOrigin: Hashable, Codable, Sendable {
+    case setting(ConfigScope, key: String, version: Int)
+    case file(ConfigPath, version: Int)
+    case gray(ConfigPath, version: Int)
+}
+
+/// Lets a program read the timeline of changes, take one back, and put it in force again.
+package final class ChangeDesk: Sendable {
+    private let author: String
+    private let timeline: AuditTimeline
+    private let history: LiveSettingsHistory?
+    /// The history of a file does not give a gray release back once it is aborted.
+    private let aborted = Locked<(path: ConfigPath, text: String, rule: GrayRule)?>(nil)
+
+    package init(_ sources: ConsoleSources, author: String, logger: Logger) {
+        self.author = author
+        timeline = AuditTimeline(sources, logger: logger)
+        history = LiveSettingsHistory(sources, logger: logger)
+    }
+
+    /// Of others; nil if a source did not answer.
+    package func entries(within timeout: Duration) async -> [AuditEntry]? {
+        let reading = await timeline.entries(within: timeout)
+        return reading.missing.isEmpty ? reading.entries.filter { $0.author != author } : nil
+    }
+
+    /// - Throws: if its subject has been changed again; what the store throws.
+    package func takeBack(_ origin: ChangeOrigin, reason: String) async throws {
+        let (history, access) = try connect()
+        switch origin {
+        case .setting(let scope, let key, let version):
+            try await history.takeBack(version, of: key, in: scope, by: author, reason: reason)
+        case .file(let path, 1): try await access.delete(path, ConfigWrite(note: reason, expecting: 1))
+        case .file(let path, let version):
+            try await access.rollback(path, to: version - 1, ConfigWrite(note: reason, expecting: version))
+        case .gray(let path, let version):
+            if let file = try access.grayFile(path), let rule = try access.list().first(where: { $0.path == path })?.gray {
+                aborted.withLock { $0 = (path, file.text, rule) }
+            }
+            try await access.abortGray(path, ConfigWrite(note: reason, expecting: version))
+        }
+    }
+
+    /// Without effect unless the last change of its subject is this desk's `takeBack`.
+    package func reapply(_ origin: ChangeOrigin, reason: String) async throws {
+        let (history, access) = try connect()
+        switch origin {
+        case .setting(let scope, let key, let version):
+            let versions = try await history.center(for: key, in: scope).history().filter {
+                $0.changes.contains { $0.key == key }
+            }
+            guard versions.count > 1, versions[1].version == version, SignedNote(versions[0].note).author == author
+            else { return }
+            try await history.takeBack(versions[0].version, of: key, in: scope, by: author, reason: reason)
+        case .file(let path, let version), .gray(let path, let version):
+            guard let last = try await access.history(of: path).first, last.version == version + 1, last.author == author
+            else { return }
+            guard case .gray = origin else {
+                try await access.rollback(path, to: version, ConfigWrite(note: reason))
+                return
+            }
+            guard let gray = aborted.withLock({ $0 }), gray.path == path else {
+                throw Problem.notFound("The gray release of \(path) is no longer known.")
+            }
+            try await access.publish(gray.text, to: path, gray: gray.rule, ConfigWrite(note: reason, expecting: version + 1))
+        }
+    }
+
+    /// Changes a live setting, if it has the value `old`; nil stands for the default.
+    ///
+    /// - Returns: whether it had.
+    package func replace(_ old: String?, by new: String?, of key: String, in scope: ConfigScope, reason: String)
+        async throws -> Bool
+    {
+        let center = try await connect().history.center(for: key, in: scope)
+        guard let entry = center.entry(for: key), entry.storedText == old else { return false }
+        try await center.store(new, of: entry, note: SignedNote(reason: reason, author: author))
+        return true
+    }
+
+    private func connect() throws -> (history: LiveSettingsHistory, access: ConfigAccess) {
+        guard let history else { throw Problem.notFound("This console has no config center.") }
+        return (history, history.config.administrator(author))
+    }
+}

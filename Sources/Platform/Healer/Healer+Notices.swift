@@ -1,0 +1,60 @@
+public import ApusAlerting
+import ApusConfig
+import ApusHealing
+import ApusPromQL
+import ApusTelemetryStore
+
+extension Healer {
+    fileprivate static let noticeMetric = "apus_healer_notice"
+    /// Longer than the usual `group_wait`, so that a short incident is still told.
+    private static let causeLasts: Int64 = 60_000
+    /// Longer than the usual `group_interval`, after which a receiver hears again of a group that it knows.
+    private static let outcomeLasts: Int64 = 360_000
+    private static let noticesOfAnIncident = 10
+
+    /// Keeps a series alive for each event that people should know of now; `RuleSet.withHealer` makes alerts of them.
+    func publishNotices() {
+        let now = now
+        let series = incidents.flatMap { incident in
+            incident.events.filter { Self.isNews($0, of: incident, at: now) }.suffix(Self.noticesOfAnIncident).map { event in
+                let labels = [
+                    "incident": String(incident.number), "event": event.kind.rawValue,
+                    "text": String(event.text.unicodeScalars.prefix(400)),
+                    "severity": [.asked, .held, .failed].contains(event.kind) ? "critical" : "warning",
+                ]
+                return Series(labels: Labels(name: Self.noticeMetric, labels), samples: [Sample(time: now, value: 1)])
+            }
+        }
+        if !series.isEmpty { telemetry.append(series) }
+    }
+
+    private static func isNews(_ event: Incident.Event, of incident: Incident, at now: Int64) -> Bool {
+        switch event.kind {
+        case .cause, .would, .held: incident.ended == nil || now - event.time < causeLasts
+        case .asked: incident.question?.isApproved == false && event == incident.events.last { $0.kind == .asked }
+        case .helped, .failed: now - event.time < outcomeLasts
+        case .seen, .approved, .refused, .acted, .undone, .ended: false
+        }
+    }
+}
+
+extension RuleSet {
+    /// With the rule through which a `Healer` tells people: the alert `Healer`, with the labels `incident`, `event`, `text`
+    /// and `severity`.
+    public func withHealer() throws(AlertingError) -> RuleSet {
+        try adding(
+            PolicyText(
+                name: "built-in",
+                text: """
+                    groups:
+                    - name: apus-healer
+                      interval: 1s
+                      rules:
+                      - alert: Healer
+                        expr: last_over_time(\(Healer.noticeMetric)[5s])
+                        annotations:
+                          summary: "Incident {{ $labels.incident }}, {{ $labels.event }}: {{ $labels.text }}"
+                          link: "{{ $externalURL }}/incidents/{{ $labels.incident }}"
+                    """))
+    }
+}

@@ -1,0 +1,139 @@
+import ApusCoordination
+import ApusDeployment
+import ApusHealing
+import ApusKV
+import ApusPrimitives
+import Foundation
+import Logging
+public import ServiceLifecycle
+
+extension Healer: Service {
+    private static let interval = Duration.seconds(1)
+    /// A system that starts together with its healer is not ill.
+    private static let startTakes = Duration.seconds(30)
+
+    /// Runs until it is cancelled or shut down. Remedies that are in force stay, for the next healer to undo in their time.
+    public func run() async {
+        await cancelWhenGracefulShutdown { [self] in
+            await withDiscardingTaskGroup { tasks in
+                if let directory { tasks.addTask { try? await directory.run() } }
+                tasks.addTask {
+                    while (try? await Task.sleep(for: Self.interval / 2)) != nil { self.publishNotices() }
+                }
+                await watch()
+            }
+        }
+        await ownStore?.close()
+    }
+
+    private func watch() async {
+        var observer = SystemObserver(
+            telemetry: telemetry, deployment: runner.deployment, directory: directory, desk: runner.desk)
+        var shift = HealerShift(self)
+        var (next, patience) = (ContinuousClock.now, Optional(ContinuousClock.now + Self.startTakes))
+        while (try? await Task.sleep(until: next)) != nil {
+            var (view, symptoms) = await observer.look()
+            if let failure = await shift.refresh() { view.blindness = view.blindness ?? failure }
+            guard !Task.isCancelled else { return }
+            if view.blindness == nil || patience.map({ $0 < .now }) == true { patience = nil }
+            if patience == nil { await shift.step(symptoms, in: view) }
+            next = max(next + Self.interval, .now + Self.interval / 4)
+        }
+    }
+}
+
+/// The machine of one healer, kept in step with the stored ledger.
+private struct HealerShift {
+    private static let stepTakes = Duration.seconds(10)
+
+    private let healer: Healer
+    private var machine: HealingMachine
+    /// The machine's ledger is ahead of this while the store is away, but only by what it has seen, never by a deed.
+    private var stored = HealingLedger()
+    private var revision: Revision?
+    private var hasWriteFailed = false
+
+    init(_ healer: Healer) {
+        self.healer = healer
+        machine = HealingMachine(name: UUID().uuidString, level: healer.level, playbooks: healer.playbooks)
+    }
+
+    /// Takes over what another healer, or a person's answer, has written.
+    ///
+    /// - Returns: why the ledger cannot be relied on.
+    mutating func refresh() async -> String? {
+        do {
+            if let (ledger, revision) = try await healer.ledgers.read(unlessAt: revision) {
+                if self.revision == nil || ledger.incidents.map(\.number) != stored.incidents.map(\.number) {
+                    let finished = try await healer.ledgers.finishedIncidents()
+                    healer.stories.withLock { $0.finished = finished }
+                }
+                (machine.ledger, stored, self.revision) = (ledger, ledger, revision)
+                healer.stories.withLock { $0.current = ledger.incidents }
+            }
+            return hasWriteFailed ? "its state cannot be stored" : nil
+        } catch {
+            return (error as? HealerError)?.description ?? "its state cannot be read"
+        }
+    }
+
+    mutating func step(_ symptoms: [Symptom], in view: SystemView) async {
+        let before = machine.ledger
+        guard let order = machine.step(symptoms, in: view) else {
+            await keep(after: before, isNeeded: false)
+            return
+        }
+        guard await keep(after: before, isNeeded: true) else { return }
+        var failure: String?
+        do {
+            for step in order.steps {
+                guard healer.now <= order.notAfter else { throw HealerError("the healer was held up") }
+                try await withTimeLimit(Self.stepTakes) { [runner = healer.runner] in
+                    try await runner.run(step, reason: "incident \(order.incident)")
+                }
+            }
+        } catch {
+            // Whoever comes next finds the remedy on trial, and judges it.
+            guard !Task.isCancelled else { return }
+            failure = String("\(error)".prefix(300))
+        }
+        let acted = machine.ledger
+        machine.finished(order, failure: failure, at: healer.now)
+        await keep(after: acted, isNeeded: false)
+    }
+
+    /// Stores the ledger, and tells what is new in it.
+    ///
+    /// - Parameter isNeeded: the news must be forgotten unless it is stored.
+    /// - Returns: whether it is stored.
+    @discardableResult
+    private mutating func keep(after before: HealingLedger, isNeeded: Bool) async -> Bool {
+        guard machine.ledger != stored else {
+            hasWriteFailed = false
+            return true
+        }
+        let news = machine.ledger.incidents
+        var (ledger, isOvertaken) = (machine.ledger, false)
+        let finished = ledger.takeFinished()
+        do {
+            guard let revision else { throw HealerError("it has not been read yet") }
+            if let written = try await healer.ledgers.write(ledger, finished: finished, over: revision) {
+                (machine.ledger, stored, self.revision) = (ledger, ledger, written)
+                healer.stories.withLock { $0.finished = ($0.finished + finished).sorted { $0.number < $1.number }.suffix(LedgerStore.keptIncidents) }
+            } else {
+                isOvertaken = true
+            }
+            hasWriteFailed = false
+        } catch {
+            if !hasWriteFailed { healer.logger.error("the healer's state was not stored", metadata: ["error": "\(error)"]) }
+            hasWriteFailed = true
+        }
+        guard !isOvertaken, !(hasWriteFailed && isNeeded) else {
+            machine.ledger = before
+            return false
+        }
+        healer.stories.withLock { [current = machine.ledger.incidents] in $0.current = current }
+        await healer.log.record(news, after: before.incidents)
+        return !hasWriteFailed
+    }
+}

@@ -1,0 +1,124 @@
+import ApusConsole
+import ApusHealing
+import ApusRPC
+import Foundation
+
+/// The incidents, the story of each, and the buttons to approve or refuse.
+struct IncidentsSection: ConsoleSection, AuditSource {
+    let tab = ConsoleTab(title: "Incidents", path: "/incidents")
+    let name = "the healer"
+    let healer: Healer
+
+    func addRoutes(to routes: PageRoutes) {
+        routes.get(tab.path) { _ in list }
+        routes.get(tab.path + "/:number") { page(of: try incident($0), mayAnswer: $0.mayChange) }
+        routes.post(tab.path + "/:number") { visit in
+            guard visit.mayChange else { throw Problem.forbidden("This needs the permission to change things.") }
+            guard ["approve", "refuse"].contains(visit["answer"]) else {
+                throw Problem.badRequest("answer must be approve or refuse.")
+            }
+            let (incident, question) = (try incident(visit), try visit.number("question"))
+            guard try await healer.answer(question, approves: visit["answer"] == "approve", by: visit.author) else {
+                throw Problem.conflict("That question is no longer open.")
+            }
+            return .redirect(link(to: incident))
+        }
+    }
+
+    func entries() -> [AuditEntry] {
+        let actions: [Incident.Event.Kind: String] = [.acted: "heal", .undone: "undo", .approved: "approve", .refused: "refuse"]
+        return healer.incidents.flatMap { incident in
+            incident.events.compactMap { event in
+                actions[event.kind].map {
+                    AuditEntry(
+                        time: Self.date(event.time), author: event.person ?? Healer.author, action: $0,
+                        subject: event.subject ?? "", note: "incident \(incident.number): \(event.text)",
+                        link: link(to: incident))
+                }
+            }
+        }
+    }
+
+    private var list: ConsolePage {
+        let incidents = HTML.table(
+            ["Incident", "State", "Began", "Cause"], healer.incidents, whenEmpty: "Nothing has gone wrong yet."
+        ) {
+            [
+                .link("Incident \($0.number)", to: link(to: $0)), Self.state(of: $0), .time(Self.date($0.began)),
+                "\($0.causes.first?.description ?? "not known")",
+            ]
+        }
+        let playbooks = HTML.table(["Playbook", "Level", "Cause", "Signals", "Budget"], healer.playbooks, whenEmpty: "None.") {
+            [
+                "\($0.name)", .badge($0.isDryRun ? "dry run" : min($0.level, healer.level).rawValue),
+                "\($0.causes.map(\.rawValue).joined(separator: ", "))",
+                "\($0.signals.map(\.rawValue).joined(separator: ", "))",
+                "\($0.times) in \(Int($0.period.components.seconds)) s, \($0.atOnce) at once",
+            ]
+        }
+        return ConsolePage(
+            title: tab.title, subtitle: "The healer runs at the level “\(healer.level.rawValue)”.", refresh: .seconds(2),
+            content: "<section class='card'>\(incidents)</section>\(HTML.card("Playbooks", playbooks))")
+    }
+
+    private func page(of incident: Incident, mayAnswer: Bool) -> ConsolePage {
+        let story = HTML.table(["After", "Step", "What"], incident.events, whenEmpty: "") { event in
+            [
+                "\(Int((event.time - incident.began + 500) / 1_000)) s", .badge(event.kind.rawValue, event.kind.tone),
+                "\(event.text)\(event.person.map { " (by \($0))" } ?? "")",
+            ]
+        }
+        let causes = HTML.table(["Cause", "Score", "Reasons"], incident.causes, whenEmpty: "None has been named.") { cause in
+            let reasons: [HTML] = cause.reasons.map { "<li>\($0)</li>" }
+            let trace = cause.traceID.map { HTML.link("A trace that shows it", to: "/traces/\($0)") }
+            return ["\(cause.description)", "\(Int((cause.score * 100).rounded()))", "<ul>\(reasons)</ul>\(trace)"]
+        }
+        var form: HTML?
+        if let question = incident.question, !question.isApproved, mayAnswer {
+            form = .card(
+                "May the healer \(question.words)?",
+                """
+                <form class='row' method='post' action='\(link(to: incident))'>\(HTML.hidden("question", String(question.id)))
+                <button class='primary' name='answer' value='approve'>Approve</button>
+                <button name='answer' value='refuse'>Refuse</button></form>
+                """)
+        }
+        return ConsolePage(
+            title: "Incident \(incident.number)", subtitle: "It began at \(HTML.time(Self.date(incident.began))).",
+            refresh: incident.ended == nil && form == nil ? .seconds(2) : nil,
+            content: """
+                <p>\(Self.state(of: incident))</p>\(form)\(HTML.card("What happened", story))
+                \(HTML.card("Causes, the likeliest first", causes))
+                """)
+    }
+
+    private func incident(_ visit: Visit) throws -> Incident {
+        guard let incident = healer.incidents.first(where: { String($0.number) == visit["number"] }) else {
+            throw Problem.notFound("There is no such incident, or it is no longer kept.")
+        }
+        return incident
+    }
+
+    private func link(to incident: Incident) -> String { "\(tab.path)/\(incident.number)" }
+
+    private static func state(of incident: Incident) -> HTML {
+        if incident.ended != nil {
+            return incident.events.contains { $0.kind == .helped } ? .badge("healed", .good) : .badge("over")
+        }
+        return incident.question?.isApproved == false ? .badge("waits for you", .warning) : .badge("open", .bad)
+    }
+
+    private static func date(_ milliseconds: Int64) -> Date { Date(timeIntervalSince1970: Double(milliseconds) / 1_000) }
+}
+
+extension Incident.Event.Kind {
+    fileprivate var tone: HTML.Tone {
+        switch self {
+        case .seen, .failed: .bad
+        case .asked, .held, .would: .warning
+        case .acted, .undone: .accent
+        case .helped, .ended: .good
+        case .cause, .approved, .refused: .plain
+        }
+    }
+}

@@ -1,0 +1,118 @@
+import ApusConsole
+import ApusCoordination
+import ApusDeployment
+import ApusHealing
+import ApusObservability
+import ApusTelemetryStore
+import Foundation
+
+/// Looks at a system through its telemetry, its deployment, its registry and its timeline of changes.
+struct SystemObserver {
+    static let patience = Duration.seconds(2)
+    private static let clueWindowNanoseconds: Int64 = 8_000_000_000
+    private static let cluesOfAKind = 200
+    private static let slowSpan = Duration.milliseconds(200)
+    /// After a longer time between two looks, the healer itself was held up.
+    private static let longestGap: Int64 = 15_000
+
+    private let telemetry: TelemetryStore
+    private let deployment: (any Deployment)?
+    private let directory: ServiceDirectory?
+    private let desk: ChangeDesk
+    private var reader = MetricReader()
+    private var judge = SymptomJudge()
+    private var revisions: [String: (text: String, change: Change?)] = [:]
+    private var lastLook: Int64?
+
+    init(telemetry: TelemetryStore, deployment: (any Deployment)?, directory: ServiceDirectory?, desk: ChangeDesk) {
+        (self.telemetry, self.deployment, self.directory, self.desk) = (telemetry, deployment, directory, desk)
+    }
+
+    mutating func look() async -> (view: SystemView, symptoms: [Symptom]) {
+        var (services, blindness) = ([DeployedService](), String?.none)
+        do {
+            services = try await withTimeLimit(Self.patience) { [deployment] in try await deployment?.services() ?? [] }
+        } catch {
+            blindness = "the deployment does not answer"
+        }
+        var view = SystemView(time: telemetry.nowUnixNanoseconds / 1_000_000)
+        if let directory, directory.freshness != .live { blindness = "the registry does not answer" }
+        if let lastLook, !(0...Self.longestGap).contains(view.time - lastLook) { blindness = "the healer was held up" }
+        (lastLook, view.blindness) = (view.time, blindness)
+        add(services, to: &view)
+        reader.read(telemetry, into: &view)
+        let symptoms = judge.judge(view)
+        guard !symptoms.isEmpty, blindness == nil else { return (view, symptoms) }
+        view.clues = await clues()
+        if let entries = await desk.entries(within: Self.patience) {
+            view.changes = entries.compactMap(Change.init) + revisions.sorted { $0.key < $1.key }.compactMap(\.value.change)
+        } else {
+            view.blindness = "the timeline of changes cannot be read"
+        }
+        return (view, symptoms)
+    }
+
+    private mutating func add(_ services: [DeployedService], to view: inout SystemView) {
+        for service in services {
+            view.sizes[service.name] = ServiceSize(replicas: service.replicas, maximum: service.replicaRange.upperBound)
+            if revisions[service.name]?.text != service.revision {
+                let change = Change(.deploy, of: service.name, by: "the deployment", at: view.time)
+                revisions[service.name] = (service.revision, revisions[service.name].map { _ in change })
+            }
+            for deployed in service.instances {
+                var instance = InstanceView(Place(service.name, deployed.name))
+                // One that is being replaced is as good as its successor, which starts.
+                instance.state = deployed.state == .ready ? .ready : deployed.state == .unready ? .unready : .starting
+                instance.crashes = deployed.restarts
+                view.instances.append(instance)
+            }
+        }
+        for registered in directory?.allServices.flatMap({ directory?.allInstances(of: $0) ?? [] }) ?? [] {
+            let place = Place(registered.service, registered.id)
+            if view.sizes[place.service] == nil { view.instances.append(InstanceView(place)) }
+            guard let index = view.instances.lastIndex(where: { $0.place == place }) else { continue }
+            (view.instances[index].isRouted, view.instances[index].zone) = (registered.isAvailable, registered.zone)
+        }
+    }
+
+    /// Calls are held against the instance that was called, and a database against the instance that used it.
+    private func clues() async -> [SpanClue] {
+        let time = telemetry.nowUnixNanoseconds - Self.clueWindowNanoseconds ... .max
+        let failed = try? await telemetry.spans(SpanQuery(onlyFailed: true, time: time, limit: Self.cluesOfAKind))
+        let slow = try? await telemetry.spans(SpanQuery(slowerThan: Self.slowSpan, time: time, limit: Self.cluesOfAKind))
+        return ((failed ?? []) + (slow ?? []).filter { $0.error == nil }).compactMap { span in
+            var place = Place(span.origin.service, span.origin.instance)
+            if let peer = span.attributes[key: "peer.service"] {
+                place = Place("\(peer)", span.attributes[key: "peer.instance"]?.description)
+            } else if span.attributes[key: "db.system.name"] == nil {
+                return nil
+            }
+            let outcome = span.error.map { "failed: \($0.prefix(200))" } ?? "took \(span.durationNanoseconds / 1_000_000) ms"
+            return SpanClue(at: place, text: "\(span.name.prefix(100)) \(outcome)", traceID: "\(span.traceID)")
+        }
+    }
+}
+
+extension Change {
+    init?(_ entry: AuditEntry) {
+        guard let origin = entry.origin, let handle = try? JSONEncoder.sorted.encode(origin) else { return nil }
+        let kind: Cause.Kind =
+            switch origin {
+            case .setting: .setting
+            case .file(let path, _): path.scope.application.contains("gateway") ? .route : .setting
+            case .gray: .canary
+            }
+        self.init(
+            kind, of: entry.subject, by: entry.author, at: Int64(entry.time.timeIntervalSince1970 * 1_000),
+            handle: String(decoding: handle, as: UTF8.self))
+    }
+}
+
+extension JSONEncoder {
+    /// The same value always gives the same bytes.
+    static var sorted: JSONEncoder {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        return encoder
+    }
+}

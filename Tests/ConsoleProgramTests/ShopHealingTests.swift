@@ -1,0 +1,65 @@
+import Foundation
+import TestSupport
+import Testing
+
+struct ShopHealingTests {
+    @Test func `a setting that breaks payments is rolled back, and the console tells the story in order`() async throws {
+        let folder = try TemporaryDirectory()
+        let receivers = """
+            route: {receiver: people, group_by: [incident, event], group_wait: 0s}
+            receivers: [{name: people, command_configs: [{command: [tee, -a, '\(folder.file("told"))']}]}]
+            """
+        try Data(receivers.utf8).write(to: URL(filePath: folder.file("receivers.yml")))
+        let shop = try BackgroundProgram([
+            "SHOP_RECEIVERS=\(folder.file("receivers.yml"))", try BuiltProgram.url("shop").path, "--port", "0",
+            "--console", "0", "--heal", "act", "--data", folder.file("data"),
+        ])
+        try await shop.wait(for: "Ctrl-C")
+        let console = try #require(shop.output.firstMatch(of: /The console is at (http:\S+):/)?.1)
+        let dashboard = try #require(shop.output.firstMatch(of: /dashboard-1 +(http:\S+)/)?.1)
+        func curl(_ words: String...) async throws -> String { try await ForeignProgram(["curl", "-sS"] + words).run() }
+
+        // The opening message's lines: three to sign in, then a cart and an order.
+        let lines = try #require(shop.output.firstMatch(of: /(?s)SHOP=.*\/orders\/\$ORDER/)?.0).split(separator: "\n")
+        let order = lines[3...4].joined(separator: "\n").replacing("$(date +%s)", with: "key-$((n += 1))")
+        let buyer = try BackgroundProgram([
+            "bash", "-c", "\(lines[..<3].joined(separator: "\n"))\nwhile sleep 0.2; do \(order)\necho order $n; done",
+        ])
+        // The detectors learn from ten samples, one a second.
+        try await eventually(within: .seconds(180)) { buyer.output.contains("order 60\n") }
+        _ = try await curl(
+            "-fX", "PUT", "\(dashboard)/internal/settings/resilience/payment-host", "-H", "content-type: application/json",
+            "-d", #"{"value": {"deadlineMilliseconds": 1}}"#)
+
+        var (changes, story) = ("", "")
+        try await eventually(within: .seconds(120)) {
+            changes = try await curl("\(console)/changes")
+            guard let number = changes.firstMatch(of: /incident (\d+): roll back/)?.1 else { return false }
+            story = try await curl("\(console)/incidents/\(number)")
+            return story.contains(">ended<")
+        }
+        var rest = story[...]
+        for words in [
+            ">seen<", ">cause<", "the setting resilience/payment-host: API at 127.0.0.1 changed it", ">acted<",
+            "roll back resilience/payment-host", ">helped<", "payment is well", ">ended<",
+        ] {
+            rest = rest[try #require(rest.firstRange(of: words), "\(words) in \(story)").upperBound...]
+        }
+        #expect(changes.contains("takes back change 1"))
+        #expect(try await !curl("\(dashboard)/internal/settings").contains("deadlineMilliseconds"))
+        try await eventually {
+            (try? String(contentsOfFile: folder.file("told"), encoding: .utf8))?.contains("payment is well") == true
+        }
+        try await buyer.end()
+        #expect(try await shop.end() == 0)
+    }
+
+    @Test(arguments: [
+        ("shop", ["--heal", "act"], "needs --console"), ("shop", ["--console", "0", "--heal", "fix"], "not tell, ask or act"),
+        ("apus", ["console", "--playbooks", "a.yml"], "need --heal"), ("apus", ["console", "--heal", ""], "not tell, ask or act"),
+    ])
+    func `a wrong flag of the healer is named`(program: String, flags: [String], message: String) async throws {
+        let outcome = try await ForeignProgram([try BuiltProgram.url(program).path] + flags).outcome()
+        #expect(outcome.status == 64 && outcome.output.contains(message))
+    }
+}

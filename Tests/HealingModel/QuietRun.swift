@@ -1,0 +1,27 @@
+import ApusHealing
+
+/// What a healer at the level `act` makes of a `ModelSystem` without faults, in which harmless settings change.
+public struct QuietRun {
+    public private(set) var incidents = 0
+    /// Of those, the ones that got a cause, of which people are told.
+    public private(set) var told = 0
+    public private(set) var actions = 0
+
+    public init(seconds: Int, seed: UInt64) {
+        var (system, judge) = (ModelSystem(seed: seed), SymptomJudge())
+        var machine = HealingMachine(name: "a", level: .act, playbooks: Playbook.standard)
+        var all: [Incident] = []
+        for second in 0..<seconds {
+            if second % 1_800 == 60 { system.settings[ModelSystem.services[second / 1_800 % 6]] = system.time }
+            let view = system.look()
+            if let order = machine.step(judge.judge(view), in: view) {
+                for step in order.steps { system.apply(step) }
+                machine.finished(order, failure: nil, at: view.time)
+            }
+            all += machine.ledger.takeFinished()
+        }
+        all += machine.ledger.incidents
+        (incidents, told) = (all.count, all.count { !$0.causes.isEmpty })
+        actions = all.flatMap(\.events).count { $0.kind == .acted }
+    }
+}

@@ -1,0 +1,169 @@
+import ApusHealing
+import HealingModel
+import Testing
+
+struct HealingMachineTests {
+    private let cart1 = Place("cart", "cart-1")
+    private let cart2 = Place("cart", "cart-2")
+
+    @Test func `a bad setting is seen, named, rolled back and checked, in this order`() {
+        var ward = Ward()
+        ward.breakSetting(of: "payment")
+        ward.run(seconds: 20)
+        #expect(ward.story == [.seen, .cause, .acted, .helped, .ended])
+        #expect(ward.steps == [.rollBack("payment")])
+    }
+
+    @Test func `a setting whose rollback does not help is put in force again`() {
+        var ward = Ward()
+        ward.system.settings["payment"] = ward.system.time
+        ward.system.faults = [.broken("payment")]
+        ward.run(seconds: 90)
+        #expect(ward.story.prefix(5) == [.seen, .cause, .acted, .failed, .undone])
+        #expect(ward.steps == [.rollBack("payment"), .reapply("payment")])
+    }
+
+    @Test func `a rollback that ends the failures stays, though the service is still slow`() {
+        var ward = Ward()
+        ward.breakSetting(of: "cart")
+        ward.system.faults.formUnion([.slow(cart1), .slow(cart2)])
+        ward.run(seconds: 60)
+        #expect(ward.steps == [.rollBack("cart")] && ward.said("cart no longer fails"))
+    }
+
+    @Test func `used up connections are scaled for, and the instances go when their time is over`() {
+        var ward = Ward()
+        ward.system.faults = [.saturated("cart")]
+        ward.run(seconds: 20)
+        #expect(ward.story == [.seen, .cause, .acted, .helped, .ended] && ward.system.instances(of: "cart").count == 4)
+        ward.system.faults = []
+        ward.system.callsPerSecond = 1
+        ward.run(seconds: 1_800)
+        #expect(ward.system.instances(of: "cart").count == 2)
+    }
+
+    @Test func `a paused instance is drained, then restarted`() {
+        var ward = Ward()
+        ward.system.faults = [.paused(cart1)]
+        ward.run(seconds: 30)
+        #expect(ward.steps.prefix(2) == [.route(cart1, isOn: false), .restart(instance: "cart-1", force: true)])
+        #expect(ward.system.faults.isEmpty && ward.story.contains(.ended))
+    }
+
+    @Test func `trouble that returns after a drain is met by a restart`() {
+        var ward = Ward()
+        ward.system.faults = [.wedged(cart1)]
+        ward.run(seconds: 340)
+        #expect(ward.steps == [.route(cart1, isOn: false), .route(cart1, isOn: true), .restart(instance: "cart-1", force: false)])
+    }
+
+    @Test func `a drained instance is put back when the other one fails`() {
+        var ward = Ward(playbooks: [Playbook("drain", .drain)])
+        ward.system.faults = [.slow(cart1)]
+        ward.run(seconds: 20)
+        ward.system.faults.insert(.paused(cart2))
+        ward.run(seconds: 20)
+        #expect(ward.steps == [.route(cart1, isOn: false), .route(cart1, isOn: true)])
+    }
+
+    @Test func `ejecting starts another instance, and failing over empties a zone`() {
+        var ward = Ward(playbooks: [Playbook("eject", .eject)])
+        ward.system.faults = [.slow(cart1)]
+        ward.run(seconds: 20)
+        #expect(ward.steps == [.route(cart1, isOn: false), .scale(service: "cart", from: 2, to: 3)] && ward.story.contains(.helped))
+
+        ward = Ward(playbooks: [Playbook("away", .failOver)])
+        ward.system.apply(.scale(service: "cart", from: 2, to: 4))
+        ward.run(seconds: 5)
+        ward.system.faults = [.slow(cart1), .slow(cart2)]
+        ward.run(seconds: 20) { view in
+            for index in view.instances.indices {
+                view.instances[index].zone = [cart1, cart2].contains(view.instances[index].place) ? "west" : "east"
+            }
+        }
+        #expect(ward.steps == [.route(cart1, isOn: false), .route(cart2, isOn: false)] && ward.said("from the zone west"))
+    }
+
+    @Test func `shedding sets the ill service's setting, and resets it if that does not help`() {
+        var ward = Ward(playbooks: [Playbook("shed", .shed(setting: "limits/${service}", value: "8"))])
+        ward.system.faults = [.saturated("cart")]
+        ward.run(seconds: 60)
+        #expect(ward.steps == [.set("limits/cart", to: "8"), .reset("limits/cart", from: "8")])
+    }
+
+    @Test func `telling and a dry run change nothing`() {
+        var dry = Playbook("dry", .rollBack)
+        dry.isDryRun = true
+        for var ward in [Ward(.tell), Ward(playbooks: [dry])] {
+            ward.breakSetting(of: "payment")
+            ward.run(seconds: 60)
+            #expect(ward.story == [.seen, .cause, .would] && ward.steps.isEmpty)
+        }
+    }
+
+    @Test(arguments: [true, false]) func `at the level ask it waits for an answer, which counts once`(approves: Bool) throws {
+        var ward = Ward(.ask)
+        ward.breakSetting(of: "payment")
+        ward.run(seconds: 60)
+        let id = try #require(ward.question?.id)
+        #expect(ward.steps.isEmpty)
+        let answers = [id + 1, id, id].map { ward.machine.ledger.answer($0, approves: approves, by: "ada", at: ward.system.time) }
+        #expect(answers == [false, true, false])
+        ward.run(seconds: 20)
+        #expect(ward.story.dropFirst(2) == (approves ? [.asked, .approved, .acted, .helped, .ended] : [.asked, .refused]))
+    }
+
+    @Test func `an approval is void when the trouble is over`() throws {
+        var ward = Ward(.ask)
+        ward.breakSetting(of: "payment")
+        ward.run(seconds: 10)
+        _ = ward.machine.ledger.answer(try #require(ward.question?.id), approves: true, by: "ada", at: ward.system.time)
+        ward.system.faults = []
+        ward.run(seconds: 20)
+        #expect(ward.steps.isEmpty && ward.story.last == .ended)
+    }
+
+    @Test func `it does nothing while it is blind, or everything is ill`() {
+        let blindfolds: [(inout SystemView) -> Void] = [
+            { $0.blindness = "no registry" }, { for index in $0.instances.indices { $0.instances[index].isSilent = true } },
+        ]
+        for blindfold in blindfolds {
+            var ward = Ward()
+            ward.breakSetting(of: "payment")
+            ward.run(seconds: 60, blindfold)
+            #expect(ward.steps.isEmpty && ward.said("it cannot see"))
+        }
+        var ward = Ward()
+        ward.system.faults = Set(ModelSystem.services.map { .saturated($0) })
+        ward.run(seconds: 60)
+        #expect(ward.steps.isEmpty && ward.said("everything looks ill"))
+    }
+
+    @Test func `a used up budget is told, and an undoing that keeps failing is left to people`() {
+        var ward = Ward()
+        for _ in 0..<4 {
+            ward.breakSetting(of: "payment")
+            ward.run(seconds: 20)
+        }
+        #expect(ward.steps.count == 3 && ward.said("its budget of 3 in 3600 s is used up"))
+
+        ward = Ward()
+        ward.breakSetting(of: "payment")
+        ward.run(seconds: 60, failure: "no store")
+        #expect(ward.steps.count == 1 + HealingMachine.maximumUndoings && ward.said("which is left to you: no store"))
+    }
+
+    @Test func `a service that has lost its calls has not been helped`() {
+        var ward = Ward()
+        ward.breakSetting(of: "payment")
+        while ward.steps.isEmpty { ward.run(seconds: 1) }
+        ward.run(seconds: 40) { $0.calls = [] }
+        #expect(ward.said("payment gets no more calls") && ward.steps.last == .reapply("payment"))
+    }
+
+    @Test func `a story is bounded, and keeps its beginning`() {
+        var ward = Ward()
+        ward.run(seconds: 2 * Incident.maximumEvents) { $0.blindness = "reason \($0.time)" }
+        #expect(ward.story.count == Incident.maximumEvents && ward.story.first == .seen)
+    }
+}

@@ -1,0 +1,13 @@
+import HealingModel
+
+/// Counts the false alarms of a simulated day for each seed among its arguments.
+@main
+struct QuietDay {
+    static func main() {
+        print("| seed | incidents | with a cause, told to people | actions |\n| --- | --- | --- | --- |")
+        for seed in CommandLine.arguments.dropFirst().compactMap({ UInt64($0) }) {
+            let run = QuietRun(seconds: 86_400, seed: seed)
+            print("| \(seed) | \(run.incidents) | \(run.told) | \(run.actions) |")
+        }
+    }
+}
