@@ -481,7 +481,8 @@ house.tests(
 house.tests(
     "Healer",
     on: [
-        "Primitives", "KV", "Healing", "Observability", "Coordination", "Hosting", "Config", "TelemetryStore", "Console",
+        "Primitives", "KV", "Healing", "Observability", "Coordination", "Hosting", "Config", "TelemetryStore",
+        "Console",
         "Healer",
     ], support: ["TestSupport"], using: [.logging])
 house.tests("ConsoleProgram", on: ["apus", "shop"], support: ["TestSupport"])

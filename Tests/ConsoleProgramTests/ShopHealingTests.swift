@@ -3,7 +3,8 @@ import TestSupport
 import Testing
 
 struct ShopHealingTests {
-    @Test func `a setting that breaks payments is rolled back, and the console tells the story in order`() async throws {
+    @Test func `a setting that breaks payments is rolled back, and the console tells the story in order`() async throws
+    {
         let folder = try TemporaryDirectory()
         let receivers = """
             route: {receiver: people, group_by: [incident, event], group_wait: 0s}
@@ -17,7 +18,9 @@ struct ShopHealingTests {
         try await shop.wait(for: "Ctrl-C")
         let console = try #require(shop.output.firstMatch(of: /The console is at (http:\S+):/)?.1)
         let dashboard = try #require(shop.output.firstMatch(of: /dashboard-1 +(http:\S+)/)?.1)
-        func curl(_ words: String...) async throws -> String { try await ForeignProgram(["curl", "-sS"] + words).run() }
+        func curl(_ words: String...) async throws -> String {
+            try await ForeignProgram(["curl", "-sS"] + words).run()
+        }
 
         // The opening message's lines: three to sign in, then a cart and an order.
         let lines = try #require(shop.output.firstMatch(of: /(?s)SHOP=.*\/orders\/\$ORDER/)?.0).split(separator: "\n")
@@ -28,7 +31,8 @@ struct ShopHealingTests {
         // The detectors learn from ten samples, one a second.
         try await eventually(within: .seconds(180)) { buyer.output.contains("order 60\n") }
         _ = try await curl(
-            "-fX", "PUT", "\(dashboard)/internal/settings/resilience/payment-host", "-H", "content-type: application/json",
+            "-fX", "PUT", "\(dashboard)/internal/settings/resilience/payment-host", "-H",
+            "content-type: application/json",
             "-d", #"{"value": {"deadlineMilliseconds": 1}}"#)
 
         var (changes, story) = ("", "")
@@ -55,8 +59,10 @@ struct ShopHealingTests {
     }
 
     @Test(arguments: [
-        ("shop", ["--heal", "act"], "needs --console"), ("shop", ["--console", "0", "--heal", "fix"], "not tell, ask or act"),
-        ("apus", ["console", "--playbooks", "a.yml"], "need --heal"), ("apus", ["console", "--heal", ""], "not tell, ask or act"),
+        ("shop", ["--heal", "act"], "needs --console"),
+        ("shop", ["--console", "0", "--heal", "fix"], "not tell, ask or act"),
+        ("apus", ["console", "--playbooks", "a.yml"], "need --heal"),
+        ("apus", ["console", "--heal", ""], "not tell, ask or act"),
     ])
     func `a wrong flag of the healer is named`(program: String, flags: [String], message: String) async throws {
         let outcome = try await ForeignProgram([try BuiltProgram.url(program).path] + flags).outcome()

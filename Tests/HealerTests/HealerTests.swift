@@ -17,7 +17,9 @@ import Testing
 struct HealerTests {
     private let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
 
-    @Test func `of two healers one asks, a button of the other approves, and the instance is drained once`() async throws {
+    @Test func `of two healers one asks, a button of the other approves, and the instance is drained once`()
+        async throws
+    {
         let (folder, store) = (try TemporaryDirectory(), EmbeddedStore(time: ManualTime().source, logger: logger))
         let config = ConfigManager(store: store, logger: logger)
         try await config.refresh()
@@ -39,7 +41,9 @@ struct HealerTests {
             }
             for console in consoles { await console.server.receive(TelemetryBatch(metrics: metrics)) }
         }
-        func log(_ name: String) -> String { (try? String(contentsOfFile: folder.file("\(name)-healer/audit.jsonl"), encoding: .utf8)) ?? "" }
+        func log(_ name: String) -> String {
+            (try? String(contentsOfFile: folder.file("\(name)-healer/audit.jsonl"), encoding: .utf8)) ?? ""
+        }
         try await withThrowingTaskGroup(of: Void.self) { group in
             defer { group.cancelAll() }
             for console in consoles {
@@ -48,7 +52,8 @@ struct HealerTests {
             }
             try await eventually {
                 await export()
-                return consoles.allSatisfy { $0.healer.incidents.first?.question != nil } && (log("a") + log("b")).contains("asked")
+                return consoles.allSatisfy { $0.healer.incidents.first?.question != nil }
+                    && (log("a") + log("b")).contains("asked")
             }
             let port = try await consoles[log("a").contains("asked") ? 1 : 0].server.boundAddress.port
             func send(_ method: String, _ body: String = "") async throws -> RawResponse {

@@ -33,7 +33,9 @@ struct PlaybookFileTests {
         ("do: drain, level: ", "no value"), ("level: act", "'do' is missing"),
     ])
     func `a mistake is named with its file and line`(fields: String, message: String) throws {
-        let error = try #require(throws: HealerError.self) { try read("playbooks:\n- {name: a, do: drain}\n- {name: b, \(fields)}") }
+        let error = try #require(throws: HealerError.self) {
+            try read("playbooks:\n- {name: a, do: drain}\n- {name: b, \(fields)}")
+        }
         #expect(error.description.contains("p.yml:3: ") && error.description.contains(message))
     }
 

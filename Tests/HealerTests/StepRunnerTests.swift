@@ -99,7 +99,9 @@ struct StepRunnerTests {
     }
 
     @Test(arguments: [false, true])
-    func `a drain keeps the lease, and its undoing leaves an instance that drains by itself`(isDraining: Bool) async throws {
+    func `a drain keeps the lease, and its undoing leaves an instance that drains by itself`(isDraining: Bool)
+        async throws
+    {
         var instance = ServiceInstance(service: "cart", id: "cart-1", host: "127.0.0.1", port: 1, zone: "west")
         instance.isDraining = isDraining
         try await ServiceRegistry(store: store, logger: logger).register(instance)

@@ -42,7 +42,9 @@ public struct ModelSystem {
 
     public init(seed: UInt64) {
         random = SeededRandom(seed: seed)
-        instances = Self.services.flatMap { service in (1...2).map { Instance(place: Place(service, "\(service)-\($0)")) } }
+        instances = Self.services.flatMap { service in
+            (1...2).map { Instance(place: Place(service, "\(service)-\($0)")) }
+        }
     }
 
     public func instances(of service: String) -> [Instance] { instances.filter { $0.place.service == service } }
@@ -81,7 +83,8 @@ public struct ModelSystem {
             let all = instances(of: service)
             let serving = all.filter { $0.isRouted && $0.readyAt <= time }
             let isSaturated = faults.contains(.saturated(service)) && serving.count < 4
-            let isBroken = faults.contains(.broken(service)) || faults.contains(.setting(service)) && settings[service] != nil
+            let isBroken =
+                faults.contains(.broken(service)) || faults.contains(.setting(service)) && settings[service] != nil
             var sum = (failing: 0.0, seconds: 0.0)
             view.sizes[service] = ServiceSize(replicas: all.count, maximum: 6)
             for instance in all {
@@ -107,7 +110,9 @@ public struct ModelSystem {
                     .init(.connections, at: place, isSaturated ? 1.4 : 0.001 * noise(1)),
                 ]
             }
-            if !serving.isEmpty { outside[service] = (sum.failing / Double(serving.count), sum.seconds / Double(serving.count)) }
+            if !serving.isEmpty {
+                outside[service] = (sum.failing / Double(serving.count), sum.seconds / Double(serving.count))
+            }
         }
         view.changes = settings.sorted { $0.key < $1.key }.map {
             Change(.setting, of: "\($0)/limit", by: "ada", at: $1, handle: $0)
@@ -132,7 +137,9 @@ public struct ModelSystem {
 
     /// A log-normal factor around 1.
     private mutating func noise(_ sigma: Double) -> Double {
-        let (radius, angle) = (Double.random(in: .ulpOfOne...1, using: &random), Double.random(in: 0..<1, using: &random))
+        let (radius, angle) = (
+            Double.random(in: .ulpOfOne...1, using: &random), Double.random(in: 0..<1, using: &random)
+        )
         return exp(sigma * (-2 * log(radius)).squareRoot() * cos(2 * .pi * angle))
     }
 }

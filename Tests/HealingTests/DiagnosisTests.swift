@@ -16,7 +16,9 @@ struct DiagnosisTests {
     }
 
     private var complaints: [Symptom] {
-        [order1, order2].flatMap { [Symptom(.errors, at: $0, peer: "payment", since: 0), Symptom(.errors, at: $0, since: 0)] }
+        [order1, order2].flatMap {
+            [Symptom(.errors, at: $0, peer: "payment", since: 0), Symptom(.errors, at: $0, since: 0)]
+        }
     }
 
     @Test func `the cause is the deepest ill service, not those that suffer with it`() {
@@ -25,7 +27,8 @@ struct DiagnosisTests {
 
     @Test func `spans single out an instance that has no symptom itself`() {
         let clue = SpanClue(at: payment1, text: "Payment.Charge failed", traceID: "ab")
-        #expect(causes(complaints) { $0.clues = [clue, clue, clue] } == ["the instance payment-1", "the service payment"])
+        #expect(
+            causes(complaints) { $0.clues = [clue, clue, clue] } == ["the instance payment-1", "the service payment"])
         #expect(causes(complaints) { $0.clues = [clue] }.first == "the service payment")
     }
 
@@ -40,8 +43,12 @@ struct DiagnosisTests {
         #expect(ranked(.setting, "resilience/payment-host", at: -3_000).first == "the setting resilience/payment-host")
         #expect(ranked(.deploy, "payment", at: -3_000).first == "the deploy payment")
         #expect(ranked(.route, "gateway/routes.yaml", at: -3_000).first == "the route gateway/routes.yaml")
-        #expect(ranked(.setting, "prepayments/limit", at: -3_000) == ["the service payment", "the setting prepayments/limit"])
-        #expect(ranked(.setting, "payment/limit", at: -300_000) == ["the service payment", "the setting payment/limit"])
+        #expect(
+            ranked(.setting, "prepayments/limit", at: -3_000) == [
+                "the service payment", "the setting prepayments/limit",
+            ])
+        #expect(
+            ranked(.setting, "payment/limit", at: -300_000) == ["the service payment", "the setting payment/limit"])
         #expect(ranked(.setting, "payment/limit", at: 5_000) == ["the service payment"])
     }
 
@@ -53,7 +60,9 @@ struct DiagnosisTests {
     }
 
     @Test func `services that call each other in a ring still get a cause`() {
-        let ring = complaints + [payment1, Place("payment", "payment-2")].map { Symptom(.errors, at: $0, peer: "order", since: 0) }
+        let ring =
+            complaints
+            + [payment1, Place("payment", "payment-2")].map { Symptom(.errors, at: $0, peer: "order", since: 0) }
         #expect(causes(ring).count >= 2)
     }
 

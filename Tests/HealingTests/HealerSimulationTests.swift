@@ -19,7 +19,9 @@ struct HealerSimulationTests {
         var deeds: [(time: Int64, step: HealingStep)] = []
         let playbooks = Playbook.standard.map { playbook in
             var playbook = playbook
-            (playbook.times, playbook.period, playbook.keep) = (2, .seconds(150), playbook.keep.map { _ in .seconds(40) })
+            (playbook.times, playbook.period, playbook.keep) = (
+                2, .seconds(150), playbook.keep.map { _ in .seconds(40) }
+            )
             return playbook
         }
 
@@ -40,10 +42,13 @@ struct HealerSimulationTests {
             if chance(0.02) { system.faults = [] }
             guard chance(0.04), let place = system.instances.randomElement(using: &random)?.place else { return }
             let faults: [ModelSystem.Fault] = [
-                .wedged(place), .slow(place), .paused(place), .setting(place.service), .saturated(place.service), .broken(place.service),
+                .wedged(place), .slow(place), .paused(place), .setting(place.service), .saturated(place.service),
+                .broken(place.service),
             ]
             system.faults.insert(faults[Int.random(in: faults.indices, using: &random)])
-            if system.faults.contains(.setting(place.service)) || chance(0.3) { system.settings[place.service] = system.time }
+            if system.faults.contains(.setting(place.service)) || chance(0.3) {
+                system.settings[place.service] = system.time
+            }
         }
 
         mutating func tick() throws {
@@ -79,7 +84,8 @@ struct HealerSimulationTests {
         mutating func perform(_ step: HealingStep, _ symptoms: [Symptom]) {
             func good() -> Set<String> {
                 let good = system.instances.filter { instance in
-                    instance.isRouted && instance.readyAt <= system.time && !symptoms.contains { $0.place == instance.place }
+                    instance.isRouted && instance.readyAt <= system.time
+                        && !symptoms.contains { $0.place == instance.place }
                 }
                 return Set(good.map(\.place.service))
             }
@@ -111,7 +117,8 @@ struct HealerSimulationTests {
         let incidents = simulation.finished + simulation.stored.incidents
         #expect(incidents.map(\.number).sorted() == Array(1..<incidents.count + 1))
         for incident in incidents {
-            for (index, deed) in incident.events.enumerated() where deed.kind == .acted && !deed.text.hasPrefix("restart") {
+            for (index, deed) in incident.events.enumerated()
+            where deed.kind == .acted && !deed.text.hasPrefix("restart") {
                 let sequel = incident.events[index...].filter { $0.subject == deed.subject }.map(\.kind)
                 #expect(sequel.contains(.helped) || sequel.contains(.undone), "\(incident.events)")
             }

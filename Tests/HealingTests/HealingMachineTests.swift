@@ -54,7 +54,10 @@ struct HealingMachineTests {
         var ward = Ward()
         ward.system.faults = [.wedged(cart1)]
         ward.run(seconds: 340)
-        #expect(ward.steps == [.route(cart1, isOn: false), .route(cart1, isOn: true), .restart(instance: "cart-1", force: false)])
+        #expect(
+            ward.steps == [
+                .route(cart1, isOn: false), .route(cart1, isOn: true), .restart(instance: "cart-1", force: false),
+            ])
     }
 
     @Test func `a drained instance is put back when the other one fails`() {
@@ -70,7 +73,9 @@ struct HealingMachineTests {
         var ward = Ward(playbooks: [Playbook("eject", .eject)])
         ward.system.faults = [.slow(cart1)]
         ward.run(seconds: 20)
-        #expect(ward.steps == [.route(cart1, isOn: false), .scale(service: "cart", from: 2, to: 3)] && ward.story.contains(.helped))
+        #expect(
+            ward.steps == [.route(cart1, isOn: false), .scale(service: "cart", from: 2, to: 3)]
+                && ward.story.contains(.helped))
 
         ward = Ward(playbooks: [Playbook("away", .failOver)])
         ward.system.apply(.scale(service: "cart", from: 2, to: 4))
@@ -81,7 +86,8 @@ struct HealingMachineTests {
                 view.instances[index].zone = [cart1, cart2].contains(view.instances[index].place) ? "west" : "east"
             }
         }
-        #expect(ward.steps == [.route(cart1, isOn: false), .route(cart2, isOn: false)] && ward.said("from the zone west"))
+        #expect(
+            ward.steps == [.route(cart1, isOn: false), .route(cart2, isOn: false)] && ward.said("from the zone west"))
     }
 
     @Test func `shedding sets the ill service's setting, and resets it if that does not help`() {
@@ -101,16 +107,21 @@ struct HealingMachineTests {
         }
     }
 
-    @Test(arguments: [true, false]) func `at the level ask it waits for an answer, which counts once`(approves: Bool) throws {
+    @Test(arguments: [true, false]) func `at the level ask it waits for an answer, which counts once`(approves: Bool)
+        throws
+    {
         var ward = Ward(.ask)
         ward.breakSetting(of: "payment")
         ward.run(seconds: 60)
         let id = try #require(ward.question?.id)
         #expect(ward.steps.isEmpty)
-        let answers = [id + 1, id, id].map { ward.machine.ledger.answer($0, approves: approves, by: "ada", at: ward.system.time) }
+        let answers = [id + 1, id, id].map {
+            ward.machine.ledger.answer($0, approves: approves, by: "ada", at: ward.system.time)
+        }
         #expect(answers == [false, true, false])
         ward.run(seconds: 20)
-        #expect(ward.story.dropFirst(2) == (approves ? [.asked, .approved, .acted, .helped, .ended] : [.asked, .refused]))
+        #expect(
+            ward.story.dropFirst(2) == (approves ? [.asked, .approved, .acted, .helped, .ended] : [.asked, .refused]))
     }
 
     @Test func `an approval is void when the trouble is over`() throws {
@@ -125,7 +136,8 @@ struct HealingMachineTests {
 
     @Test func `it does nothing while it is blind, or everything is ill`() {
         let blindfolds: [(inout SystemView) -> Void] = [
-            { $0.blindness = "no registry" }, { for index in $0.instances.indices { $0.instances[index].isSilent = true } },
+            { $0.blindness = "no registry" },
+            { for index in $0.instances.indices { $0.instances[index].isSilent = true } },
         ]
         for blindfold in blindfolds {
             var ward = Ward()

@@ -43,14 +43,22 @@ struct Thresholds {
     mutating func judge(_ view: SystemView) -> [Symptom] {
         var found: [Symptom] = []
         for calls in view.calls where calls.count > 0 {
-            if calls.errors > max(1, calls.count / 20) { found.append(Symptom(.errors, at: calls.place, peer: calls.peer, since: 0)) }
-            if calls.seconds > calls.count * 0.4 { found.append(Symptom(.latency, at: calls.place, peer: calls.peer, since: 0)) }
+            if calls.errors > max(1, calls.count / 20) {
+                found.append(Symptom(.errors, at: calls.place, peer: calls.peer, since: 0))
+            }
+            if calls.seconds > calls.count * 0.4 {
+                found.append(Symptom(.latency, at: calls.place, peer: calls.peer, since: 0))
+            }
         }
-        found += view.gauges.filter { $0.signal == .connections && $0.value > 1 }.map { Symptom(.connections, at: $0.place, since: 0) }
+        found += view.gauges.filter { $0.signal == .connections && $0.value > 1 }.map {
+            Symptom(.connections, at: $0.place, since: 0)
+        }
         found += view.instances.filter { $0.state == .unready }.map { Symptom(.down, at: $0.place, since: 0) }
         since = Dictionary(uniqueKeysWithValues: found.map { ($0, since[$0] ?? view.time) })
         return found.compactMap { symptom in
-            since[symptom].flatMap { $0 < view.time ? Symptom(symptom.signal, at: symptom.place, peer: symptom.peer, since: $0) : nil }
+            since[symptom].flatMap {
+                $0 < view.time ? Symptom(symptom.signal, at: symptom.place, peer: symptom.peer, since: $0) : nil
+            }
         }
     }
 }

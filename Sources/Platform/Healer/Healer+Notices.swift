@@ -16,7 +16,8 @@ extension Healer {
     func publishNotices() {
         let now = now
         let series = incidents.flatMap { incident in
-            incident.events.filter { Self.isNews($0, of: incident, at: now) }.suffix(Self.noticesOfAnIncident).map { event in
+            incident.events.filter { Self.isNews($0, of: incident, at: now) }.suffix(Self.noticesOfAnIncident).map {
+                event in
                 let labels = [
                     "incident": String(incident.number), "event": event.kind.rawValue,
                     "text": String(event.text.unicodeScalars.prefix(400)),

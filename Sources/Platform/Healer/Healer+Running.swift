@@ -119,13 +119,18 @@ private struct HealerShift {
             guard let revision else { throw HealerError("it has not been read yet") }
             if let written = try await healer.ledgers.write(ledger, finished: finished, over: revision) {
                 (machine.ledger, stored, self.revision) = (ledger, ledger, written)
-                healer.stories.withLock { $0.finished = ($0.finished + finished).sorted { $0.number < $1.number }.suffix(LedgerStore.keptIncidents) }
+                healer.stories.withLock {
+                    $0.finished = ($0.finished + finished).sorted { $0.number < $1.number }.suffix(
+                        LedgerStore.keptIncidents)
+                }
             } else {
                 isOvertaken = true
             }
             hasWriteFailed = false
         } catch {
-            if !hasWriteFailed { healer.logger.error("the healer's state was not stored", metadata: ["error": "\(error)"]) }
+            if !hasWriteFailed {
+                healer.logger.error("the healer's state was not stored", metadata: ["error": "\(error)"])
+            }
             hasWriteFailed = true
         }
         guard !isOvertaken, !(hasWriteFailed && isNeeded) else {

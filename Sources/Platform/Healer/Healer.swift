@@ -51,7 +51,9 @@ public final class Healer: Sendable {
         (self.level, self.playbooks, self.telemetry, self.logger) = (level, playbooks, telemetry, logger)
         log = try HealerLog(folder: folder, logger: logger)
         if let store = sources.store {
-            (ledgers, ownStore, directory) = (LedgerStore(store: store), nil, ServiceDirectory(store: store, logger: logger))
+            (ledgers, ownStore, directory) = (
+                LedgerStore(store: store), nil, ServiceDirectory(store: store, logger: logger)
+            )
         } else {
             let store: EmbeddedStore
             do { store = try EmbeddedStore(directory: "\(folder)/state") } catch {

@@ -26,7 +26,9 @@ struct IncidentsSection: ConsoleSection, AuditSource {
     }
 
     func entries() -> [AuditEntry] {
-        let actions: [Incident.Event.Kind: String] = [.acted: "heal", .undone: "undo", .approved: "approve", .refused: "refuse"]
+        let actions: [Incident.Event.Kind: String] = [
+            .acted: "heal", .undone: "undo", .approved: "approve", .refused: "refuse",
+        ]
         return healer.incidents.flatMap { incident in
             incident.events.compactMap { event in
                 actions[event.kind].map {
@@ -48,7 +50,9 @@ struct IncidentsSection: ConsoleSection, AuditSource {
                 "\($0.causes.first?.description ?? "not known")",
             ]
         }
-        let playbooks = HTML.table(["Playbook", "Level", "Cause", "Signals", "Budget"], healer.playbooks, whenEmpty: "None.") {
+        let playbooks = HTML.table(
+            ["Playbook", "Level", "Cause", "Signals", "Budget"], healer.playbooks, whenEmpty: "None."
+        ) {
             [
                 "\($0.name)", .badge($0.isDryRun ? "dry run" : min($0.level, healer.level).rawValue),
                 "\($0.causes.map(\.rawValue).joined(separator: ", "))",
@@ -57,7 +61,8 @@ struct IncidentsSection: ConsoleSection, AuditSource {
             ]
         }
         return ConsolePage(
-            title: tab.title, subtitle: "The healer runs at the level “\(healer.level.rawValue)”.", refresh: .seconds(2),
+            title: tab.title, subtitle: "The healer runs at the level “\(healer.level.rawValue)”.",
+            refresh: .seconds(2),
             content: "<section class='card'>\(incidents)</section>\(HTML.card("Playbooks", playbooks))")
     }
 
@@ -68,7 +73,8 @@ struct IncidentsSection: ConsoleSection, AuditSource {
                 "\(event.text)\(event.person.map { " (by \($0))" } ?? "")",
             ]
         }
-        let causes = HTML.table(["Cause", "Score", "Reasons"], incident.causes, whenEmpty: "None has been named.") { cause in
+        let causes = HTML.table(["Cause", "Score", "Reasons"], incident.causes, whenEmpty: "None has been named.") {
+            cause in
             let reasons: [HTML] = cause.reasons.map { "<li>\($0)</li>" }
             let trace = cause.traceID.map { HTML.link("A trace that shows it", to: "/traces/\($0)") }
             return ["\(cause.description)", "\(Int((cause.score * 100).rounded()))", "<ul>\(reasons)</ul>\(trace)"]
@@ -108,7 +114,9 @@ struct IncidentsSection: ConsoleSection, AuditSource {
         return incident.question?.isApproved == false ? .badge("waits for you", .warning) : .badge("open", .bad)
     }
 
-    private static func date(_ milliseconds: Int64) -> Date { Date(timeIntervalSince1970: Double(milliseconds) / 1_000) }
+    private static func date(_ milliseconds: Int64) -> Date {
+        Date(timeIntervalSince1970: Double(milliseconds) / 1_000)
+    }
 }
 
 extension Incident.Event.Kind {

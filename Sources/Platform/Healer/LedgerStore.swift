@@ -31,7 +31,9 @@ struct LedgerStore: Sendable {
     }
 
     func finishedIncidents() async throws -> [Incident] {
-        let all = try await withTimeLimit(SystemObserver.patience) { try await store.list(prefix: Self.incidentsPrefix) }
+        let all = try await withTimeLimit(SystemObserver.patience) {
+            try await store.list(prefix: Self.incidentsPrefix)
+        }
         return all.kvs.compactMap { try? Self.decode($0) }
     }
 

@@ -59,7 +59,10 @@ struct MetricReader {
             switch total.labels.name {
             case Self.cpu: if let seconds { view.gauges.append(.init(.cpu, at: total.process, count / seconds)) }
             case Self.memory: view.gauges.append(.init(.memory, at: total.process, total.count))
-            default: waits[total.process] = ((waits[total.process]?.count ?? 0) + count, (waits[total.process]?.sum ?? 0) + sum)
+            default:
+                waits[total.process] = (
+                    (waits[total.process]?.count ?? 0) + count, (waits[total.process]?.sum ?? 0) + sum
+                )
             }
         }
         view.gauges += waits.filter { $1.count > 0 }.map { .init(.connections, at: $0, $1.sum / $1.count) }

@@ -43,7 +43,8 @@ struct StepRunner: Sendable {
     private func replace(_ old: String?, by new: String?, of setting: String, reason: String) async throws -> Bool {
         let parts = setting.split(separator: "/", maxSplits: 1).map(String.init)
         guard parts.count == 2 else { throw HealerError("\(setting) is not application/key") }
-        return try await desk.replace(old, by: new, of: parts[1], in: ConfigScope(application: parts[0]), reason: reason)
+        return try await desk.replace(
+            old, by: new, of: parts[1], in: ConfigScope(application: parts[0]), reason: reason)
     }
 
     /// Marks the registration under its own lease, so the mark ends with it. Fields that others wrote stay, and the second

@@ -45,7 +45,8 @@ struct SystemObserver {
         guard !symptoms.isEmpty, blindness == nil else { return (view, symptoms) }
         view.clues = await clues()
         if let entries = await desk.entries(within: Self.patience) {
-            view.changes = entries.compactMap(Change.init) + revisions.sorted { $0.key < $1.key }.compactMap(\.value.change)
+            view.changes =
+                entries.compactMap(Change.init) + revisions.sorted { $0.key < $1.key }.compactMap(\.value.change)
         } else {
             view.blindness = "the timeline of changes cannot be read"
         }
@@ -79,7 +80,8 @@ struct SystemObserver {
     private func clues() async -> [SpanClue] {
         let time = telemetry.nowUnixNanoseconds - Self.clueWindowNanoseconds ... .max
         let failed = try? await telemetry.spans(SpanQuery(onlyFailed: true, time: time, limit: Self.cluesOfAKind))
-        let slow = try? await telemetry.spans(SpanQuery(slowerThan: Self.slowSpan, time: time, limit: Self.cluesOfAKind))
+        let slow = try? await telemetry.spans(
+            SpanQuery(slowerThan: Self.slowSpan, time: time, limit: Self.cluesOfAKind))
         return ((failed ?? []) + (slow ?? []).filter { $0.error == nil }).compactMap { span in
             var place = Place(span.origin.service, span.origin.instance)
             if let peer = span.attributes[key: "peer.service"] {
@@ -87,7 +89,8 @@ struct SystemObserver {
             } else if span.attributes[key: "db.system.name"] == nil {
                 return nil
             }
-            let outcome = span.error.map { "failed: \($0.prefix(200))" } ?? "took \(span.durationNanoseconds / 1_000_000) ms"
+            let outcome =
+                span.error.map { "failed: \($0.prefix(200))" } ?? "took \(span.durationNanoseconds / 1_000_000) ms"
             return SpanClue(at: place, text: "\(span.name.prefix(100)) \(outcome)", traceID: "\(span.traceID)")
         }
     }

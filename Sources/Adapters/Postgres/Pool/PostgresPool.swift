@@ -35,7 +35,8 @@ final class PostgresPool: Sendable {
     init(_ target: PostgresTarget) {
         self.target = target
         waits = CoreMetrics.Timer(
-            label: "db_client_connection_wait_time_seconds", dimensions: [("pool", target.settings.schema ?? "default")])
+            label: "db_client_connection_wait_time_seconds", dimensions: [("pool", target.settings.schema ?? "default")]
+        )
     }
 
     var isClosed: Bool { state.withLock { $0.isClosed } }

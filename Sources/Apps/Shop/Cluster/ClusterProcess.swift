@@ -37,7 +37,9 @@ enum ClusterProcess {
             plan.servicePlans(directory: directory, hasEventLog: common.hasEventLog), folder: common.data.path,
             allowsChaos: settings.allowsChaos, onEvent: { write("\($0)") })
         let console = try consolePort.map {
-            try ShopConsole(port: $0, settings: common, store: store, additions: ConsoleAdditions(), deployment: supervisor, logger: logger)
+            try ShopConsole(
+                port: $0, settings: common, store: store, additions: ConsoleAdditions(), deployment: supervisor,
+                logger: logger)
         }
         let opening = ClusterOpening(
             plan: plan, settings: common, directory: directory, supervisor: supervisor, console: console)
@@ -79,7 +81,9 @@ enum ClusterProcess {
         let environment = ProcessInfo.processInfo.environment
         return ShopCluster(
             common, programs: .init(shop: shop, apus: apus), nodePorts: nodePorts, gatewayPorts: ports,
-            environment: consolePort.map { ShopConsole.environment(environment, port: $0, isHealed: common.healing != nil) } ?? environment)
+            environment: consolePort.map {
+                ShopConsole.environment(environment, port: $0, isHealed: common.healing != nil)
+            } ?? environment)
     }
 
     private static func lock(_ data: URL) async throws -> FileLock {

@@ -1,8 +1,8 @@
 import ApusCoordination
 import ApusGateway
+import ApusHealing
 import ApusPostgres
 import ApusPrimitives
-import ApusHealing
 import ArgumentParser
 import Foundation
 import Logging

@@ -2,10 +2,10 @@ import ApusAlerting
 import ApusConfig
 import ApusConsole
 import ApusCoordination
-import ApusHosting
 import ApusDeployment
 import ApusHealer
 import ApusHealing
+import ApusHosting
 import ApusOTLP
 import ApusObservability
 import ApusTelemetryStore
@@ -70,7 +70,8 @@ struct ShopConsole: Sendable {
                     joining: &sources, deployment: deployment, folder: "\(folder)/healer", logger: logger)
             }
             let environment = ProcessInfo.processInfo.environment.filter { !$0.value.isEmpty }
-            let rules = try RuleSet(files: environment[Self.rulesVariable]?.split(separator: ",").map(String.init) ?? [])
+            let rules = try RuleSet(
+                files: environment[Self.rulesVariable]?.split(separator: ",").map(String.init) ?? [])
             var alerting = AlertSettings()
             alerting.externalURL = url
             try sources.addAlerts(
@@ -115,7 +116,9 @@ struct ShopConsole: Sendable {
         let environment = ProcessInfo.processInfo.environment
         var settings = TelemetrySettings(environment: environment)
         // A process has one share of traces, and another collector is not to be flooded.
-        if settings.destinations.isEmpty { settings = TelemetrySettings(environment: Self.watched(environment, isHealed: healer != nil)) }
+        if settings.destinations.isEmpty {
+            settings = TelemetrySettings(environment: Self.watched(environment, isHealed: healer != nil))
+        }
         return TelemetryExporter(settings: settings) { [server] in await server.receive($0) }
     }
 

@@ -117,7 +117,8 @@ struct ConsoleCommand: AsyncParsableCommand {
         }
         let healer = try healing.healer(joining: &sources, folder: "\(dataDir)/healer", logger: logger)
         try sources.addAlerts(
-            rules: healer == nil ? ruleSet : ruleSet.withHealer(), routing: routing, folder: "\(dataDir)/alerts", settings: alertSettings(settings),
+            rules: healer == nil ? ruleSet : ruleSet.withHealer(), routing: routing, folder: "\(dataDir)/alerts",
+            settings: alertSettings(settings),
             logger: logger)
         let console = ConsoleServer(sources, settings: settings, logger: logger)
         services.append(console)

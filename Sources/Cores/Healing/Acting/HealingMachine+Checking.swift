@@ -52,7 +52,8 @@ extension HealingMachine {
         let (now, remedy) = (view.time, attempt.remedy)
         let instances = view.instances(of: remedy.service)
         let left = symptoms(after: remedy, diagnosis, instances)
-        let flaw = left.first?.description ?? instances.first { $0.state == .starting }.map { "\($0.place) is not ready" }
+        let flaw =
+            left.first?.description ?? instances.first { $0.state == .starting }.map { "\($0.place) is not ready" }
         let hasCalls = recovery?.hasCalls == true || view.hasCalls(of: remedy.service)
         recovery = flaw == nil ? (recovery?.since ?? now, hasCalls) : nil
         let isWell = recovery.map { now - $0.since >= attempt.wellFor && (hasCalls || !attempt.needsCalls) } ?? false
@@ -67,7 +68,8 @@ extension HealingMachine {
             ledger.note(.failed, "“\(remedy.words)” did not help: \(reason)", of: attempt, at: now)
             return takeBack(attempt, at: now)
         }
-        let outcome = isWell ? "is well after “\(remedy.words)”" : "no longer fails after “\(remedy.words)”, but \(left[0])"
+        let outcome =
+            isWell ? "is well after “\(remedy.words)”" : "no longer fails after “\(remedy.words)”, but \(left[0])"
         ledger.note(.helped, "\(remedy.service) \(outcome)", of: attempt, at: now)
         ledger.move(attempt, to: attempt.keep.map { .kept(until: now + $0) })
     }

@@ -68,8 +68,11 @@ extension HealingMachine {
                 throw .init(reason: "as many of its remedies are in force as it allows at once (\(playbook.atOnce))")
             }
             // Each undoing expects the number that its own remedy left.
-            guard remedy.addedInstances == 0
-                || !ledger.attempts.contains(where: { $0.remedy.service == remedy.service && $0.remedy.addedInstances > 0 })
+            guard
+                remedy.addedInstances == 0
+                    || !ledger.attempts.contains(where: {
+                        $0.remedy.service == remedy.service && $0.remedy.addedInstances > 0
+                    })
             else { throw .init(reason: "\(remedy.service) is scaled up already") }
             return remedy
         } catch {
@@ -80,7 +83,8 @@ extension HealingMachine {
         }
     }
 
-    private mutating func pursue(_ remedy: Remedy, of playbook: Playbook, hadErrors: Bool, _ view: SystemView) -> Order? {
+    private mutating func pursue(_ remedy: Remedy, of playbook: Playbook, hadErrors: Bool, _ view: SystemView) -> Order?
+    {
         guard let incident = ledger.open else { return nil }
         let (now, words) = (view.time, "\(remedy.words) (playbook \(playbook.name))")
         switch min(level, playbook.level) {
@@ -100,7 +104,8 @@ extension HealingMachine {
             let attempt = HealingLedger.Attempt(
                 id: ledger.nextID(), incident: incident.number, playbook: playbook.name, remedy: remedy, within: within,
                 wellFor: playbook.wellFor.wholeMilliseconds, keep: playbook.keep?.wholeMilliseconds,
-                needsCalls: view.hasCalls(of: remedy.service), hadErrors: hadErrors, phase: .checking(until: now + within))
+                needsCalls: view.hasCalls(of: remedy.service), hadErrors: hadErrors,
+                phase: .checking(until: now + within))
             ledger.attempts.append(attempt)
             ledger.uses.append(
                 .init(playbook: playbook.name, target: remedy.target, until: now + playbook.period.wholeMilliseconds))

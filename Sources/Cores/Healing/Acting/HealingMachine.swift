@@ -45,7 +45,8 @@ public struct HealingMachine: Sendable {
         let now = view.time
         firstLook = firstLook ?? now
         let blindness = view.blindness ?? Self.silence(in: view)
-        guard !symptoms.isEmpty || blindness != nil || ledger.open != nil || !ledger.attempts.isEmpty, takeCharge(at: now)
+        guard !symptoms.isEmpty || blindness != nil || ledger.open != nil || !ledger.attempts.isEmpty,
+            takeCharge(at: now)
         else {
             (suspected, recovery, calmSince) = ([:], nil, nil)
             return nil

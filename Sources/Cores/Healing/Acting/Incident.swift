@@ -51,7 +51,9 @@ public struct Incident: Hashable, Codable, Sendable {
 
     init(number: Int, began: Int64) { (self.number, self.began) = (number, began) }
 
-    mutating func note(_ kind: Event.Kind, _ text: String, on subject: String? = nil, by person: String? = nil, at time: Int64) {
+    mutating func note(
+        _ kind: Event.Kind, _ text: String, on subject: String? = nil, by person: String? = nil, at time: Int64
+    ) {
         if events.count >= Self.maximumEvents { events.remove(at: 10) }
         // After a change of the healer, the clock may be another.
         let time = max(time, events.last?.time ?? time)

@@ -72,7 +72,9 @@ public struct Playbook: Hashable, Sendable {
     /// What a healer has unless it is given others, in the order in which they are tried.
     public static let standard: [Playbook] = {
         var connections = Playbook("more-connections", .scale(by: 2))
-        (connections.causes, connections.signals, connections.after) = ([.service, .instance], [.connections], .seconds(1))
+        (connections.causes, connections.signals, connections.after) = (
+            [.service, .instance], [.connections], .seconds(1)
+        )
         var busy = Playbook("scale", .scale(by: 1))
         (busy.signals, busy.after) = ([.cpu], .seconds(10))
         var (drain, restart) = (Playbook("drain", .drain), Playbook("restart", .restart))

@@ -109,7 +109,8 @@ public struct Diagnosis: Sendable {
         cause.reasons = Self.words(its + complaints)
         if let span = spans.first {
             cause.reasons.append(
-                "\(spans.count) of the \(clues.count) failed or slow spans of \(whole.service) are its, such as \(span.text)")
+                "\(spans.count) of the \(clues.count) failed or slow spans of \(whole.service) are its, such as \(span.text)"
+            )
         }
         if isSingledOut, hasSiblings { cause.reasons.append("the other instances of \(whole.service) look better") }
         return cause

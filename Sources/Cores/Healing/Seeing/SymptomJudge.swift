@@ -141,7 +141,10 @@ public struct SymptomJudge: Sendable {
             let offset = clocks[instance.place] ?? 0
             let signs: [(Signal, Bool, String)] = [
                 (.crashed, life.crashedAt.map { view.time - $0 < Self.crashLasts } ?? false, ""),
-                (.down, instance.state == .unready || view.time - (life.startingSince ?? view.time) > Self.startTakes, ""),
+                (
+                    .down,
+                    instance.state == .unready || view.time - (life.startingSince ?? view.time) > Self.startTakes, ""
+                ),
                 (.silent, instance.isSilent == true && instance.state != .starting, ""),
                 (.clock, abs(offset) > Self.clockSlackSeconds, "by \(Int64(min(max(offset, -1e15), 1e15))) s"),
             ]

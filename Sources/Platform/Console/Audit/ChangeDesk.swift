@@ -41,7 +41,9 @@ package final class ChangeDesk: Sendable {
         case .file(let path, let version):
             try await access.rollback(path, to: version - 1, ConfigWrite(note: reason, expecting: version))
         case .gray(let path, let version):
-            if let file = try access.grayFile(path), let rule = try access.list().first(where: { $0.path == path })?.gray {
+            if let file = try access.grayFile(path),
+                let rule = try access.list().first(where: { $0.path == path })?.gray
+            {
                 aborted.withLock { $0 = (path, file.text, rule) }
             }
             try await access.abortGray(path, ConfigWrite(note: reason, expecting: version))
@@ -60,7 +62,8 @@ package final class ChangeDesk: Sendable {
             else { return }
             try await history.takeBack(versions[0].version, of: key, in: scope, by: author, reason: reason)
         case .file(let path, let version), .gray(let path, let version):
-            guard let last = try await access.history(of: path).first, last.version == version + 1, last.author == author
+            guard let last = try await access.history(of: path).first, last.version == version + 1,
+                last.author == author
             else { return }
             guard case .gray = origin else {
                 try await access.rollback(path, to: version, ConfigWrite(note: reason))
@@ -69,7 +72,8 @@ package final class ChangeDesk: Sendable {
             guard let gray = aborted.withLock({ $0 }), gray.path == path else {
                 throw Problem.notFound("The gray release of \(path) is no longer known.")
             }
-            try await access.publish(gray.text, to: path, gray: gray.rule, ConfigWrite(note: reason, expecting: version + 1))
+            try await access.publish(
+                gray.text, to: path, gray: gray.rule, ConfigWrite(note: reason, expecting: version + 1))
         }
     }
 

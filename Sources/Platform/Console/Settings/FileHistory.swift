@@ -26,7 +26,8 @@ struct FileHistory: AuditSource {
                     namespace: namespace)
                 if let file, record.version == file.version, ![.draft, .discard, .abort].contains(record.action) {
                     entry.origin =
-                        file.gray == nil ? .file(file.path, version: file.version) : .gray(file.path, version: file.version)
+                        file.gray == nil
+                        ? .file(file.path, version: file.version) : .gray(file.path, version: file.version)
                 }
                 return entry
             }

@@ -56,7 +56,9 @@ struct LiveSettingsHistory: AuditSource {
         return center
     }
 
-    func takeBack(_ number: Int, of key: String, in scope: ConfigScope, by author: String, reason: String? = nil) async throws {
+    func takeBack(_ number: Int, of key: String, in scope: ConfigScope, by author: String, reason: String? = nil)
+        async throws
+    {
         let center = try await center(for: key, in: scope)
         let versions = try await center.history().filter { $0.changes.contains { $0.key == key } }
         guard let change = versions.first(where: { $0.version == number })?.changes.first(where: { $0.key == key }),
