@@ -32,7 +32,7 @@ FAULTS = {
     "loss 40 %": "{loss: 40%}", "full disk": "disk-full", "disk 700 ms slower": "{disk-slow: 700ms}",
     "clock +2 h": "{clock: +2h}", "memory +512 MiB": "{memory: 512MiB}", "CPU, 1 thread": "{cpu: 1}", SETTING: None,
 }
-FAULT_SECONDS, LAST_SECONDS, WARM_SECONDS, PATIENCE = 18, 5, 18, 2
+FAULT_SECONDS, LAST_SECONDS, WARM_SECONDS, PATIENCE = 18, 5, 16, 2
 # The standard drain, but for a budget and a time to keep that allow for a fault every half minute.
 PLAYBOOKS = """playbooks:
 - {name: drain, do: drain, budget: {times: 3, per: 1m, at_once: 2}, undo_after: 8s}
@@ -61,7 +61,7 @@ class Cluster:
     def __init__(self, programs, folder, flags):
         self.apus, self.folder, self.data = os.path.join(programs, "apus"), folder, os.path.join(folder, "data")
         # The receiver writes down when it was told what.
-        told = ["sh", "-c", f'echo "$(date +%s.%N) $(tr -d "\\n")" >> {folder}/told']
+        told = ["sh", "-c", f'printf "%s %s\\n" $(date +%s.%N) "$(tr -d "\\n")" >> {folder}/told']
         receivers = {"route": {"receiver": "people", "group_by": ["alertname", "incident", "event"], "group_wait": "0s"},
                      "receivers": [{"name": "people", "command_configs": [{"command": told, "send_resolved": False}]}]}
         environment = dict(os.environ, OTEL_TRACES_SAMPLER_ARG="0.05", OTEL_METRIC_EXPORT_INTERVAL="1000",
@@ -210,7 +210,7 @@ def series(arguments, level, plan):
         for fault, target in plan:
             start = inject(shop, fault, target)
             time.sleep(3)
-            until(lambda: shop.is_calm() and load.bad(time.time() - 3, time.time() - 1) == 0, 7)
+            until(lambda: shop.is_calm() and load.bad(time.time() - 3, time.time() - 1) == 0, 14)
             end = start + FAULT_SECONDS
             rows.append((load.bad(start, end), load.bad(end - LAST_SECONDS, end), shop.story(start), shop.told(start)))
             print(f"healer {level or 'off'}: {fault} on {target}: {rows[-1][0]} % bad, at the end {rows[-1][1]} %", file=sys.stderr)

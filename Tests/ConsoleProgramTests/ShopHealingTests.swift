@@ -24,9 +24,10 @@ struct ShopHealingTests {
 
         // The opening message's lines: three to sign in, then a cart and an order.
         let lines = try #require(shop.output.firstMatch(of: /(?s)SHOP=.*\/orders\/\$ORDER/)?.0).split(separator: "\n")
-        let order = lines[3...4].joined(separator: "\n").replacing("$(date +%s)", with: "key-$((n += 1))")
+        let order = lines[3...4].joined(separator: "\n").replacing("$(date +%s)", with: "key-$n")
         let buyer = try BackgroundProgram([
-            "bash", "-c", "\(lines[..<3].joined(separator: "\n"))\nwhile sleep 0.2; do \(order)\necho order $n; done",
+            "bash", "-c",
+            "\(lines[..<3].joined(separator: "\n"))\nwhile sleep 0.2; do ((n += 1)); \(order)\necho order $n; done",
         ])
         // The detectors learn from ten samples, one a second.
         try await eventually(within: .seconds(180)) { buyer.output.contains("order 60\n") }

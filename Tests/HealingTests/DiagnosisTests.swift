@@ -34,6 +34,11 @@ struct DiagnosisTests {
 
     @Test func `one caller's complaint that nobody shares is held against the caller`() {
         #expect(causes([Symptom(.latency, at: order1, peer: "payment", since: 0)]).first == "the instance order-1")
+        let clue = SpanClue(at: payment1, text: "Payment.Charge took 900 ms", traceID: "ab")
+        let narrow = causes([Symptom(.latency, at: order1, peer: "payment", since: 0)]) {
+            $0.clues = [clue, clue, clue]
+        }
+        #expect(narrow.first == "the instance payment-1")
     }
 
     @Test func `a change leads if it concerns the service and came shortly before`() {

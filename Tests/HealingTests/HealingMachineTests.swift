@@ -31,6 +31,19 @@ struct HealingMachineTests {
         #expect(ward.steps == [.rollBack("cart")] && ward.said("cart no longer fails"))
     }
 
+    @Test func `a bad setting during another remedy's trial does not wait for its end`() {
+        var ward = Ward()
+        ward.system.faults = [.slow(cart1)]
+        while ward.steps.isEmpty { ward.run(seconds: 1) }
+        ward.system.faults = [.slow(cart2)]
+        ward.run(seconds: 1)
+        ward.breakSetting(of: "cart")
+        ward.run(seconds: 3)
+        ward.system.faults.remove(.slow(cart2))
+        ward.run(seconds: 12)
+        #expect(ward.steps == [.route(cart1, isOn: false), .route(cart1, isOn: true), .rollBack("cart")])
+    }
+
     @Test func `used up connections are scaled for, and the instances go when their time is over`() {
         var ward = Ward()
         ward.system.faults = [.saturated("cart")]

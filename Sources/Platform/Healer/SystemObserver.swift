@@ -99,14 +99,14 @@ struct SystemObserver {
 extension Change {
     init?(_ entry: AuditEntry) {
         guard let origin = entry.origin, let handle = try? JSONEncoder.sorted.encode(origin) else { return nil }
-        let kind: Cause.Kind =
+        let (kind, subject): (Cause.Kind, String) =
             switch origin {
-            case .setting: .setting
-            case .file(let path, _): path.scope.application.contains("gateway") ? .route : .setting
-            case .gray: .canary
+            case .setting: (.setting, entry.subject)
+            case .file(let path, _): (path.scope.application.contains("gateway") ? .route : .setting, "\(path)")
+            case .gray(let path, _): (.canary, "\(path)")
             }
         self.init(
-            kind, of: entry.subject, by: entry.author, at: Int64(entry.time.timeIntervalSince1970 * 1_000),
+            kind, of: subject, by: entry.author, at: Int64(entry.time.timeIntervalSince1970 * 1_000),
             handle: String(decoding: handle, as: UTF8.self))
     }
 }

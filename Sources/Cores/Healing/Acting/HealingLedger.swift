@@ -15,6 +15,7 @@ public struct HealingLedger: Hashable, Codable, Sendable {
         let incident: Int
         let playbook: String
         let remedy: Remedy
+        let began: Int64
         /// From the playbook, which may be gone after a restart.
         let within: Int64
         let wellFor: Int64

@@ -11,10 +11,15 @@ extension HealingMachine {
         }
         switch attempt.phase {
         case .checking where !isWarm: prolong(attempt, at: now)
+        case .checking where isOvertaken(attempt, diagnosis, at: now):
+            ledger.note(.failed, "a later change has spoilt the check of “\(remedy.words)”", of: attempt, at: now)
+            takeBack(attempt, at: now)
         case .checking(let until): check(attempt, until: until, diagnosis, view)
         case .kept(let until):
             // An instance that registers anew has lost its mark.
-            let isVoid = !remedy.drained.isEmpty && drained.isEmpty
+            let isVoid =
+                !remedy.drained.isEmpty
+                && !instances.contains { remedy.drained.contains($0.place) && $0.isRouted != true }
             let isIll = diagnosis.symptoms.contains { diagnosis.blamed(for: $0) == remedy.service }
             if isVoid && remedy.addedInstances == 0 || now >= until && !isIll { takeBack(attempt, at: now) }
         case .undoing: break
@@ -40,10 +45,18 @@ extension HealingMachine {
             let good = view.goodInstances(of: service, symptoms).count
             if good > 0, good <= leaving, view.instances(of: service).count > good { continue }
             ledger.move(attempt, to: .undoing(tries: tries + 1, next: view.time + Self.undoingPause))
-            suspected = [:]
+            (suspected, restingUntil) = ([:], view.time + Self.rest)
             return order(attempt.remedy.undoing, of: attempt, at: view.time)
         }
         return nil
+    }
+
+    /// The trial would fail whatever the remedy is worth, and keep the rollback waiting.
+    private func isOvertaken(_ attempt: HealingLedger.Attempt, _ diagnosis: Diagnosis, at now: Int64) -> Bool {
+        guard let cause = diagnosis.causes.first, cause.handle != nil, cause.service == attempt.remedy.service,
+            let changed = cause.changedAt, let since = suspected[cause.description]
+        else { return false }
+        return changed > attempt.began && now - since >= attempt.wellFor
     }
 
     private mutating func check(

@@ -102,7 +102,8 @@ extension HealingMachine {
         case .ask, .act:
             let within = playbook.within.wholeMilliseconds
             let attempt = HealingLedger.Attempt(
-                id: ledger.nextID(), incident: incident.number, playbook: playbook.name, remedy: remedy, within: within,
+                id: ledger.nextID(), incident: incident.number, playbook: playbook.name, remedy: remedy, began: now,
+                within: within,
                 wellFor: playbook.wellFor.wholeMilliseconds, keep: playbook.keep?.wholeMilliseconds,
                 needsCalls: view.hasCalls(of: remedy.service), hadErrors: hadErrors,
                 phase: .checking(until: now + within))

@@ -20,6 +20,8 @@ public struct HealingMachine: Sendable {
     /// Beyond these, incidents that nobody takes from the ledger are dropped.
     static let maximumIncidents = 50
     static let undoingPause: Int64 = 5_000
+    /// After an undoing, symptoms need this long to show where they belong.
+    static let rest: Int64 = 3_000
     /// An incident ends after this long without a symptom.
     static let calm: Int64 = 3_000
     /// A new healer has no symptoms yet, which proves nothing.
@@ -33,6 +35,7 @@ public struct HealingMachine: Sendable {
     var suspected: [String: Int64] = [:]
     /// Since when the service on trial has had no symptom, and whether it has served calls since.
     var recovery: (since: Int64, hasCalls: Bool)?
+    var restingUntil: Int64 = 0
     private var calmSince: Int64?
     private var firstLook: Int64?
 
@@ -60,7 +63,7 @@ public struct HealingMachine: Sendable {
         }
         let diagnosis = Diagnosis(symptoms, in: view)
         let isWarm = now - (firstLook ?? now) >= Self.warmUp
-        name(diagnosis, at: now)
+        if now >= restingUntil { name(diagnosis, at: now) }
         for attempt in ledger.attempts { review(attempt, diagnosis, view, isWarm: isWarm) }
         if let order = undoing(symptoms, view) { return order }
         guard !ledger.attempts.contains(where: \.isChecking) else { return nil }

@@ -48,7 +48,12 @@ public struct Diagnosis: Sendable {
         guard let peer = symptom.peer else { return symptom.place.service }
         let isConfirmed = symptoms.contains { $0.place.service == peer || $0.peer == peer && $0.place != symptom.place }
         let hasOtherCallers = view.calls.contains { $0.peer == peer && $0.place != symptom.place }
-        return isConfirmed || !hasOtherCallers ? peer : symptom.place.service
+        // A caller's own wire would slow its calls to all instances and all peers.
+        let answerers = view.clues.filter { $0.place.service == peer }.map(\.place)
+        let isNarrow =
+            answerers.count >= 2 && Set(answerers).count == 1
+            && !symptoms.contains { $0.place == symptom.place && ![nil, peer].contains($0.peer) }
+        return isConfirmed || isNarrow || !hasOtherCallers ? peer : symptom.place.service
     }
 
     private func explanations(_ service: String) -> [Cause] {
@@ -68,7 +73,8 @@ public struct Diagnosis: Sendable {
         let instance = suspect(in: whole, direct: direct, clues: clues)
         let isLocal = instance.map { $0.score > score } ?? false
         // The median, since a symptom may have begun with a blip that had nothing to do with it.
-        let beginnings = (direct + echoes).map(\.since).sorted()
+        let failures = direct.filter { $0.signal == .errors }
+        let beginnings = (failures.isEmpty ? direct + echoes : failures).map(\.since).sorted()
         let onset = beginnings[beginnings.count / 2]
         let changes = view.changes.compactMap { cause($0, of: whole, onset: onset, isLocal: isLocal) }
         if isLocal { whole.score *= 0.7 }
@@ -97,7 +103,8 @@ public struct Diagnosis: Sendable {
         }
         guard let most = votes.max(by: { $0.weight < $1.weight }) else { return nil }
         let (its, spans) = (own.filter { $0.place == most.place }, clues.filter { $0.place == most.place })
-        let hasSiblings = view.instances(of: whole.service).count > 1
+        // One that gets no calls looks well whatever is wrong.
+        let hasSiblings = view.instances(of: whole.service).contains { $0.place != most.place && $0.isRouted != false }
         let isSingledOut =
             most.weight >= Self.majority * votes.reduce(0) { $0 + $1.weight } && (!its.isEmpty || spans.count >= 3)
             && (hasSiblings || its.contains { !$0.signal.travels })
@@ -124,7 +131,8 @@ public struct Diagnosis: Sendable {
         let reach = isRelated || change.kind == .route ? 1.5 : 0.65
         let fit = isLocal && (change.kind == .setting || change.kind == .route) ? 0.5 : 1
         var cause = whole
-        (cause.kind, cause.subject, cause.handle) = (change.kind, change.subject, change.handle)
+        (cause.kind, cause.subject) = (change.kind, change.subject)
+        (cause.handle, cause.changedAt) = (change.handle, change.time)
         cause.score *= reach * fit / (1 + Double(lead) / Self.changeHalfLife)
         cause.reasons =
             ["\(change.author) changed it \(lead / 1_000) s before the symptoms"]

@@ -18,7 +18,9 @@ struct FileHistory: AuditSource {
         var entries: [AuditEntry] = []
         for namespace in namespaces.sorted().prefix(Self.maximumNamespaces) {
             entries += try await access.audit(of: namespace, limit: Self.recordsOfANamespace).map { record in
-                let file = files[record.subject]
+                // The subject of a gray release goes on with its rule.
+                let grayFile = files.values.first { $0.gray != nil && record.subject.hasPrefix("\($0.path) for ") }
+                let file = files[record.subject] ?? grayFile
                 var entry = AuditEntry(
                     time: Date(unixMilliseconds: record.unixMilliseconds), author: record.author,
                     action: record.action.rawValue + (record.version.map { " version \($0)" } ?? ""),
