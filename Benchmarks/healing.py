@@ -83,7 +83,7 @@ class Cluster:
         self.buyers = queue.Queue()
         for number in range(buyers):
             account = {"email": f"buyer{number}@example.com", "password": "swifts sleep aloft"}
-            call(self.doors[0], "POST", "/users", {"name": "Ada", **account}, timeout=30)
+            self.last_user = call(self.doors[0], "POST", "/users", {"name": "Ada", **account}, timeout=30)["id"]
             token = call(self.doors[0], "POST", "/auth/login", account, timeout=30)["access_token"]
             self.buyers.put({"authorization": f"Bearer {token}"})
 
@@ -250,13 +250,13 @@ def connections(arguments):
     with postgres() as new_database:
         url = new_database()
         with cluster(arguments, "act", ["--database", url], buyers=1) as shop:
-            # A read of a cart takes 100 ms, so the two connections for queries of an instance serve 20 a second.
-            subprocess.run(["psql", "-q", url, "-c", """ALTER TABLE shop_cart.carts RENAME TO cart_rows;
-                CREATE VIEW shop_cart.carts AS SELECT * FROM shop_cart.cart_rows WHERE (SELECT pg_sleep(0.1)::text) = ''"""], check=True)
+            # A read of a user takes 400 ms, so the four connections of an instance serve ten a second.
+            subprocess.run(["psql", "-q", url, "-c", """ALTER TABLE shop_user.users RENAME TO user_rows;
+                CREATE VIEW shop_user.users AS SELECT * FROM shop_user.user_rows WHERE (SELECT pg_sleep(0.4)::text) = ''"""], check=True)
             buyer = shop.buyers.get()
-            with Load(lambda n: call(shop.doors[n % 2], "GET", "/cart", headers=buyer, timeout=10) is not None, 10) as load:
+            with Load(lambda n: call(shop.doors[n % 2], "GET", f"/users/{shop.last_user}", headers=buyer, timeout=10) is not None, 10) as load:
                 time.sleep(WARM_SECONDS)
-                start, load.rate = time.time(), 46
+                start, load.rate = time.time(), 26
                 told = until(lambda: shop.told(start, "helped"), 60)
                 for event in shop.story(start):
                     print(f"{event['time']:5.1f} s  {event['kind']}: {event['text'][:arguments.width]}")
