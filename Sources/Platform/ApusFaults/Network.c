@@ -197,7 +197,9 @@ int epoll_pwait(int epoll, struct epoll_event *events, int capacity, int timeout
     int64_t end = timeout > 0 ? monotonic() + timeout * MILLISECOND : 0;
     for (;;) {
         int look = reveal(epoll);
-        bool is_early = look >= 0 && (timeout < 0 || look < timeout);
+        // Another thread may hide a socket meanwhile, and only this one reveals it.
+        if (look < 0) look = 100;
+        bool is_early = timeout < 0 || look < timeout;
         int count = REAL(epoll_pwait)(epoll, events, capacity, is_early ? look : timeout, signals);
         int64_t epoch = reported_epoch = inbound_epoch();
         if (count < 0 || (count == 0 && !is_early)) return count;

@@ -27,16 +27,12 @@ enum ShopProcess {
         }
         do {
             let shop = try await ShopApplication(settings, logger: logger)
-            var (services, console) = (shop.services, ShopConsole?.none)
-            if let wish = settings.console {
-                let port = try await ShopConsole.choose(wish, besides: [settings.port] + settings.internalPorts)
-                let made = try ShopConsole(
-                    port: port, settings: settings, store: shop.store, additions: shop.consoleAdditions, logger: logger
-                )
+            var services = shop.services
+            let console = try await Self.console(of: shop, settings, logger: logger)
+            if let made = console {
                 // After the store, and so there for the last spans of all else.
                 services.insert(contentsOf: made.services + [made.exporter as any Service], at: 1)
                 if let healer = made.healer { services.append(healer) }
-                console = made
             }
             services.append(Announcer(shop: shop, console: console, settings: settings, logger: logger))
             var configuration = ServiceGroupConfiguration(
@@ -48,6 +44,21 @@ enum ShopProcess {
             await shop.close()
         } catch let error as any CustomStringConvertible & Error {
             throw StartFailure(description: "\(error)")
+        }
+    }
+
+    /// With `auto` and no healer, the shop opens also when its console cannot.
+    private static func console(of shop: ShopApplication, _ settings: RunSettings, logger: Logger) async throws
+        -> ShopConsole?
+    {
+        guard let wish = settings.console else { return nil }
+        let port = try await ShopConsole.choose(wish, besides: [settings.port] + settings.internalPorts)
+        do {
+            return try ShopConsole(
+                port: port, settings: settings, store: shop.store, additions: shop.consoleAdditions, logger: logger)
+        } catch  where wish == .auto && settings.healing == nil {
+            logger.warning("going on without a console", metadata: ["error": "\(error)"])
+            return nil
         }
     }
 

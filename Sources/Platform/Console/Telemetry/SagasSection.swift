@@ -23,7 +23,7 @@ struct SagasSection: ConsoleSection {
     private func part(_ kind: String, _ heading: String, _ period: Period) async throws -> HTML {
         let query = SpanQuery(text: "\(kind).name=", time: period.nanoseconds, limit: 200)
         // Without a match, a search reads every span of the period.
-        let isUsed = try !telemetry.instant("count(apus_\(kind)_active)", in: period).isEmpty
+        let isUsed = try !telemetry.instant("count({__name__=~'apus_\(kind)_(active|stuck)'})", in: period).isEmpty
         let spans = isUsed ? try await telemetry.spans(query) : []
         return try await SerialWork.pages.perform { try content(kind, heading, period, spans: spans) }
     }
