@@ -20,7 +20,9 @@ extension HealingMachine {
             let isVoid =
                 !remedy.drained.isEmpty
                 && !instances.contains { remedy.drained.contains($0.place) && $0.isRouted != true }
-            let isIll = diagnosis.symptoms.contains { diagnosis.blamed(for: $0) == remedy.service }
+            let isIll = diagnosis.symptoms.contains {
+                diagnosis.blamed(for: $0) == remedy.service && !remedy.causes($0)
+            }
             if isVoid && remedy.addedInstances == 0 || now >= until && !isIll { takeBack(attempt, at: now) }
         case .undoing: break
         }
@@ -89,11 +91,9 @@ extension HealingMachine {
 
     /// Those that speak against the remedy having helped.
     private func symptoms(after remedy: Remedy, _ diagnosis: Diagnosis, _ instances: [InstanceView]) -> [Symptom] {
-        // Shedding refuses calls on purpose.
-        let sheds = remedy.steps.contains { if case .set = $0 { true } else { false } }
         let away = instances.filter { remedy.drained.contains($0.place) && $0.isRouted != true }.map(\.place)
         return diagnosis.symptoms.filter {
-            diagnosis.blamed(for: $0) == remedy.service && !away.contains($0.place) && !(sheds && $0.signal == .errors)
+            diagnosis.blamed(for: $0) == remedy.service && !away.contains($0.place) && !remedy.causes($0)
         }
     }
 }

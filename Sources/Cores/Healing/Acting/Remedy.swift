@@ -44,6 +44,11 @@ struct Remedy: Hashable, Codable, Sendable {
         steps.reduce(0) { if case .scale(_, let from, let to) = $1 { $0 + to - from } else { $0 } }
     }
 
+    /// Shedding refuses calls on purpose.
+    func causes(_ symptom: Symptom) -> Bool {
+        symptom.signal == .errors && steps.contains { if case .set = $0 { true } else { false } }
+    }
+
     /// - Returns: nil where the action has no meaning, such as draining what is not registered.
     static func plan(
         _ action: Playbook.Action, for cause: Cause, _ symptoms: [Symptom], _ view: SystemView

@@ -66,7 +66,9 @@ package final class ChangeDesk: Sendable {
                 last.author == author
             else { return }
             guard case .gray = origin else {
-                try await access.rollback(path, to: version, ConfigWrite(note: reason))
+                // The first version was taken back by deleting the file.
+                let write = ConfigWrite(note: reason, expecting: version == 1 ? nil : version + 1)
+                try await access.rollback(path, to: version, write)
                 return
             }
             guard let gray = aborted.withLock({ $0 }), gray.path == path else {
