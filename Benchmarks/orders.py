@@ -192,7 +192,7 @@ def side_by_side(now, sides, seconds):
         for shop in shops:
             change(shop, "order/event_delay_seconds", 0)
         for shop in shops:
-            stack.enter_context(load(now, shop, "--buyers", 64, "--seconds", seconds + 6 * len(shops)))
+            stack.enter_context(load(now, shop, "--buyers", 64, "--seconds", seconds + 3 * len(shops)))
         time.sleep(RAMP_SECONDS)
         first = [(cpu_seconds(shop.pid), accepted(shop)) for shop in shops]
         time.sleep(seconds)
