@@ -71,15 +71,22 @@ class Cluster:
                 [os.path.join(programs, "shop"), "cluster", "--port", "0", "--console", "0", "--chaos", "--data", self.data,
                  *flags], stdout=output, stderr=output, env=environment)
 
-    def open(self, buyers):
+    def open(self, buyers, spared):
         until(lambda: "Ctrl-C" in self.read("output") or self.process.poll() is not None, 120)
         output = self.read("output")
         if "Ctrl-C" not in output:
             sys.exit(f"the cluster did not open: {output}")
         self.doors = re.findall(r"gateway-\d +process \d+ +(\S+)", output)
         self.dashboard = re.search(r"dashboard-1 +process \d+ +(\S+)", output)[1]
-        self.set("user/scrypt_log2_n", 10)
-        self.set("user/scrypt_p", 1)
+        # In a debug build the console needs half a core, and falls behind if it has to share that with twenty processes.
+        for service in spared:
+            subprocess.run([self.apus, "scale", service, "1", "--data", self.data], stdout=subprocess.DEVNULL, check=True)
+        for thread in os.listdir(f"/proc/{self.process.pid}/task"):
+            with contextlib.suppress(OSError):
+                os.setpriority(os.PRIO_PROCESS, int(thread), os.getpriority(os.PRIO_PROCESS, 0) - 8)
+        if buyers > 1:
+            self.set("user/scrypt_log2_n", 10)
+            self.set("user/scrypt_p", 1)
         self.buyers = queue.Queue()
         for number in range(buyers):
             account = {"email": f"buyer{number}@example.com", "password": "swifts sleep aloft"}
@@ -118,7 +125,7 @@ class Cluster:
 
 
 @contextlib.contextmanager
-def cluster(arguments, level, flags=(), playbooks=None, buyers=24):
+def cluster(arguments, level, flags=(), playbooks=None, buyers=24, spared=("auth", "user", "dashboard")):
     with tempfile.TemporaryDirectory() as folder:
         flags = [*flags, *(["--heal", level] if level else [])]
         if level and playbooks:
@@ -127,7 +134,7 @@ def cluster(arguments, level, flags=(), playbooks=None, buyers=24):
             flags += ["--playbooks", file.name]
         shop = Cluster(arguments.programs, folder, flags)
         try:
-            shop.open(buyers)
+            shop.open(buyers, spared)
             yield shop
         finally:
             # Its processes end with it.
@@ -167,6 +174,10 @@ class Load:
         outcomes = [is_good for began, is_good in self.outcomes if start <= began < end]
         return round(100 * outcomes.count(False) / max(1, len(outcomes)))
 
+    def last_bad(self, start, end):
+        moments = [began - start for began, is_good in self.outcomes if start <= began < end and not is_good]
+        return f"{max(moments):.1f} s" if moments else "none"
+
 
 def purchase(shop, number):
     door, buyer, end = shop.doors[number % 2], shop.buyers.get_nowait(), time.time() + PATIENCE
@@ -203,7 +214,7 @@ end: {{after: {FAULT_SECONDS}s, recovery: 10ms}}
 
 
 def series(arguments, level, plan):
-    """For each fault: the bad visits in all of it and in its last seconds, the healer's story, and when people were told."""
+    """For each fault: the bad visits in all of it and in its last seconds, the story, when people were told, the last bad visit."""
     rows = []
     with cluster(arguments, level, playbooks=PLAYBOOKS) as shop, Load(lambda n: purchase(shop, n), arguments.rate) as load:
         time.sleep(WARM_SECONDS)
@@ -212,7 +223,8 @@ def series(arguments, level, plan):
             time.sleep(3)
             until(lambda: shop.is_calm() and load.bad(time.time() - 3, time.time() - 1) == 0, 14)
             end = start + FAULT_SECONDS
-            rows.append((load.bad(start, end), load.bad(end - LAST_SECONDS, end), shop.story(start), shop.told(start)))
+            rows.append((load.bad(start, end), load.bad(end - LAST_SECONDS, end), shop.story(start), shop.told(start),
+                         load.last_bad(start, end)))
             print(f"healer {level or 'off'}: {fault} on {target}: {rows[-1][0]} % bad, at the end {rows[-1][1]} %", file=sys.stderr)
             for event in rows[-1][2]:
                 print(f"  {event['time']:5.1f} s  {event['kind']}: {event['text'][:arguments.width]}", file=sys.stderr)
@@ -229,9 +241,9 @@ def matrix(arguments):
             for fault in draw.sample(list(FAULTS), len(FAULTS)) for service in [draw.choice(SERVICES)]]
     plan = [(fault, target) for fault, target in plan if re.search(arguments.only, fault)]
     on, off, is_worse = series(arguments, "act", plan), series(arguments, None, plan), False
-    print("| fault | target | seen | right cause | first named | told | actions | healed | bad visits, on / off | at the end |")
-    print("| --- " * 10 + "|")
-    for (fault, target), (bad, last, story, told), (bad_off, last_off, _, _) in zip(plan, on, off):
+    print("| fault | target | seen | right cause | first named | told | actions | verified | last bad visit | bad visits | at the end |")
+    print("| --- " * 11 + "|")
+    for (fault, target), (bad, last, story, told, until_on), (bad_off, last_off, _, _, until_off) in zip(plan, on, off):
         during = [event for event in story if event["time"] <= FAULT_SECONDS]
         named = [event for event in during if event["kind"] == "cause"]
         right = next((event["time"] for event in named if target in [cause["subject"] for cause in event["causes"][:2]]), None)
@@ -242,20 +254,21 @@ def matrix(arguments):
         worse = last > last_off + 5
         is_worse |= worse
         print(f"| {fault} | {target} | {seconds(seen)} | {seconds(right)} | {named[0]['subject'] if named else 'none'} | {seconds(told)} "
-              f"| {actions or 'none'} | {seconds(helped)} | {bad} / {bad_off} % | {last} / {last_off} %{' **worse**' if worse else ''} |")
+              f"| {actions or 'none'} | {seconds(helped)} | {until_on} / {until_off} "
+              f"| {bad} / {bad_off} % | {last} / {last_off} %{' **worse**' if worse else ''} |")
     return not is_worse
 
 
 def connections(arguments):
     with postgres() as new_database:
         url = new_database()
-        with cluster(arguments, "act", ["--database", url], buyers=1) as shop:
+        with cluster(arguments, "act", ["--database", url], buyers=1, spared=["auth", "dashboard", *SERVICES]) as shop:
             # A read of a user takes 400 ms, so the four connections of an instance serve ten a second.
             subprocess.run(["psql", "-q", url, "-c", """ALTER TABLE shop_user.users RENAME TO user_rows;
                 CREATE VIEW shop_user.users AS SELECT * FROM shop_user.user_rows WHERE (SELECT pg_sleep(0.4)::text) = ''"""], check=True)
             buyer = shop.buyers.get()
             with Load(lambda n: call(shop.doors[n % 2], "GET", f"/users/{shop.last_user}", headers=buyer, timeout=10) is not None, 10) as load:
-                time.sleep(WARM_SECONDS)
+                time.sleep(WARM_SECONDS + 4)
                 start, load.rate = time.time(), 26
                 told = until(lambda: shop.told(start, "helped"), 60)
                 for event in shop.story(start):

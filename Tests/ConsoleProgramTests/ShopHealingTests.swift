@@ -55,7 +55,8 @@ struct ShopHealingTests {
         try await eventually {
             (try? String(contentsOfFile: folder.file("told"), encoding: .utf8))?.contains("payment is well") == true
         }
-        try await buyer.end()
+        // A shell keeps the blocked SIGTERM that it inherits from a test's thread.
+        try await buyer.end(9)
         #expect(try await shop.end() == 0)
     }
 
