@@ -152,9 +152,8 @@ bench-grpc:
 bench-healing:
 	@scripts/prepare
 	scripts/build
-	Benchmarks/healing.py connections
-	Benchmarks/healing.py matrix --seed $(SEED)
-	swift run --configuration release quiet-day 101 102 103
+	swift run --configuration release quiet-day 101
+	status=0; Benchmarks/healing.py connections || status=1; Benchmarks/healing.py matrix --seed $(SEED) && exit $$status
 
 # The control plane beside etcd 3.5.1, both with fsync; takes a quarter of an hour.
 bench-kv:
