@@ -35,9 +35,16 @@ public final class GRPCPeer: Sendable {
     public let address: SocketAddress?
     /// The certificate that the peer proved to own; nil without mutual TLS.
     public let certificate: NIOSSLCertificate?
+    /// The user of the process that connected, as the kernel tells it; nil but on a Unix socket on Linux.
+    public let unixUser: UInt32?
 
-    public init(address: SocketAddress?, certificate: NIOSSLCertificate?) {
+    public convenience init(address: SocketAddress?, certificate: NIOSSLCertificate?) {
+        self.init(address: address, certificate: certificate, unixUser: nil)
+    }
+
+    init(address: SocketAddress?, certificate: NIOSSLCertificate?, unixUser: UInt32?) {
         self.address = address
         self.certificate = certificate
+        self.unixUser = unixUser
     }
 }

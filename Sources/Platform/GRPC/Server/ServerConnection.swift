@@ -34,7 +34,7 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
 
     init(core: ServerCore, channel: any Channel, opened: MonotonicTime) {
         self.core = core
-        peer = GRPCPeer(address: channel.remoteAddress, certificate: nil)
+        peer = GRPCPeer(address: channel.remoteAddress, certificate: nil, unixUser: PeerCredentials.of(channel)?.user)
         executor = core.settings.handlers == .eventLoop ? LoopExecutor(channel.eventLoop) : nil
         clock = ServerClock(settings: core.settings, now: opened)
         templates = ServerTemplates()
@@ -201,6 +201,6 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
             http2.close(.inadequateSecurity, "the client's certificate has none of the allowed names")
             return
         }
-        peer = GRPCPeer(address: peer.address, certificate: certificate)
+        peer = GRPCPeer(address: peer.address, certificate: certificate, unixUser: peer.unixUser)
     }
 }
