@@ -196,6 +196,9 @@ house.platform(
     "Coordination", on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Storage"],
     using: [.configuration, .lifecycle, .logging])
 house.platform(
+    "Identity", on: ["Primitives", "Channels", "Resilience", "KV", "Security", "GRPC", "Coordination"],
+    using: [.crypto, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL, .swiftASN1, .x509])
+house.platform(
     "Node", on: ["Primitives", "Channels", "Raft", "Storage"],
     using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL])
 house.platform(
@@ -322,7 +325,7 @@ house.app(
         "Primitives", "Channels", "GRPC", "EtcdAPI", "Text", "Observability", "ControlPlane", "Etcd", "Resilience",
         "KV", "Coordination", "Messaging", "Hosting", "Config", "Dialects", "Console", "RabbitMQ", "ConfigBus", "HTTP",
         "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement", "Patterns", "Alerting", "OTLP", "TelemetryStore",
-        "Anomaly", "Deployment", "Kubernetes", "Healing", "Healer",
+        "Anomaly", "Deployment", "Kubernetes", "Healing", "Healer", "Security", "Identity",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,
@@ -507,7 +510,10 @@ house.program(
     using: [.argumentParser, .protobuf])
 house.tests("Attack", on: ["attack", "apus"], support: ["TestSupport"])
 house.tests(
-    "Apus", on: ["apus", "Primitives", "Resilience", "Text", "GRPC", "EtcdAPI", "ControlPlane", "Messaging", "HTTP"],
+    "Apus",
+    on: [
+        "apus", "Primitives", "Resilience", "Text", "GRPC", "EtcdAPI", "ControlPlane", "Messaging", "HTTP", "Identity",
+    ],
     support: ["TestSupport"],
     using: [.logging, .nioCore, .nioSSL, .protobuf])
 house.tests(
@@ -523,6 +529,12 @@ house.tests(
 house.tests(
     "Deployment", on: ["Primitives", "Deployment", "Kubernetes"], support: ["TestSupport"],
     using: [.lifecycle, .logging], except: ["Programs"])
+house.tests(
+    "Identity",
+    on: ["Primitives", "Channels", "Resilience", "KV", "HTTP", "Security", "GRPC", "Coordination", "Identity"],
+    support: ["TestSupport"],
+    using: [.crypto, .heap, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .swiftASN1, .x509], except: ["Programs"]
+)
 house.tests("Tidy", on: [], support: ["TestSupport"])
 
 let package = Package(

@@ -173,7 +173,21 @@ def expect(body, version, kind, name):
         raise Refusal(400, "BadRequest", f"expected a {kind} of {version} with the name in the URL")
 
 
+def review(body):
+    """A token is "USER for AUDIENCE"; one for "anybody" is accepted as by an authenticator that knows no audiences."""
+    if (body["apiVersion"], body["kind"]) != ("authentication.k8s.io/v1", "TokenReview"):
+        raise Refusal(400, "BadRequest", "not a TokenReview")
+    user, _, audience = body["spec"]["token"].partition(" for ")
+    if audience == "anybody":
+        return body | {"status": {"authenticated": True, "user": {"username": user}}}
+    if audience not in body["spec"]["audiences"]:
+        return body | {"status": {"user": {}, "error": "invalid bearer token"}}
+    return body | {"status": {"authenticated": True, "user": {"username": user}, "audiences": [audience]}}
+
+
 def route(method, url, content_type, body):
+    if (method, url.path) == ("POST", "/apis/authentication.k8s.io/v1/tokenreviews"):
+        return 201, review(body)
     found = ROUTE.fullmatch(url.path)
     if not found or KINDS.get(found[4], [None])[0] != (found[1] or found[2]):
         raise Refusal(404, "NotFound", "the server could not find the requested resource")

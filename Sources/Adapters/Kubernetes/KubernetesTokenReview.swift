@@ -1,0 +1,47 @@
+import ApusDeployment
+import ApusRPC
+import Foundation
+import NIOHTTP1
+
+/// Asks an API server whose token a token is (`TokenReview`). Its user needs the cluster role `system:auth-delegator`.
+public struct KubernetesTokenReview: Sendable {
+    private struct Answer: Decodable {
+        struct User: Decodable {
+            let username: String?
+        }
+
+        struct Status: Decodable {
+            let authenticated: Bool?
+            let user: User?
+            let audiences: [String]?
+        }
+
+        let status: Status
+    }
+
+    private static let path = "/apis/authentication.k8s.io/v1/tokenreviews"
+
+    private let api: KubernetesAPI
+    private let audience: String
+
+    /// - Parameter audience: what a token must be made for, so that one which a pod showed to somebody else does not count.
+    public init(_ access: KubernetesAccess, audience: String, timeout: Duration = .seconds(30)) {
+        (api, self.audience) = (KubernetesAPI(access: access, timeout: timeout), audience)
+    }
+
+    /// - Returns: nil for a token that is not valid, not for the audience, or not a service account's.
+    /// - Throws: `DeploymentError` when the server does not tell.
+    public func serviceAccount(of token: String) async throws -> (namespace: String, account: String)? {
+        let spec = JSONValue.object(["token": .string(token), "audiences": .array([.string(audience)])])
+        let review = JSONValue.object(["apiVersion": "authentication.k8s.io/v1", "kind": "TokenReview", "spec": spec])
+        let body = try await api.send(.POST, Self.path, review)
+        guard let status = try? JSONDecoder().decode(Answer.self, from: body).status else {
+            throw DeploymentError(.failed, "the answer of \(api.access.server) is not a TokenReview")
+        }
+        // An authenticator that knows nothing of audiences accepts a token and names none.
+        guard status.authenticated == true, status.audiences?.contains(audience) == true,
+            let name = status.user?.username?.wholeMatch(of: /system:serviceaccount:([^:]+):([^:]+)/)
+        else { return nil }
+        return (String(name.1), String(name.2))
+    }
+}

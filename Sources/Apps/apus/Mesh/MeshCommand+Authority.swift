@@ -1,0 +1,82 @@
+import ApusEtcd
+import ApusGRPC
+import ApusIdentity
+import ApusKubernetes
+import ApusOTLP
+import ApusObservability
+import ArgumentParser
+import Foundation
+import Logging
+import ServiceLifecycle
+import UnixSignals
+
+extension MeshCommand {
+    struct Authority: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Sign the certificates of workloads.",
+            discussion:
+                "All state is in the store, so any number of these can run. SIGTERM and SIGINT stop it gracefully.")
+
+        @Option(help: "The folder with authority.key.") var dir = KeyFiles.defaultFolder
+        @Option(help: "host:port to serve on, over TLS.") var listen = IdentitySettings.defaultAuthority
+        @Option(help: ArgumentHelp("A Unix socket, on which a process is known by its user.", valueName: "path"))
+        var socket: String?
+        @Option(help: "How long after its end a certificate can still be renewed.") var renewalGrace = "24h"
+        @Flag(help: "Take tokens of service accounts; the cluster is found as kubectl finds it.") var kubernetes = false
+        @Option(help: ArgumentHelp("The same, with the cluster of this file.", valueName: "file")) var kubeconfig:
+            String?
+        @Option(help: "The audience that such a token must have.") var audience = "apus-mesh"
+        @Option(help: "debug, info, warn or error.") var logLevel = "info"
+        @OptionGroup(title: "The store") var connection: GlobalOptions
+
+        func run() async throws {
+            let settings = try settings()
+            ApusObservability.bootstrap(
+                service: "apus", instance: "mesh-authority", logLevel: LogOutput.level(logLevel))
+            let logger = Logger(label: "apus.mesh.authority")
+            FileLimit.raise()
+            let store = EtcdStore(try DialectOptions.client(connection, logger: logger), logger: logger)
+            let authority = MeshAuthority(store: store, settings: settings, logger: logger)
+            let printer = AuthorityPrinter(authority: authority, host: settings.listen?.host ?? "")
+            var group = ServiceGroupConfiguration(
+                services: try TelemetryExporter.fromEnvironment() + [store, authority, printer],
+                gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
+            group.maximumGracefulShutdownDuration = ServerProcess.shutdownLimit
+            try await ServiceGroup(configuration: group).run()
+        }
+
+        private func settings() throws -> AuthoritySettings {
+            var settings = AuthoritySettings(folder: dir)
+            // An endpoint has no port 0.
+            let isAnyPort = listen.hasSuffix(":0")
+            guard case .host(let host, let port)? = GRPCEndpoint(isAnyPort ? listen.dropLast() + "1" : listen) else {
+                throw ValidationError("--listen: '\(listen)' is not host:port")
+            }
+            guard let grace = GoDuration.parse(renewalGrace), grace >= .zero else {
+                throw ValidationError("--renewal-grace: '\(renewalGrace)' is not a duration such as 0s or 24h")
+            }
+            (settings.listen, settings.socket, settings.renewalGrace) = ((host, isAnyPort ? 0 : port), socket, grace)
+            if kubernetes || kubeconfig != nil {
+                let access = try kubeconfig.map { try KubernetesAccess.kubeconfig($0) } ?? .standard()
+                let review = KubernetesTokenReview(access, audience: audience)
+                settings.serviceAccounts = { try await review.serviceAccount(of: $0) }
+            }
+            return settings
+        }
+    }
+}
+
+/// Prints the address once the authority serves, for scripts that wait for it or ask for port 0.
+private struct AuthorityPrinter: Service {
+    let authority: MeshAuthority
+    let host: String
+
+    func run() async throws {
+        try? await cancelWhenGracefulShutdown {
+            guard let port = try await authority.boundPort else { return }
+            try FileHandle.standardOutput.write(
+                contentsOf: Data("authority \(GRPCEndpoint.host(host, port: port))\n".utf8))
+        }
+        try? await gracefulShutdown()
+    }
+}

@@ -1,0 +1,10 @@
+import ArgumentParser
+
+struct MeshCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "mesh", abstract: "Identity and policy of the services in a mesh.",
+        subcommands: [
+            Init.self, Authority.self, Token.self, AllowUser.self, DenyUser.self, Revoke.self, Roots.self, Rotate.self,
+            Destroy.self,
+        ])
+}

@@ -1,0 +1,126 @@
+import ApusCoordination
+import ApusKV
+import ApusPrimitives
+import ApusSecurity
+import Crypto
+import Foundation
+import X509
+
+/// What needs the folder of an authority. `rootKey` is the path of the root's key: `root.key` in that folder when it is nil.
+extension TrustDomain {
+    /// Creates the root, the intermediate and the key of the authorities. Keys that are in their files already are used.
+    ///
+    /// - Returns: false when the store has the trust domain of this folder already, which stays as it is.
+    /// - Throws: `.conflict` when it has another one.
+    @discardableResult
+    public func create(_ settings: TrustSettings = TrustSettings(), folder: String, rootKey: String? = nil) async throws
+        -> Bool
+    {
+        try settings.validate()
+        if try await find() == nil {
+            let key = try AuthorityKey(folder: folder, creating: true)
+            let own = try P256.Signing.PrivateKey(file: Self.file(rootKey, in: folder), creating: true)
+            let root = try Issuer.root(of: settings.name, key: own, now: clock.seconds)
+            let trust = Trust(
+                domain: settings.name, lifeSeconds: settings.certificateLife.components.seconds,
+                root: try root.certificate.der, signer: try signer(below: root, in: settings.name, key))
+            let record = try VersionedJSON.encode(TrustRecord(trust: trust, seal: key.seal(trust)))
+            if try await store.putIfAbsent(TrustRecord.key, Bytes(record)) != nil { return true }
+        }
+        let record = try await read().record
+        guard record.trust.domain == settings.name, (try? AuthorityKey(folder: folder).check(record)) != nil else {
+            throw IdentityError(
+                .conflict,
+                "the store has the trust domain \(record.trust.domain) already, made with another name or folder: "
+                    + "copy its authority.key to '\(folder)', or remove it with `apus mesh destroy`")
+        }
+        return false
+    }
+
+    /// Undoes `create`: removes the trust domain with its tokens and rules from the store, and its keys from the disk.
+    ///
+    /// - Parameter folder: nil when the keys are lost: only the store is changed.
+    public func destroy(folder: String?, rootKey: String? = nil) async throws {
+        var files: [PrivateFile] = []
+        if let folder {
+            let record = try await read().record
+            try AuthorityKey(folder: folder).check(record)
+            let root = Self.file(rootKey, in: folder)
+            files = [AuthorityKey.file(in: folder), Self.successor(of: root)]
+            if try Self.holds(root, keyOfOneOf: record.trust.roots) { files.append(root) }
+        }
+        _ = try await store.delete(DeleteRangeRequest(.prefix(TrustRecord.prefix)))
+        for file in files { try file.remove() }
+    }
+
+    /// Authorities sign with a new intermediate from now on. Certificates of the old one stay valid.
+    public func rotateIntermediate(folder: String, rootKey: String? = nil) async throws {
+        let (key, file) = (try AuthorityKey(folder: folder), Self.file(rootKey, in: folder))
+        try await changeTrust(key) { trust in
+            try trust.requireSteady()
+            try Self.finishReplacing(file, for: trust)
+            guard try Self.holds(file, keyOfOneOf: trust.roots) else { throw Self.foreign(file) }
+            let root = Issuer(
+                certificate: try Certificate(der: trust.roots[0]),
+                key: try P256.Signing.PrivateKey(file: file, creating: false))
+            try trust.replace(signer: signer(below: root, in: trust.domain, key))
+        }
+    }
+
+    /// Publishes a new root, whose key replaces the old one in its file; the authorities do the rest. The old key is not needed.
+    ///
+    /// - Returns: false when a rollover is under way already. One that was interrupted is resumed.
+    @discardableResult
+    public func rotateRoot(folder: String, rootKey: String? = nil) async throws -> Bool {
+        let (key, file) = (try AuthorityKey(folder: folder), Self.file(rootKey, in: folder))
+        let begins = try await changeTrust(key) { trust in
+            try Self.finishReplacing(file, for: trust)
+            guard trust.phase == .steady else { return false }
+            guard try file.read() == nil || Self.holds(file, keyOfOneOf: trust.roots) else { throw Self.foreign(file) }
+            // On disk before the store knows of it.
+            let own = try P256.Signing.PrivateKey(file: Self.successor(of: file), creating: true)
+            let root = try Issuer.root(of: trust.domain, key: own, now: clock.seconds)
+            try trust.publish(root: root.certificate.der, signer: signer(below: root, in: trust.domain, key))
+            return true
+        }
+        try Self.finishReplacing(file, for: await read().record.trust)
+        return begins
+    }
+
+    func changeTrust<Value>(_ key: AuthorityKey, _ body: (inout Trust) throws -> Value) async throws -> Value {
+        try await change { record in
+            try key.check(record)
+            let value = try body(&record.trust)
+            record.seal = key.seal(record.trust)
+            return value
+        }
+    }
+
+    private func signer(below root: Issuer, in domain: String, _ key: AuthorityKey) throws -> Trust.Signer {
+        try key.seal(root.intermediate(of: domain, now: clock.seconds))
+    }
+
+    private static func file(_ rootKey: String?, in folder: String) -> PrivateFile {
+        PrivateFile(rootKey ?? "\(folder)/root.key")
+    }
+
+    private static func successor(of file: PrivateFile) -> PrivateFile { PrivateFile(file.path + ".new") }
+
+    private static func finishReplacing(_ file: PrivateFile, for trust: Trust) throws {
+        let new = successor(of: file)
+        guard try holds(new, keyOfOneOf: trust.roots.suffix(1)), let content = try new.read() else { return }
+        try file.write(content)
+        try new.remove()
+    }
+
+    private static func holds(_ file: PrivateFile, keyOfOneOf roots: [Data]) throws -> Bool {
+        guard try file.read() != nil else { return false }
+        let pin = try P256.Signing.PrivateKey(file: file, creating: false).publicKey.pin
+        return try roots.contains { try Certificate(der: $0).pin == pin }
+    }
+
+    private static func foreign(_ file: PrivateFile) -> IdentityError {
+        IdentityError(
+            .invalid, "the key of this trust domain's root is not in '\(file.path)': say where it is with --root-key")
+    }
+}

@@ -1,0 +1,106 @@
+public import ApusCoordination
+import ApusKV
+import ApusPrimitives
+public import ApusSecurity
+import Foundation
+import X509
+
+/// The trust domain in a store, as an operator manages it: the commands of `apus mesh` are its methods.
+///
+/// ```swift
+/// let domain = TrustDomain(store: store)
+/// try await domain.create(folder: "data/mesh")
+/// let token = try await domain.makeToken(namespace: "shop", account: "order")
+/// ```
+///
+/// Its methods throw `IdentityError`, and what the store throws.
+public struct TrustDomain: Sendable {
+    public static let maxTokenLife = Duration.seconds(30 * 86_400)
+    /// Of a change that others keep overtaking.
+    private static let maxAttempts = 50
+
+    let store: any CoordinationStore
+    let clock: WallClock
+
+    public init(store: any CoordinationStore, clock: WallClock = .system) {
+        (self.store, self.clock) = (store, clock)
+    }
+
+    /// A token with which one workload gets this identity. The store keeps only its hash.
+    ///
+    /// - Parameter life: until its use; from a second to `maxTokenLife`.
+    public func makeToken(namespace: String, account: String, life: Duration = .seconds(3600)) async throws -> String {
+        guard life >= .seconds(1), life <= Self.maxTokenLife else {
+            throw IdentityError(.invalid, "a join token lives from 1 s to \(Self.maxTokenLife.roughly)")
+        }
+        let record = try await read().record
+        let id = try SPIFFEID(trustDomain: record.trust.domain, namespace: namespace, account: account)
+        let pins = try record.trust.roots.compactMap { try Certificate(der: $0).pin }
+        let (token, seconds) = (JoinToken(secret: Secrets.newToken(), pins: pins), life.components.seconds)
+        let kept = TokenRecord(id: id, generation: record.generation(of: id), expires: clock.seconds + seconds)
+        let lease = try await store.grantLease(ttlSeconds: seconds + TokenRecord.retentionSeconds)
+        let key = TokenRecord.key(digest: Secrets.digest(token.secret))
+        try await store.put(key, Bytes(VersionedJSON.encode(kept)), lease: lease.id)
+        return token.text
+    }
+
+    /// Processes of this Unix user get this identity on the socket of every authority. It replaces the user's earlier rule.
+    @discardableResult
+    public func allow(user: UInt32, namespace: String, account: String) async throws -> SPIFFEID {
+        try await change { record in
+            let id = try SPIFFEID(trustDomain: record.trust.domain, namespace: namespace, account: account)
+            record.users["\(user)"] = id
+            try Self.checkRoom(record.users.count, "rules for Unix users")
+            return id
+        }
+    }
+
+    /// - Returns: whether the user had a rule.
+    @discardableResult
+    public func deny(user: UInt32) async throws -> Bool {
+        try await change { $0.users.removeValue(forKey: "\(user)") != nil }
+    }
+
+    /// No certificate and no token that this identity has now gets it a certificate again. Those that it has stay valid until
+    /// they expire.
+    @discardableResult
+    public func revoke(namespace: String, account: String) async throws -> SPIFFEID {
+        try await change { record in
+            let id = try SPIFFEID(trustDomain: record.trust.domain, namespace: namespace, account: account)
+            record.generations[id.description, default: 0] += 1
+            try Self.checkRoom(record.generations.count, "revoked identities")
+            return id
+        }
+    }
+
+    /// - Returns: nil when the store has no trust domain.
+    public func status() async throws -> TrustStatus? {
+        try await find().map { try TrustStatus($0.record, now: clock.seconds) }
+    }
+
+    func find() async throws -> (record: TrustRecord, revision: Revision)? {
+        guard let entry = try await store.get(TrustRecord.key) else { return nil }
+        return (try VersionedJSON.decode(entry.value.array, from: "the store's key \(entry.key)"), entry.modRevision)
+    }
+
+    func read() async throws -> (record: TrustRecord, revision: Revision) {
+        guard let found = try await find() else { throw IdentityError.noTrustDomain }
+        return found
+    }
+
+    func change<Value>(_ body: (inout TrustRecord) throws -> Value) async throws -> Value {
+        for _ in 0..<Self.maxAttempts {
+            var (record, revision) = try await read()
+            let value = try body(&record)
+            let bytes = Bytes(try VersionedJSON.encode(record))
+            if try await store.compareAndSwap(TrustRecord.key, bytes, since: revision) != nil { return value }
+        }
+        throw IdentityError(.conflict, "others keep changing the trust domain; try again")
+    }
+
+    private static func checkRoom(_ count: Int, _ what: String) throws(IdentityError) {
+        guard count <= TrustRecord.maxRules else {
+            throw IdentityError(.conflict, "a trust domain has at most \(TrustRecord.maxRules) \(what)")
+        }
+    }
+}

@@ -1,0 +1,58 @@
+public import Foundation
+import SwiftASN1
+import X509
+
+/// How a trust domain stands.
+public struct TrustStatus: Sendable {
+    /// A root or an intermediate.
+    public struct Authority: Sendable {
+        /// The SHA-256 of its public key, as in a join token.
+        public let pin: String
+        public let expires: Date
+        public let pem: String
+
+        fileprivate init(_ der: Data) throws {
+            let certificate = try Certificate(der: der)
+            (pin, expires) = (certificate.pin ?? "", certificate.notValidAfter)
+            pem = try certificate.serializeAsPEM().pemString + "\n"
+        }
+    }
+
+    public let name: String
+    public let certificateLife: Duration
+    /// The oldest first.
+    public let roots: [Authority]
+    public let intermediate: Authority
+    public let phase: RolloverPhase
+    /// How long an authority must run for a rollover to leave a phase.
+    public let phaseDuration: Duration
+    /// The rules for Unix users, by their numbers in rising order.
+    public let users: [(user: UInt32, id: SPIFFEID)]
+    private let now: Date
+
+    init(_ record: TrustRecord, now: Int64) throws {
+        let trust = record.trust
+        (name, certificateLife, phase, phaseDuration) = (trust.domain, trust.life, trust.phase, trust.phaseDuration)
+        roots = try trust.roots.map(Authority.init)
+        intermediate = try Authority(trust.signer.certificate)
+        users = record.users.compactMap { rule in UInt32(rule.key).map { (user: $0, id: rule.value) } }
+            .sorted { $0.user < $1.user }
+        self.now = Date(seconds: now)
+    }
+
+    /// The roots in PEM, for `IdentitySettings.bundleFile`.
+    public var bundle: String { roots.map(\.pem).joined() }
+
+    /// A sentence for the root and one for the intermediate, if it expires within `horizon`; each says what to do.
+    public func expiring(within horizon: Duration = .seconds(30 * 86_400)) -> [String] {
+        // A root that is on its way out, and its intermediate, need nothing more.
+        let watched = [("root", roots.last), ("intermediate", phase == .steady ? intermediate : nil)]
+        return watched.compactMap { kind, authority in
+            guard let authority else { return nil }
+            let left = Duration.seconds(authority.expires.timeIntervalSince(now))
+            guard left <= horizon else { return nil }
+            let when = left > .zero ? "expires in \(left.roughly)" : "expired \(left.roughly) ago"
+            return "the \(kind) of \(name) \(when): run `apus mesh rotate \(kind)`"
+        }
+    }
+}

@@ -1,0 +1,118 @@
+import ApusChannels
+import ApusCoordination
+import ApusGRPC
+import ApusSecurity
+import Foundation
+public import Logging
+import NIOCore
+import NIOPosix
+public import ServiceLifecycle
+
+/// The SPIFFE Workload API on a Unix socket: gives a workload's certificate and key, and every renewal, to programs that know
+/// SPIFFE. They find it by `SPIFFE_ENDPOINT_SOCKET=unix:///path`. The methods for JWT-SVIDs answer UNIMPLEMENTED.
+public final class WorkloadAPIServer: Service {
+    private let socket: String
+    private let isShared: Bool
+    private let server: GRPCServer
+    private let listening = Signal<Void>()
+
+    /// - Parameter users: the Unix users who may have the key, besides that of this process.
+    public init(
+        identity: WorkloadIdentity, socket: String, users: Set<UInt32> = [],
+        logger: Logger = Logger(label: "apus.mesh.workload-api")
+    ) {
+        let allowed = users.union([geteuid()])
+        let methods: [(String, @Sendable (WorkloadCertificate) -> [UInt8])] = [
+            ("FetchX509SVID", Self.svidResponse), ("FetchX509Bundles", Self.bundlesResponse),
+        ]
+        let service = GRPCService("SpiffeWorkloadAPI") { service in
+            for (name, response) in methods {
+                service.stream(raw: name) { _, replies, call in
+                    try Self.admit(call.head, users: allowed)
+                    try await Self.follow(identity, as: response, to: replies)
+                }
+            }
+        }
+        var settings = GRPCServerSettings()
+        (settings.unixSocketPath, settings.eventLoopGroup) = (socket, MultiThreadedEventLoopGroup.singleton)
+        // Its streams never end by themselves.
+        (settings.drainTimeout, settings.maxReceiveBytes) = (.zero, AuthorityProtocol.maxMessageBytes)
+        server = GRPCServer(services: [service], settings: settings, logger: logger)
+        (self.socket, isShared) = (socket, allowed.count > 1)
+    }
+
+    /// - Throws: what kept it from listening; `CancellationError`.
+    public func waitUntilListening() async throws {
+        try await listening.value
+    }
+
+    /// Serves until graceful shutdown or cancellation.
+    ///
+    /// - Throws: when it cannot listen.
+    public func run() async throws {
+        do {
+            try UnixSocketFile.prepare(socket)
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                group.addTask { try await self.server.run() }
+                _ = try await server.boundAddress
+                try UnixSocketFile.open(socket, toEveryone: isShared)
+                listening.send(())
+                try await group.waitForAll()
+            }
+        } catch {
+            listening.fail(error)
+            throw error
+        }
+    }
+
+    /// The SPIFFE Workload Endpoint, sections 3, 5 and 6.
+    static func admit(_ head: GRPCRequestHead, users: Set<UInt32>) throws {
+        guard head.text("workload.spiffe.io") == "true" else {
+            throw GRPCError(.invalidArgument, "the request lacks the header workload.spiffe.io: true")
+        }
+        guard let user = head.peer.unixUser, users.contains(user) else {
+            let name = head.peer.unixUser.map { "Unix user \($0)" } ?? "an unknown user"
+            throw GRPCError(.permissionDenied, "this socket has no identity for \(name)")
+        }
+    }
+
+    private static func follow(
+        _ identity: WorkloadIdentity, as response: (WorkloadCertificate) -> [UInt8],
+        to replies: GRPCMessageWriter<ByteBuffer>
+    ) async throws {
+        var sent: [UInt8]?
+        for await _ in ChangeNotices(of: identity.changes) {
+            guard let certificate = identity.certificate, certificate.expires >= Date(seconds: identity.clock.seconds)
+            else {
+                throw GRPCError(.unavailable, "the workload has no valid certificate at the moment; try again")
+            }
+            let message = response(certificate)
+            if message != sent { try await replies.send(ByteBuffer(bytes: message)) }
+            sent = message
+        }
+    }
+
+    /// X509SVIDResponse with one X509SVID: `spiffe_id`, `x509_svid`, `x509_svid_key`, `bundle`.
+    @Sendable private static func svidResponse(_ certificate: WorkloadCertificate) -> [UInt8] {
+        let parts = [
+            field(1, certificate.id.description.utf8), field(2, certificate.chain.joined()), field(3, certificate.key),
+            field(4, certificate.roots.joined()),
+        ]
+        return field(1, parts.joined())
+    }
+
+    /// X509BundlesResponse with one entry in the map `bundles`.
+    @Sendable private static func bundlesResponse(_ certificate: WorkloadCertificate) -> [UInt8] {
+        field(2, field(1, "spiffe://\(certificate.id.trustDomain)".utf8) + field(2, certificate.roots.joined()))
+    }
+
+    /// A field of protobuf with a length, which all of these are; `number` is below 16.
+    private static func field(_ number: UInt8, _ content: some Collection<UInt8>) -> [UInt8] {
+        var (bytes, length) = ([number << 3 | 2], content.count)
+        while length >= 0x80 {
+            bytes.append(UInt8(length & 0x7F) | 0x80)
+            length >>= 7
+        }
+        return bytes + [UInt8(length)] + content
+    }
+}

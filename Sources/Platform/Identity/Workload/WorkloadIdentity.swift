@@ -1,0 +1,206 @@
+import ApusChannels
+import ApusCoordination
+import ApusPrimitives
+import ApusResilience
+import ApusSecurity
+import Crypto
+import Foundation
+public import Logging
+import Metrics
+public import ServiceLifecycle
+import X509
+
+/// Proves who a workload is, holds its certificate, and renews that at half its life with a new key.
+///
+/// ```swift
+/// let identity = try WorkloadIdentity(IdentitySettings(proof: .joinToken(token), folder: "data/identity"))
+/// identity.onChange { print($0.id, $0.expires) }
+/// try await identity.run()
+/// ```
+public final class WorkloadIdentity: Service {
+    typealias Source = @Sendable (_ signingRequest: Data, _ held: HeldIdentity?) async throws -> AuthorityProtocol.Grant
+
+    private struct Observer {
+        let call: @Sendable (WorkloadCertificate) -> Void
+    }
+
+    let clock: WallClock
+    let changes = Broadcast<Void>()
+    private let time: TimeSource
+    private let source: Source
+    private let origin: String?
+    private let folder: String?
+    private let saved: HeldIdentity?
+    private let logger: Logger
+    private let latest = Locked<WorkloadCertificate?>(nil)
+    /// Held while they are called, so that none sees an older certificate after a newer one.
+    private let observers = Locked<[Observer]>([])
+    private let first = Signal<Void>()
+
+    /// - Throws: `.invalid` for settings that cannot work, and for files that cannot be read.
+    public convenience init(
+        _ settings: IdentitySettings, logger: Logger = Logger(label: "apus.mesh.identity")
+    ) throws(IdentityError) {
+        let client = try AuthorityClient(settings)
+        let saved = try Self.read(settings.folder, origin: client.origin, logger: logger)
+        guard saved != nil || settings.proof != .savedCertificate else {
+            let place = settings.folder.map { "'\($0)' has no certificate" } ?? "there is no folder with a certificate"
+            throw IdentityError(.invalid, "\(place), and no proof is given: make a join token with `apus mesh token`")
+        }
+        self.init(
+            saved: saved, origin: client.origin ?? saved?.origin, folder: settings.folder, clock: settings.clock,
+            time: settings.time, logger: logger, source: { try await client.issue($0, held: $1) })
+    }
+
+    /// A workload in the process of the authority, which believes it without a proof.
+    public convenience init(
+        namespace: String, account: String, authority: MeshAuthority,
+        logger: Logger = Logger(label: "apus.mesh.identity")
+    ) {
+        self.init(clock: authority.settings.clock, time: authority.settings.time, logger: logger) { request, _ in
+            _ = try SPIFFEID(namespace: namespace, account: account)
+            return try await authority.issue(
+                AuthorityProtocol.Request(signingRequest: request),
+                to: .sameProcess(namespace: namespace, account: account))
+        }
+    }
+
+    init(
+        saved: HeldIdentity? = nil, origin: String? = nil, folder: String? = nil, clock: WallClock, time: TimeSource,
+        logger: Logger, source: @escaping Source
+    ) {
+        (self.saved, self.origin, self.folder) = (saved, origin, folder)
+        (self.clock, self.time, self.logger, self.source) = (clock, time, logger, source)
+    }
+
+    /// Nil before the first. When renewals fail for long enough, it has expired.
+    public var certificate: WorkloadCertificate? { latest.withLock { $0 } }
+
+    /// Returns when there is a certificate, and those who observe have been called.
+    ///
+    /// - Throws: what ended `run` before that; `CancellationError`.
+    public func waitForCertificate() async throws {
+        try await first.value
+    }
+
+    /// Calls `observer` with every new certificate, and at once with the one that there is. It must not call `onChange`.
+    public func onChange(_ observer: @escaping @Sendable (WorkloadCertificate) -> Void) {
+        observers.withLock { observers in
+            observers.append(Observer(call: observer))
+            if let certificate { observer(certificate) }
+        }
+    }
+
+    /// Renews until graceful shutdown or cancellation. It waits for an authority that is away.
+    ///
+    /// - Throws: `IdentityError` when the proof is refused and there has been no certificate to go on with.
+    public func run() async throws {
+        defer { first.fail(CancellationError()) }
+        do {
+            try await ending { try await self.keepRenewing() }
+        } catch {
+            first.fail(error)
+            throw error
+        }
+    }
+
+    private func keepRenewing() async throws {
+        var (held, schedule, random) = (saved, RenewalSchedule(at: time.now()), SystemRandomNumberGenerator())
+        if let saved { try adopt(saved, age: .seconds(max(0, clock.seconds - saved.receivedAt)), &schedule) }
+        // A join token belongs to the first key that it came with, so that one must outlast a lost answer and a restart.
+        let joinFile = folder.map { PrivateFile("\($0)/join.key") }
+        var key = P256.Signing.PrivateKey()
+        if held == nil, let joinFile { key = try P256.Signing.PrivateKey(file: joinFile, creating: true) }
+        while true {
+            try await time.sleep(until: schedule.due)
+            do {
+                let new = try await request(for: key, held: held)
+                _ = try new.certificate()
+                save(new, dropping: joinFile)
+                try adopt(new, age: .zero, &schedule)
+                (held, key) = (new, P256.Signing.PrivateKey())
+            } catch {
+                try Task.checkCancellation()
+                let isFinal = [.refused, .invalid].contains((error as? IdentityError)?.code)
+                if isFinal && certificate == nil { throw error }
+                schedule.failed(at: time.now(), using: &random)
+                report(error, schedule)
+            }
+        }
+    }
+
+    private func request(for key: P256.Signing.PrivateKey, held: HeldIdentity?) async throws -> HeldIdentity {
+        let request = try CertificateSigningRequest(
+            version: .v1, subject: DistinguishedName(), privateKey: Certificate.PrivateKey(key),
+            attributes: CertificateSigningRequest.Attributes(), signatureAlgorithm: .ecdsaWithSHA256)
+        let grant = try await source(request.der, held)
+        return HeldIdentity(grant: grant, key: key.derRepresentation, receivedAt: clock.seconds, origin: origin)
+    }
+
+    private func adopt(_ held: HeldIdentity, age: Duration, _ schedule: inout RenewalSchedule) throws {
+        let (certificate, life) = (try held.certificate(), Duration.seconds(held.grant.lifeSeconds))
+        let left = Duration.seconds(certificate.expires.timeIntervalSince(Date(seconds: held.grant.issuedAt)))
+        let recovers = schedule.failures > 0
+        var random = SystemRandomNumberGenerator()
+        schedule.received(life: life, left: left, age: age, at: time.now(), using: &random)
+        guard age <= left else { return }
+        observers.withLock { observers in
+            let isFirst = latest.withLock { latest in
+                defer { latest = certificate }
+                return latest == nil
+            }
+            logger.log(
+                level: isFirst || recovers ? .info : .debug, "the workload has a certificate",
+                metadata: ["id": "\(certificate.id)", "expires": "\(certificate.expires.ISO8601Format())"])
+            for observer in observers { observer.call(certificate) }
+        }
+        let offset = held.receivedAt - held.grant.issuedAt
+        if let complaint = AuthorityClient.complaint(clockOffset: offset, tolerance: Trust.clockTolerance(life: life)) {
+            logger.error("\(complaint)")
+        }
+        changes.notify()
+        first.send(())
+    }
+
+    private func report(_ error: any Error, _ schedule: RenewalSchedule) {
+        Counter(label: "apus_mesh_renewal_failures_total").increment()
+        let fields: Logger.Metadata = ["reason": "\(error)", "id": "\(certificate?.id.description ?? "none yet")"]
+        guard let left = schedule.expires.map({ $0 - time.now() }) else {
+            return logger.warning("the workload waits for its first certificate", metadata: fields)
+        }
+        if left > .zero {
+            logger.warning("the certificate is not renewed; traffic goes on for \(left.roughly)", metadata: fields)
+        } else {
+            logger.error(
+                "the certificate expired \(left.roughly) ago; peers refuse it until it is renewed", metadata: fields)
+        }
+    }
+
+    private func save(_ held: HeldIdentity, dropping joinFile: PrivateFile?) {
+        guard let folder else { return }
+        do {
+            try Self.file(in: folder).write(VersionedJSON.encode(held))
+            try joinFile?.remove()
+        } catch {
+            logger.error(
+                "the certificate is not saved; a restart may need a new join token", metadata: ["reason": "\(error)"])
+        }
+    }
+
+    private static func file(in folder: String) -> PrivateFile { PrivateFile("\(folder)/identity.json") }
+
+    /// Another proof than last time may mean another identity, so what was saved then is left aside.
+    private static func read(_ folder: String?, origin: String?, logger: Logger) throws(IdentityError) -> HeldIdentity?
+    {
+        guard let file = folder.map(file(in:)), let data = try file.read() else { return nil }
+        do {
+            let held: HeldIdentity = try VersionedJSON.decode(data, from: "'\(file.path)'")
+            _ = try held.certificate()
+            return origin == nil || origin == held.origin ? held : nil
+        } catch {
+            logger.warning(
+                "the saved certificate is not used", metadata: ["file": "\(file.path)", "reason": "\(error)"])
+            return nil
+        }
+    }
+}
