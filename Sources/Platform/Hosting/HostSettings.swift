@@ -66,6 +66,9 @@ public struct HostSettings: Sendable {
     /// A center with the service's own settings, in place of one made from the three above. The host runs it.
     public var configCenter: ConfigCenter?
 
+    /// Set by `join`, of `ApusMesh`.
+    package var mesh: HostMesh?
+
     /// Invalid values in the configuration; logged at startup.
     public internal(set) var complaints: [String] = []
 

@@ -1,5 +1,6 @@
 import ApusCoordination
 import ApusGRPC
+import ApusHTTP
 import ApusObservability
 import ApusRPC
 import ApusResilience
@@ -37,10 +38,16 @@ struct Presence: Service {
         let address = try await host.boundAddress
         await host.live.waitUntilFetched()
         var metadata = host.metadata
+        let mesh = host.settings.mesh
+        if let mesh {
+            try await mesh.waitUntilReady()
+            metadata[MutualTLS.metadataKey] = mesh.tls.identity
+        }
         if !host.rpc.isEmpty {
             let rpcPort = try await host.boundRPCAddress?.port
             metadata.merge(RPCWire.metadata(port: address.port, rpcPort: rpcPort)) { own, _ in own }
-            metadata[LocalEndpoint.metadataKey] = local?.token
+            // A function call has no identity, and would pass by the policy.
+            if mesh == nil { metadata[LocalEndpoint.metadataKey] = local?.token }
         }
         let instance = ServiceInstance(
             service: host.name, id: host.id, host: host.settings.advertisedHost ?? reachable(address),

@@ -1,5 +1,6 @@
 import ApusChannels
 import ApusGRPC
+import ApusHTTP
 import ApusObservability
 import ApusPrimitives
 import ApusRPC
@@ -27,6 +28,8 @@ extension ServiceHost {
         server.maxReceiveBytes = settings.maxBodyBytes
         server.maxConnections = settings.maxConnections
         server.drainTimeout = settings.drainTimeout
+        let mesh = settings.mesh
+        server.mutualTLS = mesh?.tls
         if settings.callsOnEventLoop { server.handlers = .eventLoop }
         // Clients of net/rpc connect first and call later.
         server.handshakeTimeout = settings.idleTimeout
@@ -37,32 +40,47 @@ extension ServiceHost {
         limits.maxCalls = max(1, settings.minConcurrentRequests * 3 / 4)
         limits.stalledOutputTimeout = settings.readTimeout
         limits.handlersOnEventLoop = settings.callsOnEventLoop
-        let netRPC = NetRPCServer(services(by: "net-rpc"), settings: limits, logger: logger)
-        let jsonRPC = JSONRPCResponder(services(by: "json-rpc"))
+        let netRPC = perConnection(services(by: "net-rpc")) { [limits] in
+            NetRPCServer($0, settings: limits, logger: logger)
+        }
+        let jsonRPC = perConnection(services(by: "json-rpc")) { JSONRPCResponder($0) }
         var frameLimits = FrameSettings()
         frameLimits.maxMessageBytes = settings.maxBodyBytes
         frameLimits.stalledOutputTimeout = settings.readTimeout
         frameLimits.idleTimeout = settings.idleTimeout
         frameLimits.handlersOnEventLoop = settings.callsOnEventLoop
-        let frames = FrameServer(services(by: "frames"), settings: frameLimits, logger: logger)
+        let frames = perConnection(services(by: "frames")) { [frameLimits] in
+            FrameServer($0, settings: frameLimits, logger: logger)
+        }
 
         return RPCPort(
             server: GRPCServer(
                 services: try grpcServices(services(by: "grpc"), logger), settings: server,
-                middleware: [GRPCTracing.carrying],
+                middleware: [GRPCTracing.carrying] + (mesh.map { [HostMesh.GRPCGuard(mesh: $0)] } ?? []),
                 otherwise: { [live] channel in
                     let settings = live.current
                     let chooser = PlainWireChooser(maxBytes: settings.maxBodyBytes) { wire, channel in
                         switch wire {
-                        case .frames: try frames.serve(channel)
-                        case .netRPC: try netRPC.serve(channel)
-                        case .jsonRPC: try Self.serve(jsonRPC, on: channel, settings, logger)
+                        case .frames: try frames(channel).serve(channel)
+                        case .netRPC: try netRPC(channel).serve(channel)
+                        case .jsonRPC: try Self.serve(jsonRPC(channel), on: channel, settings, logger)
                         }
                     }
                     try channel.pipeline.syncOperations.addHandler(chooser)
                 }, logger: logger),
             local: LocalEndpoint(services(by: CallResponder.inProcess)), drainTimeout: settings.drainTimeout,
             wanted: ServiceAddress(host: settings.host, port: server.port), address: rpcAddress)
+    }
+
+    /// One server for all connections; in the mesh one for each, since its calls are judged by who is at the other end.
+    private func perConnection<Server: Sendable>(
+        _ services: [RPCService], _ make: @escaping @Sendable ([RPCService]) -> Server
+    ) -> @Sendable (any NIOCore.Channel) throws -> Server {
+        guard let mesh = settings.mesh else { return { [shared = make(services)] _ in shared } }
+        return { channel in
+            guard let peer = MutualPeer.of(channel) else { throw ChannelError.ioOnClosedChannel }
+            return make(services.map { $0.within(HostMesh.ConnectionGuard(mesh: mesh, peer: peer)) })
+        }
     }
 
     /// With health and reflection. A service with a type that protobuf cannot have is left out, and the log says so.

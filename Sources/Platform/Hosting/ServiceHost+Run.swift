@@ -38,6 +38,7 @@ extension ServiceHost {
         var all: [any Service] = []
         if let ownStore { all.append(ownStore) }
         all += [registry, config, SettingsFollower(host: self)]
+        if let mesh = settings.mesh { all.append(OwnedService(service: mesh.member, origin: origin)) }
         all += services.map { OwnedService(service: $0, origin: origin) }
         if let rpcPort {
             // Both drain at the same time.
@@ -100,6 +101,10 @@ extension ServiceHost {
 
     private func tlsFront(logger: Logger) throws -> TLSFront? {
         do {
+            guard settings.tls == nil || settings.mesh == nil else {
+                throw HostError(
+                    message: "in the mesh, the certificate comes from its authority: unset `tls`", cause: nil)
+            }
             return try settings.tls.map { try TLSFront($0, logger: logger) }
         } catch {
             let error = HostError(message: "cannot set up TLS: \(error)", cause: error)

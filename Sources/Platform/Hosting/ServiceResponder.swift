@@ -1,3 +1,4 @@
+import ApusHTTP
 import ApusObservability
 import ApusPrimitives
 import ApusRPC
@@ -12,6 +13,7 @@ final class ServiceResponder: Sendable {
     /// How the handler of one request is run.
     private struct Terms {
         let control: ConnectionControl
+        let peer: MutualPeer?
         let deadline: Deadline
         /// The caller gave the service hardly any time: that its deadline passes tells nothing about how busy the service is.
         let isHurried: Bool
@@ -24,6 +26,7 @@ final class ServiceResponder: Sendable {
     let metrics: RequestMetrics
     /// Lets requests in.
     let policy: ResiliencePolicy
+    let mesh: HostMesh?
     let time = TimeSource.continuous
     private let hasLongPolls: Bool
 
@@ -40,12 +43,13 @@ final class ServiceResponder: Sendable {
         spelling = host.spelling
         settings = host.live
         policy = host.policy
+        mesh = host.settings.mesh
         hasLongPolls = host.settings.hasLongPolls
         self.metrics = metrics
     }
 
     func respond(
-        to request: Request, from source: ApplicationRequestContextSource, control: ConnectionControl
+        to request: Request, from source: ApplicationRequestContextSource, control: ConnectionControl, peer: MutualPeer?
     ) async -> Response {
         let start = time.now()
         let said = CallerFields(request.headers)
@@ -58,7 +62,7 @@ final class ServiceResponder: Sendable {
         let context = ServiceContext(
             source: source, trace: trace, deadline: deadline, maxUploadSize: control.maxBodyBytes)
         let terms = Terms(
-            control: control, deadline: deadline,
+            control: control, peer: peer, deadline: deadline,
             isHurried: deadline.remaining(at: start) < min(Self.fairTime, timeout))
         let answer = await TraceContext.$current.withValue(trace) {
             // Each binding is copied into the handler's task.
@@ -90,8 +94,17 @@ final class ServiceResponder: Sendable {
         if request.head.path == "*" { return Response(status: .noContent) }
         var request = request
         do {
+            let asSent = request
             request = try spelling.respelled(request)
-            let answer = try await admitted(request, context, terms)
+            let answer: Response
+            if let mesh, let peer = terms.peer, !Self.unlimitedPaths.contains(request.uri.path) {
+                let allowed = try spelling.respelled(try await mesh.admitted(asSent, from: peer))
+                answer = try await CallingWorkload.$id.withValue(peer.identity) {
+                    try await admitted(allowed, context, terms)
+                }
+            } else {
+                answer = try await admitted(request, context, terms)
+            }
             // A bare error status gets a body; whoever wrote a body of their own keeps it.
             guard answer.status.code >= 400, answer.body.contentLength == 0, request.method != .head else {
                 return answer

@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusHTTP
 import ApusPlacement
 import ApusPrimitives
 import ApusResilience
@@ -95,6 +96,7 @@ extension ServiceClient {
         if let exchange = request.exchange { return try await exchange(lease) }
         let instance = lease.instance
         let address = ServiceClient.authority(instance.host, instance.port)
+        let http = try MutualTLS.Dialing(settings.mutualTLS, to: instance.metadata).map(meshClients.client) ?? http
         var message = HTTPClientRequest(url: "http://\(address)\(request.target)")
         message.method = HTTPMethod(rawValue: request.method)
         for (name, value) in request.headers { message.headers.add(name: name, value: value) }
@@ -147,7 +149,7 @@ extension ServiceClient {
     /// Whether the error comes from making the connection.
     private static func neverSent(_ error: any Error) -> Bool {
         switch error {
-        case is NIOConnectionError: true
+        case is NIOConnectionError, is MutualTLS.Failure: true
         case ChannelError.connectTimeout: true
         case let error as HTTPClientError: error == .connectTimeout || error == .getConnectionFromPoolTimeout
         case let error as IOError: [ECONNREFUSED, EHOSTUNREACH, ENETUNREACH].contains(error.errnoCode)

@@ -22,9 +22,10 @@ public final class ServiceClient: Sendable {
     let endpoints: Locked<ClientEndpoints>
     let policies: Locked<ClientPolicies>
     let connections: WireConnections
+    let meshClients = MeshHTTPClients()
 
     /// - Parameter http: nil uses one shared by all clients of the process, with a connect timeout of one second. Your
-    ///   own should not follow redirects.
+    ///   own should not follow redirects; it is not used for instances in the mesh.
     public init(
         directory: ServiceDirectory, http: HTTPClient? = nil,
         settings: ServiceClientSettings = ServiceClientSettings(), time: TimeSource = .continuous,
@@ -39,25 +40,12 @@ public final class ServiceClient: Sendable {
             balancing: settings.balancing, zone: settings.zone, breaker: settings.breaker, outliers: settings.outliers)
         endpoints = Locked(ClientEndpoints(table, seed: .random(in: 0 ... .max)))
         policies = Locked(ClientPolicies(settings.policy))
-        connections = WireConnections(maxAnswerBytes: settings.maxResponseBytes, time: time)
+        connections = WireConnections(
+            maxAnswerBytes: settings.maxResponseBytes, time: time, mutualTLS: settings.mutualTLS)
     }
 
     /// Never shut down: it lives as long as the process.
-    private static let shared: HTTPClient = {
-        var configuration = HTTPClient.Configuration()
-        configuration.redirectConfiguration = .disallow
-        configuration.httpVersion = .http1Only
-        // Each attempt has a span already.
-        configuration.tracing.tracer = nil
-        configuration.timeout.connect = .seconds(1)
-        // Shorter than what servers allow, or a request would be sent into a connection that is just being closed.
-        configuration.connectionPool.idleTimeout = .seconds(20)
-        // More than the standard bulkhead lets through: calls wait there, where it is counted, and not here.
-        configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = 512
-        // Another instance is the better next try.
-        configuration.connectionPool.retryConnectionEstablishment = false
-        return HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
-    }()
+    private static let shared = HTTPClient(eventLoopGroupProvider: .singleton, configuration: .betweenServices)
 
     /// Sends a request and returns the response, whatever its status.
     ///

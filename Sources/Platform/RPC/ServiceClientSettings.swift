@@ -1,3 +1,4 @@
+package import ApusHTTP
 public import ApusPlacement
 public import ApusResilience
 
@@ -25,6 +26,8 @@ public struct ServiceClientSettings: Sendable {
     /// A deadline that passes counts against the instance only when it had at least this long to answer: of a caller that
     /// comes with hardly any time left, the instance is not to blame.
     public var blameAfter = Duration.milliseconds(500)
+    /// For calls to instances that are in the mesh.
+    package var mutualTLS: MutualTLS?
 
     public init() {}
 }

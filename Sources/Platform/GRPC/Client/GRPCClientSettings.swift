@@ -42,6 +42,8 @@ public struct GRPCClientSettings: Sendable {
     /// How long calls may go on after `run` was told to stop.
     public var drainTimeout: Duration = .seconds(30)
     public var http2 = HTTP2Configuration()
+    /// In place of `tls`, for a server in the mesh.
+    package var mesh: MutualTLS.Dialing?
     /// Nil for the system's.
     var nameResolver: (any Resolver & Sendable)?
 

@@ -1,3 +1,4 @@
+import ApusHTTP
 import ApusPrimitives
 import ApusResilience
 import NIOCore
@@ -82,6 +83,7 @@ final class Subchannel: @unchecked Sendable {
             try channel.pipeline.syncOperations.addHandler(
                 NIOSSLClientHandler(context: context, serverHostname: isAddress ? nil : name))
         }
+        try core.settings.mesh?.begin(on: channel)
         var connection: ClientConnection?
         let handshake = loop.assumeIsolated().scheduleTask(in: .nanoseconds(timeout.nanoseconds)) {
             channel.close(promise: nil)

@@ -1,4 +1,4 @@
-import ApusHTTP
+package import ApusHTTP
 public import ApusObservability
 public import ApusResilience
 public import NIOCore
@@ -35,9 +35,16 @@ public final class GRPCPeer: Sendable {
     public let address: SocketAddress?
     /// The certificate that the peer proved to own; nil without mutual TLS.
     public let certificate: NIOSSLCertificate?
+    /// With `GRPCServerSettings.mutualTLS`.
+    package let mesh: MutualPeer?
 
-    public init(address: SocketAddress?, certificate: NIOSSLCertificate?) {
+    public convenience init(address: SocketAddress?, certificate: NIOSSLCertificate?) {
+        self.init(address: address, certificate: certificate, mesh: nil)
+    }
+
+    init(address: SocketAddress?, certificate: NIOSSLCertificate?, mesh: MutualPeer?) {
         self.address = address
         self.certificate = certificate
+        self.mesh = mesh
     }
 }

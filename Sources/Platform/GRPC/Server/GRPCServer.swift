@@ -150,6 +150,7 @@ extension ServerConnection {
         if let context = core.sslContext {
             try channel.pipeline.syncOperations.addHandler(NIOSSLServerHandler(context: context))
         }
+        try core.settings.mutualTLS?.accept(channel)
         let opened = TimeSource.continuous.now()
         guard let otherwise = core.otherwise else { return try serve(channel, core, opened: opened) }
         let isTLS = core.sslContext != nil

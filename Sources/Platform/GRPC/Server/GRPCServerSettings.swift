@@ -16,6 +16,8 @@ public struct GRPCServerSettings: Sendable {
     /// Whether a client's certificate counts, of those that `tls` trusts; called on the connection's event loop. A client with
     /// another one, or none, is disconnected. Nil: all of them.
     public var acceptsClient: (@Sendable (NIOSSLCertificate) -> Bool)?
+    /// In place of `tls`: clients come in clear, or with an identity of the mesh.
+    package var mutualTLS: MutualTLS?
     /// The loops to serve on; nil for loops of the server's own, `threads` of them.
     public var eventLoopGroup: (any EventLoopGroup)?
     public var threads = System.coreCount

@@ -34,7 +34,8 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
 
     init(core: ServerCore, channel: any Channel, opened: MonotonicTime) {
         self.core = core
-        peer = GRPCPeer(address: channel.remoteAddress, certificate: nil)
+        let mesh = core.settings.mutualTLS == nil ? nil : MutualPeer.of(channel)
+        peer = GRPCPeer(address: channel.remoteAddress, certificate: nil, mesh: mesh)
         executor = core.settings.handlers == .eventLoop ? LoopExecutor(channel.eventLoop) : nil
         clock = ServerClock(settings: core.settings, now: opened)
         templates = ServerTemplates()

@@ -193,6 +193,7 @@ final class RequestGate: ChannelDuplexHandler {
             if exchange == nil { finish(context, lingers: false) }
         // The reader's bounds are fixed, so the next answer asks the client for a new connection.
         case let changed as Limits: isDraining = isDraining || changed != limits
+        case is MutualPeer.RetireEvent: isDraining = true
         default: context.fireUserInboundEventTriggered(event)
         }
     }

@@ -31,6 +31,7 @@ final class ServiceChannel: ServerChildChannel {
     struct Value: ServerChildChannelValue {
         let channel: any Channel
         let conversations: AsyncStream<Conversation>
+        let peer: MutualPeer?
     }
 
     /// Streams of one connection that wait for their task to begin; a further one is refused.
@@ -73,17 +74,20 @@ final class ServiceChannel: ServerChildChannel {
             }
             if let tls { try channel.pipeline.syncOperations.addHandler(tls.makeHandler()) }
             try channel.pipeline.syncOperations.addHandler(chooser)
-            return Value(channel: channel, conversations: conversations)
+            let peer = try responder.mesh?.tls.accept(channel)
+            return Value(channel: channel, conversations: conversations, peer: peer)
         }
     }
 
     func handle(value: Value, logger: Logger) async {
         await withDiscardingTaskGroup { group in
-            for await conversation in value.conversations { group.addTask { await self.serve(conversation) } }
+            for await conversation in value.conversations {
+                group.addTask { await self.serve(conversation, value.peer) }
+            }
         }
     }
 
-    private func serve(_ conversation: Conversation) async {
+    private func serve(_ conversation: Conversation, _ peer: MutualPeer?) async {
         let control = conversation.control
         let loop = HTTP1Channel { [self] request, writer, channel in
             var logger = logger
@@ -91,7 +95,7 @@ final class ServiceChannel: ServerChildChannel {
             let response = await withLogger(logger) { logger in
                 await responder.respond(
                     to: request, from: ApplicationRequestContextSource(channel: channel, logger: logger),
-                    control: control)
+                    control: control, peer: peer)
             }
             try await Self.write(response, to: writer)
         }

@@ -29,6 +29,7 @@ public final class FrameClient: Sendable {
             .channelOption(.tcpOption(.tcp_nodelay), value: 1)
             .connect(host: host, port: port)
             .flatMapThrowing { [handler] channel in
+                try settings.mesh?.begin(on: channel)
                 channel.detectDeadPeer()
                 try channel.pipeline.syncOperations.addHandler(handler)
             }

@@ -1,3 +1,4 @@
+import ApusHTTP
 import NIOCore
 
 /// The limits of frames, for each connection.
@@ -19,6 +20,8 @@ public struct FrameSettings: Sendable {
     public var handlersOnEventLoop = false
     /// How long a client waits for a connection and the server's greeting.
     public var connectTimeout = Duration.seconds(10)
+    /// Of a client whose server is in the mesh.
+    var mesh: MutualTLS.Dialing?
 
     public init() {}
 }

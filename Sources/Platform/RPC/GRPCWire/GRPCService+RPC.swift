@@ -1,4 +1,5 @@
 public import ApusGRPC
+import ApusHTTP
 import ApusResilience
 import NIOCore
 
@@ -34,6 +35,13 @@ extension GRPCService {
     }
 
     private static func answering<Value>(
+        _ call: GRPCServerCall, _ body: () async throws -> Value
+    ) async throws -> Value {
+        guard let caller = call.head.peer.mesh?.identity else { return try await prioritized(call, body) }
+        return try await CallingWorkload.$id.withValue(caller) { try await prioritized(call, body) }
+    }
+
+    private static func prioritized<Value>(
         _ call: GRPCServerCall, _ body: () async throws -> Value
     ) async throws -> Value {
         let priority = call.head.text("apus-priority").flatMap { RequestPriority(headerValue: $0) }

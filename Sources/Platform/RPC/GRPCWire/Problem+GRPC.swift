@@ -14,7 +14,7 @@ private struct HTTPBody: Codable {
 
 extension GRPCError {
     /// - Parameter cause: for the log.
-    init(_ problem: Problem, cause: (any Error)? = nil) {
+    package init(_ problem: Problem, cause: (any Error)? = nil) {
         self.init(GRPCStatusTable.code(of: problem.status), problem.detail ?? problem.title, cause: cause)
         let body = HTTPBody(contentType: Problem.contentType, data: Data(problem.encoded()))
         if let bytes = try? HTTPBody.coding.get().encode(body) {

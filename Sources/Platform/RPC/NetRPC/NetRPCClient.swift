@@ -1,3 +1,4 @@
+import ApusHTTP
 import ApusPrimitives
 import ApusResilience
 public import NIOCore
@@ -40,6 +41,7 @@ public final class NetRPCClient: Sendable {
                 channel.eventLoop.makeCompletedFuture { try channel.pipeline.syncOperations.addHandler(handler) }
             }
             .connect(host: host, port: port).get()
+        if let mesh = settings.mesh { try await mesh.secure(channel).get() }
         return NetRPCClient(codec, channel, handler)
     }
 

@@ -1,3 +1,5 @@
+import ApusHTTP
+
 /// The limits of net/rpc, for each connection.
 public struct NetRPCSettings: Sendable {
     /// Of one request or answer that is received, in bytes. A longer one ends the connection.
@@ -18,6 +20,8 @@ public struct NetRPCSettings: Sendable {
 
     /// How long a client waits for a connection.
     public var connectTimeout = Duration.seconds(10)
+    /// Of a client whose server is in the mesh.
+    var mesh: MutualTLS.Dialing?
 
     public init() {}
 }

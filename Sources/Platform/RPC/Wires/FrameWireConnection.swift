@@ -1,3 +1,4 @@
+import ApusHTTP
 import ApusPlacement
 import ApusPrimitives
 import ApusResilience
@@ -10,12 +11,13 @@ final class FrameWireConnection: WireConnection {
     private let time: TimeSource
     private let current = Locked<FrameClient?>(nil)
 
-    init(host: String, port: Int, maxAnswerBytes: Int, time: TimeSource) {
+    init(host: String, port: Int, mesh: MutualTLS.Dialing?, maxAnswerBytes: Int, time: TimeSource) {
         self.time = time
         connect = {
             var settings = FrameSettings()
             settings.maxMessageBytes = maxAnswerBytes
             settings.connectTimeout = .seconds(1)
+            settings.mesh = mesh
             return FrameClient(host: host, port: port, settings: settings)
         }
     }

@@ -1,4 +1,5 @@
 import ApusGRPC
+import ApusHTTP
 import ApusResilience
 import NIOCore
 
@@ -17,9 +18,10 @@ struct GRPCWireConnection: WireConnection {
     private let client: GRPCClient
     private let address: String
 
-    init(host: String, port: Int, maxAnswerBytes: Int) throws {
+    init(host: String, port: Int, mesh: MutualTLS.Dialing?, maxAnswerBytes: Int) throws {
         var settings = GRPCClientSettings()
         settings.maxReceiveBytes = maxAnswerBytes
+        settings.mesh = mesh
         settings.maxIdle = WireConnections.maxIdle
         // The table of endpoints says when an instance is tried again.
         settings.backoff = ConnectionBackoff(

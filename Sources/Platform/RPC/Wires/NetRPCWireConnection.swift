@@ -1,3 +1,4 @@
+import ApusHTTP
 import ApusPrimitives
 import NIOCore
 
@@ -8,11 +9,12 @@ final class NetRPCWireConnection: WireConnection {
     private let settings: NetRPCSettings
     private let opening = Locked<Task<NetRPCClient, any Error>?>(nil)
 
-    init(host: String, port: Int, maxAnswerBytes: Int) {
+    init(host: String, port: Int, mesh: MutualTLS.Dialing?, maxAnswerBytes: Int) {
         (self.host, self.port) = (host, port)
         var settings = NetRPCSettings()
         settings.maxMessageBytes = maxAnswerBytes
         settings.connectTimeout = .seconds(1)
+        settings.mesh = mesh
         self.settings = settings
     }
 

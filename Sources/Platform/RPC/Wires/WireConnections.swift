@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusHTTP
 import ApusPrimitives
 import ApusResilience
 import NIOCore
@@ -27,6 +28,8 @@ final class WireConnections: Sendable {
         let wire: RPCWire
         let host: String
         let port: Int
+        /// Another workload may come to listen at the same address.
+        let identity: String?
     }
 
     private struct Entry {
@@ -37,9 +40,11 @@ final class WireConnections: Sendable {
 
     private let maxAnswerBytes: Int
     private let time: TimeSource
+    private let mutualTLS: MutualTLS?
     private let entries = Locked<[Key: Entry]>([:])
 
-    init(maxAnswerBytes: Int, time: TimeSource) {
+    init(maxAnswerBytes: Int, time: TimeSource, mutualTLS: MutualTLS? = nil) {
+        self.mutualTLS = mutualTLS
         self.time = time
         self.maxAnswerBytes = maxAnswerBytes
     }
@@ -56,8 +61,9 @@ final class WireConnections: Sendable {
             throw WireFailure.notSent(
                 "\(instance.id) does not speak \(wire.rawValue): its host has no port for RPC.", policy: "discovery")
         }
-        let key = Key(wire: wire, host: instance.host, port: port)
-        let connection = try lease(key)
+        let mesh = MutualTLS.Dialing(mutualTLS, to: instance.metadata)
+        let key = Key(wire: wire, host: instance.host, port: port, identity: mesh?.identity)
+        let connection = try lease(key, mesh)
         defer {
             entries.withLock { entries in
                 entries[key]?.calls -= 1
@@ -67,7 +73,7 @@ final class WireConnections: Sendable {
         return try await body(connection)
     }
 
-    private func lease(_ key: Key) throws -> any WireConnection {
+    private func lease(_ key: Key, _ mesh: MutualTLS.Dialing?) throws -> any WireConnection {
         let now = TimeSource.continuous.now()
         let (connection, closed) = try entries.withLock { entries in
             if let entry = entries[key] {
@@ -84,7 +90,7 @@ final class WireConnections: Sendable {
                 idle = [oldest.key: oldest.value]
             }
             for key in idle.keys { entries[key] = nil }
-            let connection = try open(key)
+            let connection = try open(key, mesh)
             entries[key] = Entry(connection: connection, calls: 1, lastUsed: now)
             return (connection, Array(idle.values))
         }
@@ -92,11 +98,12 @@ final class WireConnections: Sendable {
         return connection
     }
 
-    private func open(_ key: Key) throws -> any WireConnection {
+    private func open(_ key: Key, _ mesh: MutualTLS.Dialing?) throws -> any WireConnection {
         switch key.wire {
-        case .grpc: try GRPCWireConnection(host: key.host, port: key.port, maxAnswerBytes: maxAnswerBytes)
-        case .frames: FrameWireConnection(host: key.host, port: key.port, maxAnswerBytes: maxAnswerBytes, time: time)
-        default: NetRPCWireConnection(host: key.host, port: key.port, maxAnswerBytes: maxAnswerBytes)
+        case .grpc: try GRPCWireConnection(host: key.host, port: key.port, mesh: mesh, maxAnswerBytes: maxAnswerBytes)
+        case .frames:
+            FrameWireConnection(host: key.host, port: key.port, mesh: mesh, maxAnswerBytes: maxAnswerBytes, time: time)
+        default: NetRPCWireConnection(host: key.host, port: key.port, mesh: mesh, maxAnswerBytes: maxAnswerBytes)
         }
     }
 

@@ -1,0 +1,74 @@
+package import ApusHTTP
+package import ApusRPC
+import HTTPTypes
+import Hummingbird
+package import ServiceLifecycle
+
+/// What a host needs of the mesh. `ApusMesh` makes it, so that a service outside the mesh builds no X.509 and no YAML.
+package struct HostMesh: Sendable {
+    /// A request, or a call as gRPC would send it.
+    package struct Call: Sendable {
+        package let peer: MutualPeer
+        package var host: String?
+        package var method = "POST"
+        /// With its query.
+        package var target: String
+        /// The values under a name in lower case.
+        package var header: @Sendable (String) -> [String] = { _ in [] }
+
+        /// The router skips empty segments, so `/admin/` reaches what a rule on `/admin` guards. Nil when there are none.
+        var asRouted: Call? {
+            let path = target.utf8.prefix { $0 != UInt8(ascii: "?") }
+            let routed = "/" + path.split(separator: UInt8(ascii: "/")).map(Substring.init).joined(separator: "/")
+            guard routed.utf8.count < path.count else { return nil }
+            var call = self
+            call.target = routed + target[path.endIndex...]
+            return call
+        }
+    }
+
+    package enum Verdict: Sendable {
+        case allow(removing: [String], adding: [(name: String, value: String)])
+        case refuse(Problem)
+    }
+
+    let tls: MutualTLS
+    /// Keeps certificate and policy current.
+    let member: any Service
+    let waitUntilReady: @Sendable () async throws -> Void
+    /// Nil when it would have to wait.
+    let check: @Sendable (Call) -> Verdict?
+    let decide: @Sendable (Call) async -> Verdict
+
+    package init(
+        tls: MutualTLS, member: any Service, waitUntilReady: @escaping @Sendable () async throws -> Void,
+        check: @escaping @Sendable (Call) -> Verdict?, decide: @escaping @Sendable (Call) async -> Verdict
+    ) {
+        (self.tls, self.member, self.waitUntilReady) = (tls, member, waitUntilReady)
+        (self.check, self.decide) = (check, decide)
+    }
+
+    func verdict(on call: Call) async -> Verdict {
+        if let verdict = check(call) { verdict } else { await decide(call) }
+    }
+
+    /// - Returns: the request with the headers that the policy adds, and without those that it removes.
+    /// - Throws: the refusal.
+    func admitted(_ request: Request, from peer: MutualPeer) async throws(Problem) -> Request {
+        let fields = request.headers
+        let call = Call(
+            peer: peer, host: request.head.authority, method: request.method.rawValue, target: request.head.path ?? "/"
+        ) { name in HTTPField.Name(name).map { fields[values: $0] } ?? [] }
+        if let routed = call.asRouted, case .refuse(let problem) = await verdict(on: routed) { throw problem }
+        switch await verdict(on: call) {
+        case .refuse(let problem): throw problem
+        case .allow(let removed, let added):
+            var head = request.head
+            for name in removed.compactMap({ HTTPField.Name($0) }) { head.headerFields[name] = nil }
+            for (name, value) in added {
+                if let name = HTTPField.Name(name) { head.headerFields.append(HTTPField(name: name, value: value)) }
+            }
+            return Request(head: head, body: request.body)
+        }
+    }
+}

@@ -1,0 +1,5 @@
+/// Who calls, in the mesh.
+public enum CallingWorkload {
+    /// In a handler, the SPIFFE id that the caller has proven; nil for a call in clear text, and outside the mesh.
+    @TaskLocal public static var id: String?
+}
