@@ -34,7 +34,9 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
 
     init(core: ServerCore, channel: any Channel, opened: MonotonicTime) {
         self.core = core
-        peer = GRPCPeer(address: channel.remoteAddress, certificate: nil, unixUser: PeerCredentials.of(channel)?.user)
+        peer = GRPCPeer(
+            address: channel.remoteAddress, certificate: nil, unixUser: PeerCredentials.of(channel)?.user,
+            mesh: core.settings.mutualTLS == nil ? nil : MutualPeer.of(channel))
         executor = core.settings.handlers == .eventLoop ? LoopExecutor(channel.eventLoop) : nil
         clock = ServerClock(settings: core.settings, now: opened)
         templates = ServerTemplates()
@@ -201,6 +203,6 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
             http2.close(.inadequateSecurity, "the client's certificate has none of the allowed names")
             return
         }
-        peer = GRPCPeer(address: peer.address, certificate: certificate, unixUser: peer.unixUser)
+        peer = GRPCPeer(address: peer.address, certificate: certificate, unixUser: peer.unixUser, mesh: nil)
     }
 }
