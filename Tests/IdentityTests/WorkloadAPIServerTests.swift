@@ -76,7 +76,7 @@ struct WorkloadAPIServerTests {
 
     @Test(arguments: [1000, 1001, 0, nil] as [UInt32?])
     func `only the users that are named get the key`(user: UInt32?) {
-        let peer = GRPCPeer(address: nil, certificate: nil, unixUser: user)
+        let peer = GRPCPeer(address: nil, certificate: nil, unixUser: user, mesh: nil)
         let head = GRPCRequestHead(local: "", metadata: ["workload.spiffe.io": "true"], peer: peer)
         var refusal: GRPCCode?
         do { try WorkloadAPIServer.admit(head, users: [1000]) } catch { refusal = (error as? GRPCError)?.code }
