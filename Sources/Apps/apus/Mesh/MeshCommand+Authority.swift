@@ -4,6 +4,7 @@ import ApusIdentity
 import ApusKubernetes
 import ApusOTLP
 import ApusObservability
+import ApusText
 import ArgumentParser
 import Foundation
 import Logging
@@ -39,7 +40,7 @@ extension MeshCommand {
             let authority = MeshAuthority(store: store, settings: settings, logger: logger)
             let printer = AuthorityPrinter(authority: authority, host: settings.listen?.host ?? "")
             var group = ServiceGroupConfiguration(
-                services: try TelemetryExporter.fromEnvironment() + [store, authority, printer],
+                services: TelemetryExporter.fromEnvironment() + [store, authority, printer],
                 gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
             group.maximumGracefulShutdownDuration = ServerProcess.shutdownLimit
             try await ServiceGroup(configuration: group).run()

@@ -7,7 +7,7 @@ import Foundation
 import Logging
 
 /// A command of `apus mesh` that reads or changes the trust domain.
-protocol TrustCommand: AsyncParsableCommand {
+protocol TrustCommand: AsyncParsableCommand, Sendable {
     var connection: GlobalOptions { get }
 
     /// - Returns: what to print.
