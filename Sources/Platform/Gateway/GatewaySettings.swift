@@ -100,6 +100,9 @@ public struct GatewaySettings: Sendable {
     public var via: String = "apus"
     /// Nil writes none.
     public var accessLog: AccessLog?
+    /// With it, an instance that is registered with an identity is called by mutual TLS, and must prove that identity.
+    /// Set it before the gateway runs.
+    package var mutualTLS: MutualTLS?
 
     public init() {}
 

@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusHTTP
 import NIOCore
 
 /// One instance of a service as one event loop sees it: where it is, and its idle connections. Stays on its event loop.
@@ -7,6 +8,8 @@ final class Endpoint {
     private(set) var instance: ServiceInstance
     /// Nil when the host is a name that must be looked up.
     let address: SocketAddress?
+    /// The SPIFFE id that it is registered with. All its connections were made for this one.
+    let identity: String?
     /// Gone from the directory: its connections are not kept any more.
     private(set) var isRemoved = false
     /// The longest idle first.
@@ -19,6 +22,7 @@ final class Endpoint {
     init(_ instance: ServiceInstance) {
         self.instance = instance
         address = try? SocketAddress(ipAddress: instance.host, port: instance.port)
+        identity = instance.metadata[MutualTLS.metadataKey]
     }
 
     var idleCount: Int { idle.count + multiplexed.count { $0.idleSince != nil } }
@@ -32,7 +36,9 @@ final class Endpoint {
     /// Takes over what the directory now says about the same process.
     /// - Returns: false when it is about another one.
     func update(_ new: ServiceInstance) -> Bool {
-        guard new.id == instance.id, new.host == instance.host, new.port == instance.port else { return false }
+        guard new.id == instance.id, new.host == instance.host, new.port == instance.port,
+            new.metadata[MutualTLS.metadataKey] == identity
+        else { return false }
         instance = new
         return true
     }

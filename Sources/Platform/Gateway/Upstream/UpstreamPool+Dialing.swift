@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusHTTP
 import ApusTraffic
 import Logging
 import NIOCore
@@ -34,6 +35,9 @@ extension UpstreamPool {
             ?? bootstrap.connect(host: endpoint.instance.host, port: endpoint.instance.port)
         connecting.assumeIsolated().whenComplete { [self] result in
             guard case .success(let channel) = result, channel.isActive else { return done(nil) }
+            if let mesh = worker.settings.mutualTLS, let identity = endpoint.identity {
+                return secure(channel, to: endpoint, as: identity, by: mesh, done: done)
+            }
             guard let settings = plan.tls else { return done(channel) }
             let handshake = UpstreamHandshake(settings, timeout: connectTimeout) { [self] failure in
                 guard let failure else { return done(channel) }
@@ -42,6 +46,21 @@ extension UpstreamPool {
                 done(nil)
             }
             handshake.start(on: channel, context: offersHTTP2 ? tls?.http2 : tls?.http1, host: endpoint.instance.host)
+        }
+    }
+
+    private func secure(
+        _ channel: any Channel, to endpoint: Endpoint, as identity: String, by mesh: MutualTLS,
+        done: @escaping ((any Channel)?) -> Void
+    ) {
+        let limit = worker.loop.scheduleTask(in: connectTimeout) { channel.closeBelowTLS() }
+        let handshake = worker.loop.makeCompletedFuture { try mesh.connect(channel, expecting: identity) }.flatMap { $0 }
+        handshake.assumeIsolated().whenComplete { [self] result in
+            limit.cancel()
+            guard case .failure(let error) = result else { return done(channel.isActive ? channel : nil) }
+            channel.closeBelowTLS()
+            worker.tlsFailed(with: endpoint.instance, "\(error)")
+            done(nil)
         }
     }
 }
