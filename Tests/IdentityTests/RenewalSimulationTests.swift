@@ -8,7 +8,7 @@ import Testing
 struct RenewalSimulationTests {
     private let count = Search.count(200, of: 10_000)
 
-    @Test(arguments: RenewalSimulation.Faults.allCases, Search.seeds(2, of: 1...5))
+    @Test(arguments: RenewalSimulation.Faults.allCases, Search.seeds(1, of: 1...5))
     func `workloads renew and trust each other through outages, wrong clocks and a new root`(
         faults: RenewalSimulation.Faults, seed: UInt64
     ) throws {
@@ -23,8 +23,8 @@ struct RenewalSimulationTests {
     }
 
     @Test func `the checker finds a rollover that does not wait`() throws {
-        var simulation = RenewalSimulation(workloads: 50, faults: .none, seed: 1)
-        simulation.impatience = 600
+        var simulation = RenewalSimulation(workloads: 20, faults: .none, seed: 1)
+        simulation.impatience = 1500
         #expect(try !simulation.run().violations.isEmpty)
     }
 

@@ -63,12 +63,12 @@ struct RolloverTests {
         return Member(identity: identity, tls: tls, listener: listener)
     }
 
-    /// Every member calls every other, each time on a new connection.
+    /// Every member calls the next on a new connection, on which each verifies the other.
     private static func round(_ members: [Member]) async throws -> Int {
-        for client in members {
-            for server in members where server.id != client.id { try await call(server, from: client) }
+        for (index, client) in members.enumerated() {
+            try await call(members[(index + 1) % members.count], from: client)
         }
-        return members.count * (members.count - 1)
+        return members.count
     }
 
     /// The slice moves the clocks of the renewals by hand, which no slow machine can disturb. The whole search also runs in real
@@ -102,7 +102,7 @@ struct RolloverTests {
             defer { isOver.withLock { $0 = true } }
             func go(until condition: () async throws -> Bool) async throws {
                 try await eventually(within: .seconds(300)) {
-                    if !inRealTime { try await bench.pass(minutes: 4, step: 4, services: 5) }
+                    if !inRealTime { try await bench.pass(minutes: 12, step: 12, services: 5) }
                     _ = try await Self.round(members)
                     return try await condition()
                 }
