@@ -165,6 +165,16 @@ struct MeshAuthorityTests {
         }
     }
 
+    @Test func `an authority that cannot listen says where`() async throws {
+        try await IdentityBench.run { bench in
+            let port = try #require(try await bench.authority().running.part.boundPort)
+            await expectFailure(.unavailable, saying: "on port \(port)") { try await bench.authority(port: port) }
+            await expectFailure(.invalid, saying: "not a socket") {
+                try await bench.authority { $0.socket = bench.folder }
+            }
+        }
+    }
+
     @Test func `every renewal gets a certificate of its own`() async throws {
         try await IdentityBench.run { bench in
             let (authority, key) = (try await bench.authority().running.part, P256.Signing.PrivateKey())

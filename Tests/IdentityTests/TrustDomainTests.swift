@@ -62,7 +62,8 @@ struct TrustDomainTests {
     @Test func `the root key can be offline until the intermediate is replaced`() async throws {
         try await IdentityBench.run { bench in
             let (safe, root) = (bench.files.file("safe.key"), "\(bench.folder)/root.key")
-            try FileManager.default.moveItem(atPath: root, toPath: safe)
+            try PrivateFile(safe).write(Data(PrivateFile(root).text().replacing("\n", with: " \r\n  ").utf8))
+            try PrivateFile(root).remove()
             _ = try await bench.workload(bench.authority().address, .joinToken(bench.token())).certificate
             await expectFailure(.invalid, saying: "--root-key") {
                 try await bench.domain.rotateIntermediate(folder: bench.folder)

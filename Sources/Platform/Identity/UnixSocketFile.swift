@@ -10,6 +10,10 @@ enum UnixSocketFile {
         guard !path.isEmpty, path.utf8.count <= maxPathBytes else {
             throw IdentityError(.invalid, "the path of a Unix socket has 1 to \(maxPathBytes) bytes, unlike '\(path)'")
         }
+        let kind = try? FileManager.default.attributesOfItem(atPath: path)[.type] as? FileAttributeType
+        guard kind == nil || kind == .typeSocket else {
+            throw IdentityError(.invalid, "'\(path)' is there and is not a socket: choose another path")
+        }
         do {
             try FileManager.default.createDirectory(
                 at: URL(filePath: path).deletingLastPathComponent(), withIntermediateDirectories: true,

@@ -69,13 +69,24 @@ public final class MeshAuthority: Service {
             guard !Task.isShuttingDownGracefully else { return }
             let (network, local) = (networkServer(), try localServer())
             try await withThrowingTaskGroup(of: Void.self) { group in
-                for server in [network, local].compactMap(\.self) { group.addTask { try await server.run() } }
+                for (server, place) in [(network, "port \(settings.listen?.port ?? 0)"), (local, "its socket")] {
+                    group.addTask {
+                        do {
+                            try await server?.run()
+                        } catch {
+                            throw IdentityError(.unavailable, "the authority cannot listen on \(place)", cause: error)
+                        }
+                    }
+                }
                 group.addTask {
                     if let local, let path = self.settings.socket {
-                        _ = try await local.boundAddress
+                        guard (try? await local.boundAddress) != nil else { return }
                         try UnixSocketFile.open(path, toEveryone: true)
                     }
-                    self.listening.send(try await network?.boundAddress.port)
+                    // Why a server does not listen is told by its own task.
+                    let address = try? await network?.boundAddress
+                    guard network == nil || address != nil else { return }
+                    self.listening.send(address?.port)
                     try await ending { try await self.follow() }
                 }
                 for try await _ in group {}

@@ -48,7 +48,9 @@ extension P256.Signing.PrivateKey {
     /// The key in a PEM file, or a new one that is put there.
     init(file: PrivateFile, creating: Bool) throws(IdentityError) {
         let text = try creating ? file.text(creating: Self().pemRepresentation) : file.text()
-        guard let key = try? Self(pemRepresentation: text) else {
+        // A key that was kept offline may come back by copy and paste.
+        let lines = text.split(whereSeparator: \.isNewline).map { $0.trimmingCharacters(in: .whitespaces) }
+        guard let key = try? Self(pemRepresentation: lines.joined(separator: "\n")) else {
             throw IdentityError(.invalid, "'\(file.path)' is not a P-256 private key in PEM format")
         }
         self = key
