@@ -91,9 +91,12 @@ struct JWTVerifierTests {
     }
 
     @Test func `only so many tokens are remembered`() throws {
-        let (checked, parsed) = (CheckedTokens(), try JSONWebToken(token()))
+        let (checked, parsed) = (
+            CheckedTokens<(JSONWebToken.Header, JSONWebKeySet.Key, JWTClaims)>(maxBytes: JWTVerifier.maxCheckedBytes),
+            try JSONWebToken(token())
+        )
         let entry = (parsed.header, set.keys[0], try JWTClaims(parsed.payload))
-        let texts = ["a", "b", "c"].map { String(repeating: $0, count: CheckedTokens.maxBytes / 2) }
+        let texts = ["a", "b", "c"].map { String(repeating: $0, count: JWTVerifier.maxCheckedBytes / 2) }
         for text in texts { checked.remember(text, entry) }
         #expect(texts.map { checked[$0] != nil } == [false, false, true])
     }

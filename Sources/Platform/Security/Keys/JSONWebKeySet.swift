@@ -56,6 +56,8 @@ public struct JSONWebKeySet: Codable, Hashable, Sendable {
 
     public init(keys: [Key]) { self.keys = keys }
 
+    package var canVerify: Bool { keys.contains { VerificationKey($0) != nil } }
+
     /// Skips members that are not keys (RFC 7517, 5).
     public init(from decoder: any Decoder) throws {
         keys = try decoder.container(keyedBy: CodingKeys.self).decode([Member].self, forKey: .keys).compactMap(\.key)

@@ -35,7 +35,7 @@ public enum KeySetLocation: Hashable, Sendable {
                 ["http", "https"].contains(url.scheme), url.host?.isEmpty == false
             else { throw SecurityError("'\(text)' is not an http or https URL") }
         case .file(let path):
-            guard try Self.read(path).keys.contains(where: { VerificationKey($0) != nil }) else {
+            guard try Self.read(path).canVerify else {
                 throw SecurityError("\(path) has no public key that can verify signatures")
             }
         }

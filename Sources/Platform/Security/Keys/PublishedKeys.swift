@@ -30,7 +30,7 @@ public final class PublishedKeys: Sendable {
     }
 
     private let state = Locked(State())
-    private let limits = Limits()
+    private let limits: Limits
     private let time: TimeSource
     private let ask: @Sendable () async throws -> JSONWebKeySet
 
@@ -39,9 +39,31 @@ public final class PublishedKeys: Sendable {
         time: TimeSource = .continuous,
         ask: @escaping @Sendable () async throws -> JSONWebKeySet
     ) {
-        self.time = time
-        self.ask = ask
+        (limits, self.time, self.ask) = (Limits(), time, ask)
     }
+
+    /// - Parameter timeout: how long a question may take.
+    package init(timeout: Duration, time: TimeSource, ask: @escaping @Sendable () async throws -> JSONWebKeySet) {
+        (limits, self.time, self.ask) = (Limits(timeout: timeout), time, ask)
+    }
+
+    /// The published key that signed the token. Its claims are not looked at.
+    ///
+    /// - Throws: `TokenRefusal`, `Unavailable`.
+    package func signer(of token: JSONWebToken) async throws -> JSONWebKeySet.Key {
+        guard let algorithm = SignatureAlgorithm(rawValue: token.header.algorithm) else {
+            throw TokenRefusal.algorithm(notAmong: SignatureAlgorithm.allCases)
+        }
+        guard token.header.critical == nil else { throw TokenRefusal.type }
+        let candidates = try await keys(token.header.keyID).prefix(JWTVerifier.maxCandidates)
+        guard let key = candidates.first(where: { $0.verifies(token, by: algorithm) }) else {
+            throw candidates.isEmpty ? TokenRefusal.unknownKey : .signature
+        }
+        return key.published
+    }
+
+    /// Whether the key is among those that may be used without waiting.
+    package func holds(_ key: JSONWebKeySet.Key) -> Bool { atHand(key.keyID).contains { $0.published == key } }
 
     /// The keys called `keyID`, or all for nil; empty when the issuer publishes none.
     ///

@@ -1,7 +1,7 @@
 import Foundation
 
 /// A signed token (RFC 7515, 7.1) taken apart, before anything in it is believed.
-struct JSONWebToken {
+package struct JSONWebToken {
     /// Members that bring or point to a key (`jwk`, `jku`, `x5c`, `x5u`) are never read.
     struct Header: Codable, Sendable {
         let algorithm: String
@@ -28,12 +28,12 @@ struct JSONWebToken {
     static let maxLength = 16_384
 
     let header: Header
-    let payload: [UInt8]
+    package let payload: [UInt8]
     /// What is signed.
     let content: [UInt8]
     let signature: [UInt8]
 
-    init(_ text: String) throws(TokenRefusal) {
+    package init(_ text: String) throws(TokenRefusal) {
         guard text.utf8.count <= Self.maxLength else { throw .malformed }
         let parts = text.utf8.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
         guard parts.count == 3, let head = Base64URL.decode(parts[0]), let payload = Base64URL.decode(parts[1]),
@@ -44,7 +44,7 @@ struct JSONWebToken {
         content = Array(text.utf8[..<parts[1].endIndex])
     }
 
-    var claimedIssuer: String? {
+    package var claimedIssuer: String? {
         struct Payload: Decodable {
             let iss: String
         }

@@ -6,6 +6,8 @@ public struct JWTVerifier: Sendable {
     static let clockSkewSeconds: Int64 = 5
     /// How many keys are tried for a token that names none.
     static let maxCandidates = 8
+    /// Of the tokens that are remembered.
+    static let maxCheckedBytes = 8 << 20
 
     /// The names under which the owner of the keys issues tokens.
     public var issuers: [String]
@@ -16,7 +18,8 @@ public struct JWTVerifier: Sendable {
     public var requiresAccessTokenHeader = false
     private let keys: PublishedKeys
     private let clock: WallClock
-    private let checked = CheckedTokens()
+    private let checked = CheckedTokens<(header: JSONWebToken.Header, key: JSONWebKeySet.Key, claims: JWTClaims)>(
+        maxBytes: maxCheckedBytes)
 
     public init(issuer: String, audiences: [String], keys: PublishedKeys, clock: WallClock = .system) {
         (issuers, self.audiences, self.keys, self.clock) = ([issuer], audiences, keys, clock)
@@ -27,33 +30,28 @@ public struct JWTVerifier: Sendable {
         if let claims = try remembered(text) { return claims }
         let token = try JSONWebToken(text)
         guard let issuer = token.claimedIssuer, issuers.contains(issuer) else { throw TokenRefusal.issuer }
-        let algorithm = try check(token.header)
-        let candidates = try await keys.keys(token.header.keyID).prefix(Self.maxCandidates)
-        guard let key = candidates.first(where: { $0.verifies(token, by: algorithm) }) else {
-            throw candidates.isEmpty ? TokenRefusal.unknownKey : .signature
-        }
+        try check(token.header)
+        let key = try await keys.signer(of: token)
         let claims = try JWTClaims(token.payload)
         try check(claims)
-        checked.remember(text, (token.header, key.published, claims))
+        checked.remember(text, (token.header, key, claims))
         return claims
     }
 
     /// Decides without waiting and without a signature check; nil when that takes `verify`.
     package func remembered(_ text: String) throws(TokenRefusal) -> JWTClaims? {
-        guard let known = checked[text], keys.atHand(known.key.keyID).contains(where: { $0.published == known.key })
-        else { return nil }
-        _ = try check(known.header)
+        guard let known = checked[text], keys.holds(known.key) else { return nil }
+        try check(known.header)
         try check(known.claims)
         return known.claims
     }
 
-    private func check(_ header: JSONWebToken.Header) throws(TokenRefusal) -> SignatureAlgorithm {
-        guard let algorithm = algorithms.first(where: { $0.rawValue == header.algorithm }) else {
+    private func check(_ header: JSONWebToken.Header) throws(TokenRefusal) {
+        guard algorithms.contains(where: { $0.rawValue == header.algorithm }) else {
             throw .algorithm(notAmong: algorithms)
         }
         guard header.critical == nil, !requiresAccessTokenHeader || header.isAccessToken else { throw .type }
         guard !requiresAccessTokenHeader || header.keyID != nil else { throw .unknownKey }
-        return algorithm
     }
 
     private func check(_ claims: JWTClaims) throws(TokenRefusal) {
