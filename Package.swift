@@ -166,6 +166,7 @@ house.core("Resilience", on: ["Primitives", "Channels"])
 house.core("Placement", on: ["Primitives", "Resilience"])
 house.core("Patterns")
 house.core("Traffic", on: ["Primitives", "Resilience", "Placement", "Patterns"])
+house.core("Authorization")
 house.core("PromQL", on: ["Primitives", "Patterns"])
 house.core("KV", on: ["Primitives"], using: [.deque])
 house.core("Raft", on: ["Primitives"], using: [.deque])
@@ -252,6 +253,10 @@ house.platform(
         "Observability", "Patterns",
     ],
     using: [.lifecycle, .logging, .metrics, .nioCore, .nioPosix])
+house.platform(
+    "Mesh",
+    on: ["Primitives", "Resilience", "KV", "Patterns", "Authorization", "Security", "Coordination", "Config"],
+    using: [.lifecycle, .logging, .metrics, .nioPosix])
 house.platform(
     "Dialects",
     on: [
@@ -501,6 +506,9 @@ house.tests(
         "Security",
     ],
     support: ["TestSupport"], using: [.crypto, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL])
+house.tests(
+    "Mesh", on: ["Primitives", "Resilience", "KV", "Authorization", "Security", "Coordination", "Config", "Mesh"],
+    support: ["TestSupport"], using: [.crypto, .logging, .nioCore, .nioHTTP1, .nioPosix])
 house.preloaded("AttackClock")
 house.program(
     "Attack", product: "attack", on: ["Primitives", "Resilience", "KV", "GRPC", "EtcdAPI"],

@@ -1,0 +1,87 @@
+/// The `AuthorizationPolicy`s of one workload, in Istio's order: a matching DENY refuses; otherwise the request passes
+/// if the workload has no ALLOW policy, or if one matches.
+package struct Authorizer: Sendable {
+    package struct Rule: Sendable {
+        /// The title of its policy.
+        package let policy: String
+        /// Among the rules of its policy.
+        package let index: Int
+        fileprivate let rule: AuthorizationRule
+
+        package var name: String { "\(policy) rules[\(index)]" }
+    }
+
+    /// Rules are positions in `rules`.
+    package struct Outcome: Hashable, Sendable {
+        package var isAllowed: Bool
+        /// The first DENY that matched, or else the first ALLOW.
+        package var rule: Int?
+
+        package init(isAllowed: Bool, rule: Int?) { (self.isAllowed, self.rule) = (isAllowed, rule) }
+    }
+
+    package struct Decision: Sendable {
+        package let enforced: Outcome
+        /// What it would be if the dry-run policies were enforced too; nil without any.
+        package let dryRun: Outcome?
+        /// The first AUDIT rule that matched.
+        package let audit: Int?
+    }
+
+    private struct Layers {
+        var deny: [Int] = []
+        var allow: [Int] = []
+        /// Not the same as having rules: a policy without any allows nothing.
+        var allowPolicies: [String] = []
+    }
+
+    package private(set) var rules: [Rule] = []
+    private var enforced = Layers()
+    private var dryRun = Layers()
+    private var audit: [Int] = []
+
+    /// - Parameter trustDomain: the workload's, for which `cluster.local` stands.
+    package init(_ policies: [MeshPolicy], for workload: MeshWorkload, trustDomain: String) {
+        for policy in policies.filter({ $0.selects(workload) }).sorted(by: { $0.title < $1.title }) {
+            guard case .authorization(let action, let policyRules, let isDryRun) = policy.spec else { continue }
+            let positions = rules.count..<rules.count + policyRules.count
+            for (index, var rule) in policyRules.enumerated() {
+                rule.localize(to: trustDomain)
+                rules.append(Rule(policy: policy.title, index: index, rule: rule))
+            }
+            let layers: WritableKeyPath<Self, Layers> = isDryRun ? \.dryRun : \.enforced
+            switch action {
+            case .audit: audit += positions
+            case .deny: self[keyPath: layers].deny += positions
+            case .allow:
+                self[keyPath: layers].allow += positions
+                self[keyPath: layers].allowPolicies.append(policy.title)
+            }
+        }
+    }
+
+    /// The titles of the enforced ALLOW policies.
+    package var allowPolicies: [String] { enforced.allowPolicies }
+    package var dryRunAllowPolicies: [String] { dryRun.allowPolicies }
+
+    package func decide(_ facts: RequestFacts) -> Decision {
+        func first(_ positions: [Int], allows: Bool) -> Int? {
+            positions.first { rules[$0].rule.matches(facts, allows: allows) }
+        }
+        func outcome(deny: Int?, allow: Int?, needsAllow: Bool) -> Outcome {
+            Outcome(isAllowed: deny == nil && (allow != nil || !needsAllow), rule: deny ?? allow)
+        }
+        let deny = first(enforced.deny, allows: false)
+        let allow = deny == nil ? first(enforced.allow, allows: true) : nil
+        let needsAllow = !enforced.allowPolicies.isEmpty
+        var shadow: Outcome?
+        if !dryRun.deny.isEmpty || !dryRun.allowPolicies.isEmpty {
+            shadow = outcome(
+                deny: deny ?? first(dryRun.deny, allows: false), allow: first(dryRun.allow, allows: true) ?? allow,
+                needsAllow: needsAllow || !dryRun.allowPolicies.isEmpty)
+        }
+        return Decision(
+            enforced: outcome(deny: deny, allow: allow, needsAllow: needsAllow), dryRun: shadow,
+            audit: first(audit, allows: false))
+    }
+}

@@ -1,0 +1,53 @@
+/// A request once its path is normalized and its token verified.
+package struct RequestFacts: Sendable {
+    package let request: MeshRequest
+    /// Nil for plain TCP.
+    package let path: RequestPath?
+    /// Its headers take the place of those that were sent.
+    package let admission: MeshVerdict.Admission
+    /// How many proxies in front of the workload append to `X-Forwarded-For`.
+    package let trustedProxies: Int
+
+    package init(
+        _ request: MeshRequest, path: RequestPath?, admission: MeshVerdict.Admission = .init(), trustedProxies: Int = 0
+    ) {
+        (self.request, self.path, self.admission, self.trustedProxies) = (request, path, admission, trustedProxies)
+    }
+
+    func header(_ name: String) -> String? {
+        if admission.removedHeaders.contains(name) { return admission.addedHeaders.first { $0.name == name }?.value }
+        return switch name {
+        case "host", ":authority": request.http?.host
+        case ":method": request.http?.method
+        case ":path": path.map { path in path.normalized + (path.query.map { "?\($0)" } ?? "") }
+        default: request.http?.header(name)
+        }
+    }
+
+    /// The client that the outermost trusted proxy saw; the peer if the header is too short for that.
+    var remoteAddress: String {
+        guard trustedProxies > 0, let hops = header("x-forwarded-for")?.split(separator: ","),
+            hops.count >= trustedProxies
+        else { return request.sourceAddress }
+        let hop = hops[hops.count - trustedProxies].filter { !$0.isWhitespace }
+        return AddressBlock.address(String(hop)) == nil ? request.sourceAddress : String(hop)
+    }
+
+    /// Calls `body` with a part of `[spiffe://]DOMAIN/ns/NAMESPACE/sa/ACCOUNT`; false if there is none.
+    func peer(_ part: RequestAttribute, _ body: (UnsafeBufferPointer<UInt8>) -> Bool) -> Bool {
+        guard var principal = request.principal else { return false }
+        return principal.withUTF8 { id in
+            let whole = id.dropFirst(id.starts(with: "spiffe://".utf8) ? "spiffe://".utf8.count : 0)
+            if case .principal = part { return body(.init(rebasing: whole)) }
+            let domain = whole.prefix { $0 != .slash }
+            let account = whole.dropFirst(domain.count + 1)
+            switch part {
+            case .trustDomain: return body(.init(rebasing: domain))
+            case .serviceAccount: return body(.init(rebasing: account))
+            default:
+                guard account.starts(with: "ns/".utf8) else { return false }
+                return body(.init(rebasing: account.dropFirst(3).prefix { $0 != .slash }))
+            }
+        }
+    }
+}

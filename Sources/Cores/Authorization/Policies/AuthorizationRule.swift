@@ -1,0 +1,28 @@
+/// Matches when one of its sources, one of its operations and all of its conditions do. An empty list asks nothing.
+package struct AuthorizationRule: Hashable, Sendable {
+    private var from: [[RuleCondition]]
+    private var to: [[RuleCondition]]
+    private var when: [RuleCondition]
+    package let needsHTTP: Bool
+
+    package init(from: [[RuleCondition]], to: [[RuleCondition]], when: [RuleCondition]) {
+        (self.from, self.to, self.when) = (from, to, when)
+        needsHTTP = (from + to + [when]).joined().contains { $0.attribute.needsHTTP }
+    }
+
+    /// - Parameter allows: such a rule never matches plain TCP if it has a field that only HTTP has.
+    func matches(_ facts: RequestFacts, allows: Bool) -> Bool {
+        func all(_ conditions: [RuleCondition]) -> Bool {
+            conditions.allSatisfy { $0.holds(for: facts, allows: allows) }
+        }
+        if allows, needsHTTP, facts.path == nil { return false }
+        return (from.isEmpty || from.contains(where: all)) && (to.isEmpty || to.contains(where: all)) && all(when)
+    }
+
+    mutating func localize(to trustDomain: String) {
+        for source in from.indices {
+            for field in from[source].indices { from[source][field].localize(to: trustDomain) }
+        }
+        for index in when.indices { when[index].localize(to: trustDomain) }
+    }
+}

@@ -1,0 +1,48 @@
+/// An `AuthorizationPolicy`, a `PeerAuthentication` or a `RequestAuthentication`.
+package struct MeshPolicy: Hashable, Sendable {
+    package enum Kind: String, CaseIterable, Sendable {
+        case authorization = "AuthorizationPolicy"
+        case peerAuthentication = "PeerAuthentication"
+        case requestAuthentication = "RequestAuthentication"
+    }
+
+    package enum Action: Sendable { case allow, deny, audit }
+
+    package enum Mode: Sendable {
+        /// Inherits from the namespace, then from the mesh; in the end it is permissive.
+        case unset
+        case disable, permissive, strict
+    }
+
+    package enum Spec: Hashable, Sendable {
+        case authorization(Action, rules: [AuthorizationRule], isDryRun: Bool)
+        case peerAuthentication(Mode, ports: [Int: Mode])
+        case requestAuthentication([TokenRule])
+    }
+
+    package let namespace: String
+    package let name: String
+    /// The labels that a workload must have.
+    package let selector: [String: String]
+    package let spec: Spec
+
+    package init(namespace: String, name: String, selector: [String: String] = [:], spec: Spec) {
+        (self.namespace, self.name, self.selector, self.spec) = (namespace, name, selector, spec)
+    }
+
+    package var kind: Kind {
+        switch spec {
+        case .authorization: .authorization
+        case .peerAuthentication: .peerAuthentication
+        case .requestAuthentication: .requestAuthentication
+        }
+    }
+
+    /// Such as `AuthorizationPolicy shop/payment`.
+    package var title: String { "\(kind.rawValue) \(namespace)/\(name)" }
+
+    package func selects(_ workload: MeshWorkload) -> Bool {
+        (namespace == workload.namespace || namespace == MeshWorkload.rootNamespace)
+            && selector.allSatisfy { workload.labels[$0.key] == $0.value }
+    }
+}

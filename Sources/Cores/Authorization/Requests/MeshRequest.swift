@@ -1,0 +1,37 @@
+/// What policies look at: a request, or a connection that does not speak HTTP.
+public struct MeshRequest: Sendable {
+    public struct HTTP: Sendable {
+        /// `Host` or `:authority` as it was sent, with its port.
+        public var host: String
+        public var method: String
+        /// The target as it was sent: not decoded, and with its query.
+        public var path: String
+        /// Takes a name in lower case, and must ignore the case of the names that were sent. Nil if the header is
+        /// absent; the values of a repeated one are joined by `,` (those of `cookie` may be joined by `; `).
+        public var header: @Sendable (String) -> String?
+
+        public init(
+            host: String, method: String, path: String, header: @escaping @Sendable (String) -> String? = { _ in nil }
+        ) {
+            (self.host, self.method, self.path, self.header) = (host, method, path, header)
+        }
+    }
+
+    /// The verified SPIFFE id of the peer, with or without `spiffe://`; nil for clear text.
+    public var principal: String?
+    /// The IP address of the peer, without a port.
+    public var sourceAddress: String
+    /// The IP address that the peer connected to.
+    public var destinationAddress: String
+    /// The port of the workload.
+    public var port: Int
+    /// Nil for plain TCP.
+    public var http: HTTP?
+
+    public init(
+        principal: String?, sourceAddress: String = "", destinationAddress: String = "", port: Int, http: HTTP? = nil
+    ) {
+        (self.principal, self.sourceAddress, self.destinationAddress) = (principal, sourceAddress, destinationAddress)
+        (self.port, self.http) = (port, http)
+    }
+}

@@ -1,0 +1,99 @@
+import ApusAuthorization
+import ApusPrimitives
+import ApusResilience
+import CoreMetrics
+import Logging
+
+/// Counts every decision, and logs as many as a disk can bear.
+final class DecisionLog: Sendable {
+    enum Event: String, CaseIterable {
+        case denied, audited
+        case wouldDeny = "would_deny"
+        case wouldAllow = "would_allow"
+    }
+
+    private struct Window {
+        var start: MonotonicTime
+        var lines: [[String]: Int] = [:]
+        var totals: [Event: Int] = [:]
+        var omitted = 0
+    }
+
+    static let window = Duration.seconds(60)
+    /// In a window, for each kind of event.
+    static let maxLines = 200
+    /// In a window, for one rule and one caller, so that one flood hides nobody else.
+    static let maxLinesOfCaller = 20
+    static let maxShownScalars = 200
+
+    private let workload: String
+    private let allowed: Counter
+    private let counters: [Event: Counter]
+    private let current: Locked<Window>
+    private let time: TimeSource
+    private let logger: Logger
+
+    init(_ workload: MeshWorkload, metrics: any MetricsFactory, time: TimeSource, logger: Logger) {
+        func counter(_ outcome: String) -> Counter {
+            let dimensions = [("workload", workload.name), ("outcome", outcome)]
+            return Counter(label: "apus_mesh_decisions_total", dimensions: dimensions, factory: metrics)
+        }
+        (self.workload, self.time, self.logger) = ("\(workload.namespace)/\(workload.name)", time, logger)
+        allowed = counter("allowed")
+        counters = Dictionary(uniqueKeysWithValues: Event.allCases.map { ($0, counter($0.rawValue)) })
+        current = Locked(Window(start: time.now()))
+    }
+
+    func countAllowed() { allowed.increment() }
+
+    func refuse(_ request: MeshRequest, _ denial: MeshVerdict.Denial) -> MeshVerdict {
+        note(.denied, request, rule: denial.rule, denial: denial)
+        return .deny(denial)
+    }
+
+    func note(_ event: Event, _ request: MeshRequest, rule: String, denial: MeshVerdict.Denial? = nil) {
+        counters[event]?.increment()
+        guard let omitted = admit(event, key: [rule, request.principal ?? request.sourceAddress]) else { return }
+        var metadata: Logger.Metadata = [
+            "workload": "\(workload)", "rule": "\(rule)", "caller": "\(Self.shown(request.principal ?? "clear text"))",
+            "source": "\(request.sourceAddress)", "port": "\(request.port)",
+        ]
+        if let http = request.http {
+            // The query may hold a token.
+            metadata["request"] = "\(Self.shown("\(http.method) \(http.path.prefix { $0 != "?" })"))"
+        }
+        if omitted > 0 { metadata["lines_omitted"] = "\(omitted)" }
+        if let denial {
+            metadata["status"] = "\(denial.status)"
+            if denial.status != 403 { metadata["reason"] = "\(denial.message)" }
+        }
+        switch event {
+        case .denied: logger.warning("request denied: \(rule)", metadata: metadata)
+        case .audited: logger.info("request audited: \(rule)", metadata: metadata)
+        case .wouldDeny: logger.info("dry run: the request would be denied: \(rule)", metadata: metadata)
+        case .wouldAllow: logger.info("dry run: the request would be allowed: \(rule)", metadata: metadata)
+        }
+    }
+
+    /// How many lines were omitted since the last one; nil if this one is omitted too.
+    private func admit(_ event: Event, key: [String]) -> Int? {
+        let now = time.now()
+        return current.withLock { window in
+            if now - window.start >= Self.window { window = Window(start: now, omitted: window.omitted) }
+            guard window.totals[event, default: 0] < Self.maxLines,
+                window.lines[key, default: 0] < Self.maxLinesOfCaller
+            else {
+                window.omitted += 1
+                return nil
+            }
+            window.totals[event, default: 0] += 1
+            window.lines[key, default: 0] += 1
+            defer { window.omitted = 0 }
+            return window.omitted
+        }
+    }
+
+    private static func shown(_ text: String) -> String {
+        text.unicodeScalars.prefix(maxShownScalars).map { $0.escaped(asASCII: true) }.joined()
+    }
+}

@@ -1,0 +1,78 @@
+import ApusAuthorization
+import ApusResilience
+import ApusSecurity
+import Logging
+
+/// The policies of a workload, ready for requests.
+final class Enforcement: Sendable {
+    let peers: PeerModes
+    let tokens: TokenGate
+    private let authorizer: Authorizer
+    private let noMatch: MeshVerdict.Denial
+    /// For each rule of the authorizer, so that a match costs no look-up by name.
+    private let places: [WorkloadLedger.RulePlace]
+
+    /// - Parameter previous: its keys and checked tokens are kept where the rules are the same.
+    init(
+        _ documents: [MeshDocument], for workload: MeshWorkload, trustDomain: String, after previous: Enforcement?,
+        time: TimeSource, clock: WallClock, logger: Logger
+    ) {
+        let policies = documents.map(\.policy)
+        peers = PeerModes(policies, for: workload)
+        tokens = TokenGate(policies, after: previous?.tokens, time: time, clock: clock, logger: logger)
+        authorizer = Authorizer(policies, for: workload, trustDomain: trustDomain)
+        noMatch = .init(
+            status: 403, rule: "no rule of \(authorizer.allowPolicies.abridged)",
+            message: "RBAC: access denied: no ALLOW policy matches")
+        let versions = Dictionary(documents.map { ($0.policy.title, $0.version) }) { first, _ in first }
+        places = authorizer.rules.map { .init(policy: versions[$0.policy] ?? $0.policy, index: $0.index) }
+    }
+
+    func authorize(_ facts: RequestFacts, log: DecisionLog, ledger: WorkloadLedger) -> MeshVerdict {
+        let decision = authorizer.decide(facts)
+        let outcome = decision.enforced
+        if let rule = outcome.rule { ledger.noteMatch(places[rule]) }
+        if let rule = decision.audit {
+            ledger.noteMatch(places[rule])
+            log.note(.audited, facts.request, rule: authorizer.rules[rule].name)
+        }
+        if let shadow = decision.dryRun {
+            if let rule = shadow.rule, rule != outcome.rule { ledger.noteMatch(places[rule]) }
+            if shadow.isAllowed != outcome.isAllowed {
+                let rule =
+                    shadow.rule.map { authorizer.rules[$0].name }
+                    ?? "no rule of \(authorizer.dryRunAllowPolicies.abridged)"
+                log.note(shadow.isAllowed ? .wouldAllow : .wouldDeny, facts.request, rule: rule)
+            }
+        }
+        if outcome.isAllowed {
+            log.countAllowed()
+            return .allow(facts.admission)
+        }
+        guard let name = outcome.rule.map({ authorizer.rules[$0].name }) else {
+            return log.refuse(facts.request, noMatch)
+        }
+        return log.refuse(facts.request, .init(status: 403, rule: name, message: "RBAC: access denied by \(name)"))
+    }
+}
+
+extension MeshRequest.HTTP {
+    /// Nil for a request that Istio refuses with 400.
+    var normalizedPath: RequestPath? {
+        method.utf8.contains { $0 &- UInt8(ascii: "a") < 26 } ? nil : RequestPath(path)
+    }
+}
+
+extension MeshVerdict.Denial {
+    static let malformed = Self(
+        status: 400, rule: "normalization",
+        message: "the method must be in upper case, and the path must begin with / and have no %00, # or nested escape")
+}
+
+extension [String] {
+    /// The first few, for a line that must stay short.
+    var abridged: String {
+        let shown = 10
+        return prefix(shown).joined(separator: ", ") + (count > shown ? " and \(count - shown) more" : "")
+    }
+}

@@ -1,0 +1,168 @@
+import ApusAuthorization
+import ApusResilience
+import ApusSecurity
+import Foundation
+import Logging
+
+/// The `RequestAuthentication`s of a workload: a request without a token passes, and one with a bad token gets 401.
+struct TokenGate: Sendable {
+    /// A header, a parameter or a cookie that some rules look at.
+    private struct Place {
+        let name: TokenRule.Location
+        var readers: [(location: TokenRule.Location, issuer: TokenIssuer)] = []
+    }
+
+    /// What one place holds, as each rule reads it; nil for a header without the rule's prefix.
+    private typealias Presented = (place: TokenRule.Location, readings: [(text: String?, issuer: TokenIssuer)])
+
+    private var issuers: [TokenIssuer] = []
+    private var places: [Place] = []
+    /// A caller must not be able to send these itself.
+    private let outputHeaders: [String]
+
+    init(_ policies: [MeshPolicy], after previous: TokenGate?, time: TimeSource, clock: WallClock, logger: Logger) {
+        for policy in policies {
+            guard case .requestAuthentication(let rules) = policy.spec else { continue }
+            for rule in rules {
+                let known = (previous?.issuers ?? []) + issuers
+                let issuer =
+                    known.first { $0.rule == rule && $0.policy == policy.title }
+                    ?? TokenIssuer(rule, policy: policy.title, after: known, time: time, clock: clock, logger: logger)
+                issuers.append(issuer)
+                for location in rule.locations {
+                    let index = places.firstIndex { $0.name == location.place } ?? places.count
+                    if index == places.count { places.append(Place(name: location.place)) }
+                    places[index].readers.append((location, issuer))
+                }
+            }
+        }
+        outputHeaders = Set(issuers.flatMap { $0.rule.claimHeaders.keys } + issuers.compactMap(\.rule.payloadHeader))
+            .sorted()
+    }
+
+    /// `.pending` unless every token of the request is known to be valid.
+    func remembered(_ http: MeshRequest.HTTP, path: RequestPath) -> MeshVerdict {
+        var admission = Admitting(path: path, removing: outputHeaders)
+        for (place, readings) in presented(in: http, path: path) {
+            let known = readings.lazy.compactMap { text, issuer in
+                text.flatMap(issuer.remembered).map { (token: $0, rule: issuer.rule) }
+            }
+            guard let (token, rule) = known.first(where: { _ in true }) else { return .pending }
+            admission.add(token, from: place, by: rule)
+        }
+        return .allow(admission.result)
+    }
+
+    func verify(_ http: MeshRequest.HTTP) async -> MeshVerdict {
+        guard let path = http.normalizedPath else { return .deny(.malformed) }
+        var admission = Admitting(path: path, removing: outputHeaders)
+        places: for (place, readings) in presented(in: http, path: path) {
+            var (rule, message) = (readings[0].issuer.policy, "the token's header lacks its prefix")
+            var isIssuerKnown = false
+            for case (let text?, let issuer) in readings {
+                do {
+                    admission.add(try await issuer.verify(text), from: place, by: issuer.rule)
+                    continue places
+                } catch {
+                    // The rule of the token's own issuer has the reason that helps.
+                    if isIssuerKnown { continue }
+                    isIssuerKnown = error as? TokenRefusal != .issuer
+                    rule = issuer.policy
+                    message = (error as? TokenRefusal)?.detail ?? "the keys of the token's issuer cannot be fetched"
+                }
+            }
+            return .deny(.init(status: 401, rule: rule, message: message))
+        }
+        return .allow(admission.result)
+    }
+
+    private func presented(in http: MeshRequest.HTTP, path: RequestPath) -> [Presented] {
+        places.compactMap { place in
+            guard let value = place.name.value(in: http, query: path.query) else { return nil }
+            let readings = place.readers.compactMap { location, issuer -> (text: String?, issuer: TokenIssuer)? in
+                switch location {
+                case .bearer:
+                    let isBearer = String(decoding: value.utf8.prefix(7), as: UTF8.self).lowercased() == "bearer "
+                    return isBearer ? (String(value.dropFirst(7).drop { $0 == " " }), issuer) : nil
+                case .header(_, let prefix):
+                    return (
+                        value.hasPrefix(prefix) ? String(value.dropFirst(prefix.count).drop { $0 == " " }) : nil, issuer
+                    )
+                case .parameter, .cookie:
+                    return (value, issuer)
+                }
+            }
+            return readings.isEmpty ? nil : (place.name, readings)
+        }
+    }
+}
+
+/// Gathers what the tokens of a request change in it.
+private struct Admitting {
+    private let path: RequestPath
+    private var query: Substring?
+    private var admission = MeshVerdict.Admission()
+
+    init(path: RequestPath, removing headers: [String]) {
+        (self.path, query, admission.removedHeaders) = (path, path.query, headers)
+    }
+
+    /// Of several tokens the first counts.
+    mutating func add(_ token: TokenIssuer.Verified, from place: TokenRule.Location, by rule: TokenRule) {
+        if admission.claims == nil { (admission.claims, admission.addedHeaders) = (token.claims, token.headers) }
+        guard !rule.forwardsToken else { return }
+        if case .header(let name, _) = place { admission.removedHeaders.append(name) }
+        if case .parameter(let name) = place {
+            let others = (query ?? "").split(separator: "&").filter { $0.parameter.name != name }
+            query = others.isEmpty ? nil : others.joined(separator: "&")[...]
+        }
+    }
+
+    var result: MeshVerdict.Admission {
+        var result = admission
+        if path.isChanged || query?.utf8.count != path.query?.utf8.count {
+            result.path = path.normalized + (query.map { "?\($0)" } ?? "")
+        }
+        return result
+    }
+}
+
+extension TokenRule.Location {
+    /// The same for all that read the same text.
+    fileprivate var place: Self {
+        switch self {
+        case .bearer: .header("authorization", prefix: "")
+        case .header(let name, _): .header(name, prefix: "")
+        case .parameter, .cookie: self
+        }
+    }
+
+    /// Repeated values are joined and so are no token: the service might read another than the one that was verified.
+    fileprivate func value(in http: MeshRequest.HTTP, query: Substring?) -> String? {
+        var values: [String] = []
+        switch self {
+        case .bearer: return http.header("authorization")
+        case .header(let name, _): return http.header(name)
+        case .parameter(let name):
+            for pair in query?.split(separator: "&").map(\.parameter) ?? [] where pair.name == name {
+                values.append(pair.value)
+            }
+        case .cookie(let name):
+            for pair in http.header("cookie")?.split(whereSeparator: { $0 == ";" || $0 == "," }) ?? [] {
+                let parts = pair.split(separator: "=", maxSplits: 1).map { $0.trimmingCharacters(in: [" ", "\""]) }
+                if parts.count == 2, parts[0] == name, !values.contains(parts[1]) { values.append(parts[1]) }
+            }
+        }
+        return values.isEmpty ? nil : values.joined(separator: ",")
+    }
+}
+
+extension Substring {
+    fileprivate var parameter: (name: String, value: String) {
+        func decoded(_ text: Substring) -> String {
+            String(decoding: RequestPath.decoded(Array(text.utf8)) { _ in true }, as: UTF8.self)
+        }
+        let name = prefix { $0 != "=" }
+        return (decoded(name), decoded(self[name.endIndex...].dropFirst()))
+    }
+}

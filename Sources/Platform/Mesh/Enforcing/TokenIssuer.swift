@@ -1,0 +1,119 @@
+import ApusAuthorization
+import ApusPrimitives
+import ApusResilience
+import ApusSecurity
+import Foundation
+import Logging
+
+/// Verifies tokens by one of the `jwtRules`. Unlike `JWTVerifier` it asks for neither an expiry nor an audience, as Istio.
+final class TokenIssuer: Sendable {
+    /// What a valid token gives to its request.
+    struct Verified: Sendable {
+        let claims: TokenClaims
+        let headers: [MeshVerdict.Admission.Header]
+        fileprivate let key: JSONWebKeySet.Key
+        fileprivate let validity: (from: Double, until: Double)
+    }
+
+    /// Envoy's.
+    static let clockSkewSeconds = 60.0
+    /// Of the tokens that are remembered.
+    static let maxCheckedBytes = 256 << 10
+
+    let rule: TokenRule
+    /// The title of its policy.
+    let policy: String
+    private let keys: PublishedKeys
+    private let checked = CheckedTokens<Verified>(maxBytes: maxCheckedBytes)
+    private let clock: WallClock
+
+    /// - Parameter previous: if one has the same place for its keys they are shared, since the issuer may be away now.
+    init(
+        _ rule: TokenRule, policy: String, after previous: [TokenIssuer], time: TimeSource, clock: WallClock,
+        logger: Logger
+    ) {
+        (self.rule, self.policy, self.clock) = (rule, policy, clock)
+        let complaint = Locked(String?.none)
+        keys =
+            previous.first { $0.rule.keys == rule.keys && $0.rule.timeout == rule.timeout }?.keys
+            ?? PublishedKeys(timeout: rule.timeout, time: time) {
+                do {
+                    let set = try await rule.keys.load()
+                    complaint.withLock { $0 = nil }
+                    return set
+                } catch {
+                    let text = "cannot fetch the keys for \(policy); check its issuer and jwksUri: \(error)"
+                    if complaint.withLock({ exchange(&$0, with: text) }) == nil { logger.warning("\(text)") }
+                    throw error
+                }
+            }
+    }
+
+    /// Nil unless its signature has been checked and it is still valid.
+    func remembered(_ text: String) -> Verified? {
+        checked[text].flatMap { keys.holds($0.key) && refusal(of: $0) == nil ? $0 : nil }
+    }
+
+    /// - Throws: `TokenRefusal`, `PublishedKeys.Unavailable`.
+    func verify(_ text: String) async throws -> Verified {
+        if let known = remembered(text) { return known }
+        let token = try JSONWebToken(text)
+        guard rule.issuer == nil || rule.issuer == token.claimedIssuer else { throw TokenRefusal.issuer }
+        let key = try await keys.signer(of: token)
+        guard let members = try? JSONDecoder().decode([String: TokenClaims.Value].self, from: Data(token.payload))
+        else {
+            throw TokenRefusal.malformed
+        }
+        func seconds(_ name: String) throws -> Double? {
+            guard let value = members[name] else { return nil }
+            guard case .number(let number) = value else { throw TokenRefusal.malformed }
+            return number
+        }
+        let audiences = if case .list(let list) = members["aud"] { list } else { [members["aud"] ?? .null] }
+        guard rule.audiences.isEmpty || rule.audiences.contains(where: { audiences.contains(.text($0)) }) else {
+            throw TokenRefusal.audience
+        }
+        var claims = TokenClaims(members)
+        let headers = headers(for: claims, payload: token.payload)
+        for name in rule.spaceDelimitedClaims { claims.split(Self.path(of: name, in: claims)) }
+        let validity = (try seconds("nbf") ?? -.infinity, try seconds("exp") ?? .infinity)
+        let verified = Verified(claims: claims, headers: headers, key: key, validity: validity)
+        if let refusal = refusal(of: verified) { throw refusal }
+        checked.remember(text, verified)
+        return verified
+    }
+
+    private func refusal(of token: Verified) -> TokenRefusal? {
+        let now = Double(clock.seconds)
+        if now > token.validity.until + Self.clockSkewSeconds { return .expired }
+        return now < token.validity.from - Self.clockSkewSeconds ? .notYetValid : nil
+    }
+
+    private func headers(for claims: TokenClaims, payload: [UInt8]) -> [MeshVerdict.Admission.Header] {
+        var values = rule.claimHeaders.compactMapValues { name -> String? in
+            switch claims[Self.path(of: name, in: claims)] {
+            case .text(let text): text.utf8.contains { $0 < 0x20 || $0 == 0x7F } ? nil : text
+            case .number(let number): Int64(exactly: number).map { "\($0)" }
+            case .bool(let value): "\(value)"
+            default: nil
+            }
+        }
+        if let name = rule.payloadHeader { values[name] = Base64URL.encode(payload) }
+        return values.sorted { $0.key < $1.key }.map { .init(name: $0.key, value: $0.value) }
+    }
+
+    /// Dots separate nested claims, unless a claim has the whole name, as those that are URLs do.
+    private static func path(of name: String, in claims: TokenClaims) -> [String] {
+        claims[[name]] == nil ? name.split(separator: ".").map(String.init) : [name]
+    }
+}
+
+extension TokenRule.Keys {
+    fileprivate func load() async throws -> JSONWebKeySet {
+        switch self {
+        case .inline(let json): try JSONDecoder().decode(JSONWebKeySet.self, from: Data(json.utf8))
+        case .url(let url): try await KeySetLocation.url(url).load()
+        case .discovered(let issuer): try await KeySetLocation.issuer(issuer).load()
+        }
+    }
+}

@@ -1,0 +1,41 @@
+import ApusAuthorization
+import ApusConfig
+import ApusKV
+import ApusPrimitives
+
+/// Where policies and reports lie in the store. `v1` is the version of their formats.
+enum MeshKeys {
+    /// Then `NAMESPACE/KIND/NAME`, with the YAML of that policy.
+    static let policies: Bytes = "apus/mesh/policies/v1/"
+    /// Random, and written once: a store that no longer has it has lost its data, not had its policies deleted.
+    static let marker = policies + "marker"
+    /// Then `NAMESPACE/NAME/INSTANCE`, with a `WorkloadReport` in JSON.
+    static let reports: Bytes = "apus/mesh/reports/v1/"
+    /// Writing it asks all workloads for their news.
+    static let question: Bytes = "apus/mesh/question/v1"
+
+    static func policy(_ kind: MeshPolicy.Kind, namespace: String, name: String) -> Bytes {
+        policies + Bytes("\(namespace)/\(kind.rawValue)/\(name)")
+    }
+}
+
+extension MeshDocument {
+    var key: Bytes { MeshKeys.policy(policy.kind, namespace: policy.namespace, name: policy.name) }
+
+    /// - Throws: `PolicyError`, with the key in the place of a file.
+    init(stored pair: KeyValue) throws {
+        let key = pair.key.text
+        let namespace = String(key.dropFirst(MeshKeys.policies.count).prefix { $0 != "/" })
+        do {
+            let documents = try Self.read([PolicyText(name: key, text: pair.value.text)], namespace: namespace)
+                .documents
+            guard documents.count == 1, documents[0].key == pair.key else {
+                throw PolicyError("expected the one policy that the key names as NAMESPACE/KIND/NAME", file: key)
+            }
+            self = documents[0]
+        } catch let error as PolicyError {
+            let advice = "replace it with `apus mesh apply FILE`, or remove it with `apus ctl del \(key)`"
+            throw PolicyError(problems: error.problems.map { "\($0); \(advice)" })
+        }
+    }
+}

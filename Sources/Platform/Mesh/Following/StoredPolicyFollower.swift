@@ -1,0 +1,86 @@
+import ApusAuthorization
+import ApusCoordination
+import ApusKV
+import ApusPrimitives
+import ApusResilience
+
+/// Follows the stored policies of one namespace and of the root namespace. A wrong one elsewhere does not concern it.
+struct StoredPolicyFollower: Sendable {
+    private struct Entry {
+        let created: Revision
+        let value: Bytes
+        /// Read once, not at every change of another.
+        let document: Result<MeshDocument, any Error>
+        /// The store lost it, and nobody has deleted it.
+        var isLost = false
+    }
+
+    private struct Copy {
+        var entries: [Bytes: Entry] = [:]
+        var listed = Revision.zero
+        var marker: Bytes?
+        var isAway = false
+    }
+
+    let store: any CoordinationStore
+    let namespace: String
+    let time: TimeSource
+
+    /// - Throws: `CancellationError` only.
+    func run(_ receive: @Sendable (PolicyNews) -> Void) async throws {
+        let shared = Locked(Copy())
+        try await PrefixFollower(store: store, prefix: MeshKeys.policies, time: time).run { update in
+            var copy = shared.withLock { $0 }
+            let news = apply(update, to: &copy)
+            shared.withLock { $0 = copy }
+            news.forEach(receive)
+        }
+    }
+
+    private func apply(_ update: PrefixFollower.Update, to copy: inout Copy) -> [PolicyNews] {
+        switch update {
+        case .away(let error):
+            defer { copy.isAway = true }
+            return copy.isAway ? [] : [.trouble("the control plane does not answer (\(error))")]
+        case .listed(let list, let revision, let lostHistory):
+            let marker = list.first { $0.key == MeshKeys.marker }?.value
+            let hasLostData = lostHistory || (copy.marker != nil && marker != copy.marker)
+            let before = copy.entries
+            copy = Copy(entries: before.filter { hasLostData || $0.value.isLost }, listed: revision, marker: marker)
+            for key in copy.entries.keys { copy.entries[key]?.isLost = true }
+            for pair in list where concerns(pair.key) { copy.entries[pair.key] = entry(pair, after: before[pair.key]) }
+            let isMissingSome = hasLostData && copy.entries.values.contains(where: \.isLost)
+            return [news(copy)]
+                + (isMissingSome ? [.trouble("the control plane has lost policies; apply them again")] : [])
+        case .changed(let events, _):
+            var hasChanged = false
+            for event in events where event.kv.modRevision > copy.listed {
+                let pair = event.kind == .put ? event.kv : nil
+                if event.kv.key == MeshKeys.marker { copy.marker = pair?.value }
+                guard concerns(event.kv.key) else { continue }
+                copy.entries[event.kv.key] = pair.map { entry($0, after: copy.entries[$0.key]) }
+                hasChanged = true
+            }
+            return hasChanged ? [news(copy)] : []
+        }
+    }
+
+    private func concerns(_ key: Bytes) -> Bool {
+        [namespace, MeshWorkload.rootNamespace].contains { key.hasPrefix(MeshKeys.policies + Bytes($0 + "/")) }
+    }
+
+    private func entry(_ pair: KeyValue, after old: Entry?) -> Entry {
+        let known = old?.value == pair.value ? old?.document : nil
+        let document = known ?? Result { try MeshDocument(stored: pair) }
+        return Entry(created: pair.createRevision, value: pair.value, document: document)
+    }
+
+    private func news(_ copy: Copy) -> PolicyNews {
+        let entries = copy.entries.sorted { ($0.value.created, $0.key) < ($1.value.created, $1.key) }
+        do {
+            return .policies(try entries.map { try $0.value.document.get() })
+        } catch {
+            return .refused("\(error)")
+        }
+    }
+}

@@ -1,0 +1,189 @@
+public import ApusAuthorization
+import ApusCoordination
+import ApusPrimitives
+public import ApusResilience
+public import ApusSecurity
+public import CoreMetrics
+public import Foundation
+public import Logging
+public import ServiceLifecycle
+
+/// Decides for one workload who may call what, by Istio's `PeerAuthentication`, `RequestAuthentication` and
+/// `AuthorizationPolicy`.
+///
+/// ```swift
+/// let policy = PolicyGuard(workload: MeshWorkload(name: "payment"), source: .store(store), logger: logger)
+/// // While `policy.run()` runs, for each request:
+/// var verdict = policy.check(request)
+/// if verdict == .pending { verdict = await policy.decide(request) }
+/// ```
+///
+/// It refuses everything until it has loaded its policies, and then keeps the last good ones whatever happens to their
+/// source. It logs what it refuses, counts it, and reports to the store what `apus mesh check` needs.
+public final class PolicyGuard: Service {
+    private struct State {
+        var documents: [MeshDocument]?
+        var trustDomain = MeshWorkload.defaultTrustDomain
+        var enforcement: Enforcement?
+    }
+
+    private static let notLoaded = MeshVerdict.Denial(
+        status: 403, rule: "no policy loaded", message: "RBAC: access denied: the service has not loaded its policies")
+
+    public let workload: MeshWorkload
+    private let source: MeshPolicySource
+    private let trustedProxies: Int
+    private let state = Locked(State())
+    private let loaded = Signal<Void>()
+    private let ledger: WorkloadLedger
+    private let log: DecisionLog
+    private let isRefused: Gauge
+    private let time: TimeSource
+    private let clock: WallClock
+    private let logger: Logger
+
+    /// `APUS_MESH_TRUSTED_PROXIES`, or 0.
+    public static var defaultTrustedProxies: Int {
+        ProcessInfo.processInfo.environment["APUS_MESH_TRUSTED_PROXIES"].flatMap { Int($0) } ?? 0
+    }
+
+    /// - Parameters:
+    ///   - trustedProxies: how many proxies in front of the workload append to `X-Forwarded-For`, for `remoteIpBlocks`.
+    ///   - metrics: nil is the process's.
+    public init(
+        workload: MeshWorkload, source: MeshPolicySource, trustedProxies: Int = defaultTrustedProxies,
+        metrics: (any MetricsFactory)? = nil, time: TimeSource = .continuous, clock: WallClock = .system, logger: Logger
+    ) {
+        (self.workload, self.source, self.trustedProxies) = (workload, source, trustedProxies)
+        (self.time, self.clock, self.logger) = (time, clock, logger)
+        let metrics = metrics ?? MetricsSystem.factory
+        ledger = WorkloadLedger(workload, followsStore: source.paths == nil, time: time, clock: clock)
+        log = DecisionLog(workload, metrics: metrics, time: time, logger: logger)
+        isRefused = Gauge(
+            label: "apus_mesh_policy_refused", dimensions: [("workload", workload.name)], factory: metrics)
+    }
+
+    /// Follows the policies and reports, until graceful shutdown or cancellation. Requests are judged after that too.
+    ///
+    /// - Throws: an error with file and line if policy files are wrong at the start. For a store it waits.
+    public func run() async throws {
+        let reporter = source.store.map { WorkloadReporter(ledger: ledger, store: $0, time: time, logger: logger) }
+        do {
+            try await ending { [self] in
+                try await withThrowingTaskGroup(of: Void.self) { group in
+                    group.addTask { try await self.follow() }
+                    if let reporter { group.addTask { try await reporter.run() } }
+                    defer { group.cancelAll() }
+                    try await group.next()
+                }
+            }
+        } catch {
+            loaded.fail(error)
+            throw error
+        }
+        loaded.fail(CancellationError())
+        await reporter?.reportStop()
+    }
+
+    /// - Throws: what `run` throws; `CancellationError`.
+    public func waitUntilLoaded() async throws { try await loaded.value }
+
+    /// Tells it the workload's certificate, at the start and after each renewal.
+    ///
+    /// - Parameter identity: the SPIFFE id, whose trust domain is what `cluster.local` in a policy stands for.
+    public func note(identity: String, expires: Date) {
+        ledger.note(expiry: Int64(expires.timeIntervalSince1970))
+        let trustDomain = String(identity.trimmingPrefix("spiffe://").prefix { $0 != "/" })
+        if state.withLock({ $0.trustDomain != trustDomain }) { change { $0.trustDomain = trustDomain } }
+    }
+
+    /// Whether a connection without mutual TLS is welcome at a port of the workload. `check` refuses one that is not,
+    /// with a line in the log.
+    public func acceptsClear(port: Int) -> Bool {
+        state.withLock { $0.enforcement }.map { $0.peers.strictPolicy(port: port) == nil } ?? false
+    }
+
+    /// Never waits. Call it once for each request, and once for each connection that does not speak HTTP.
+    public func check(_ request: MeshRequest) -> MeshVerdict { judge(request, by: state.withLock { $0.enforcement }) }
+
+    /// As `check`, but verifies tokens, and waits for their issuer's keys if it must. Never `.pending`.
+    @concurrent
+    public func decide(_ request: MeshRequest) async -> MeshVerdict {
+        let enforcement = state.withLock { $0.enforcement }
+        let verdict = judge(request, by: enforcement)
+        guard verdict == .pending, let enforcement, let http = request.http else { return verdict }
+        return judge(request, by: enforcement, tokens: await enforcement.tokens.verify(http))
+    }
+
+    private func judge(_ request: MeshRequest, by enforcement: Enforcement?, tokens: MeshVerdict? = nil) -> MeshVerdict
+    {
+        guard let enforcement else { return log.refuse(request, Self.notLoaded) }
+        if request.principal == nil, let policy = enforcement.peers.strictPolicy(port: request.port) {
+            ledger.noteClearCall(request, wasRefused: true)
+            return log.refuse(request, .init(status: 403, rule: policy, message: "\(policy) requires mutual TLS"))
+        }
+        let path = request.http.flatMap(\.normalizedPath)
+        var verdict = MeshVerdict.allow(.init())
+        if let http = request.http {
+            verdict = path.map { tokens ?? enforcement.tokens.remembered(http, path: $0) } ?? .deny(.malformed)
+        }
+        if request.principal == nil, verdict != .pending { ledger.noteClearCall(request, wasRefused: false) }
+        switch verdict {
+        case .pending: return .pending
+        case .deny(let denial): return log.refuse(request, denial)
+        case .allow(let admission):
+            let facts = RequestFacts(request, path: path, admission: admission, trustedProxies: trustedProxies)
+            return enforcement.authorize(facts, log: log, ledger: ledger)
+        }
+    }
+
+    private func follow() async throws {
+        let receive: @Sendable (PolicyNews) -> Void = { self.receive($0) }
+        if let paths = source.paths {
+            try await PolicyFileFollower(paths: paths, time: time).run(receive)
+        } else if let store = source.store {
+            try await StoredPolicyFollower(store: store, namespace: workload.namespace, time: time).run(receive)
+        }
+    }
+
+    private func receive(_ news: PolicyNews) {
+        let meanwhile =
+            state.withLock { $0.documents == nil }
+            ? "every request is refused until the policies are loaded" : "the last good policies stay in force"
+        switch news {
+        case .policies(let all):
+            let documents = all.filter { $0.policy.selects(workload) }
+            isRefused.record(0)
+            ledger.note(problem: nil)
+            guard state.withLock({ $0.documents?.map(\.policy) }) != documents.map(\.policy) else { return }
+            change { $0.documents = documents }
+            for warning in documents.flatMap(\.warnings) { logger.warning("\(warning)") }
+            logger.info("mesh policies loaded", metadata: ["policies": "\(documents.map(\.policy.title).abridged)"])
+            loaded.send()
+        case .refused(let problem):
+            isRefused.record(1)
+            ledger.note(problem: problem)
+            logger.error("a mesh policy is wrong, and \(meanwhile): \(problem)")
+        case .trouble(let trouble):
+            logger.warning("\(trouble); \(meanwhile)")
+        }
+    }
+
+    /// Compiles outside the lock, which every request takes; begins again if the other input changed meanwhile.
+    private func change(_ edit: (inout State) -> Void) {
+        state.withLock { edit(&$0) }
+        while true {
+            let seen = state.withLock { $0 }
+            guard let documents = seen.documents else { return }
+            let enforcement = Enforcement(
+                documents, for: workload, trustDomain: seen.trustDomain, after: seen.enforcement, time: time,
+                clock: clock, logger: logger)
+            let isCurrent = state.withLock { state in
+                guard state.trustDomain == seen.trustDomain, state.documents == documents else { return false }
+                state.enforcement = enforcement
+                return true
+            }
+            if isCurrent { return ledger.track(documents) }
+        }
+    }
+}

@@ -1,0 +1,121 @@
+package import ApusAuthorization
+package import ApusConfig
+import ApusPatterns
+import ApusPrimitives
+
+/// A policy as it was written.
+package struct MeshDocument: Hashable, Sendable {
+    private static let group = "security.istio.io"
+    /// Their objects often share a file with policies, and say nothing about who may call what.
+    private static let skippedGroups: Set = [
+        "", "apps", "autoscaling", "batch", "policy", "rbac.authorization.k8s.io", "networking.istio.io",
+        "telemetry.istio.io", "gateway.networking.k8s.io",
+    ]
+
+    package let policy: MeshPolicy
+    /// YAML that reads as the same policy, without what the mesh does not use.
+    package let text: String
+    /// What is valid but probably not meant, each with file and line.
+    package let warnings: [String]
+    private let created: String?
+
+    /// The title with a checksum, which tells the policy from earlier ones of its name.
+    var version: String { "\(policy.title)@\(CRC32C.checksum(text.utf8))" }
+
+    /// Reads all policies or none.
+    ///
+    /// - Parameter namespace: for those that name none.
+    /// - Returns: the oldest first, by `creationTimestamp`, then as they were written; and what was skipped.
+    /// - Throws: `PolicyError` with the first problem of each wrong policy.
+    package static func read(
+        _ texts: [PolicyText], namespace: String = "default"
+    ) throws -> (documents: [MeshDocument], skipped: [String]) {
+        var (documents, skipped, problems) = ([MeshDocument](), [String](), [String]())
+        var origins: [String: String] = [:]
+        func attempt(_ body: () throws -> Void) {
+            do { try body() } catch { problems += (error as? PolicyError)?.problems ?? ["\(error)"] }
+        }
+        func add(_ node: PolicyNode) throws {
+            let fields = try PolicyFields(node)
+            if try fields["kind"]?.string().hasSuffix("List") == true {
+                return try fields.list("items").forEach { item in attempt { try add(item) } }
+            }
+            guard let kind = try kind(of: fields) else {
+                return skipped.append(
+                    "\(node.origin): skipped \(try fields.require("kind").string()): not a security policy")
+            }
+            let document = try MeshDocument(kind, fields, defaultNamespace: namespace)
+            if let first = origins.updateValue(node.origin, forKey: document.policy.title) {
+                throw node.error("\(document.policy.title) is also in \(first); rename or remove one")
+            }
+            documents.append(document)
+        }
+        for text in texts {
+            attempt {
+                let nodes = try PolicyNode.documents(in: text.text, file: text.name)
+                // A file that a full disk or an editor left empty must not open the workload.
+                guard !nodes.isEmpty else { throw PolicyError("there is no policy in it; remove it", file: text.name) }
+                for node in nodes { attempt { try add(node) } }
+            }
+        }
+        guard problems.isEmpty else { throw PolicyError(problems: problems) }
+        return (documents.sorted { $0.created ?? "~" < $1.created ?? "~" }, skipped)
+    }
+
+    /// Nil for an object that is skipped.
+    private static func kind(of fields: PolicyFields) throws -> MeshPolicy.Kind? {
+        let (kindNode, versionNode) = (try fields.require("kind"), try fields.require("apiVersion"))
+        let (name, version) = (try kindNode.string(), try versionNode.string())
+        let names = MeshPolicy.Kind.allCases.map(\.rawValue)
+        if let kind = MeshPolicy.Kind(rawValue: name) {
+            return try versionNode.choice(["security.istio.io/v1": kind, "security.istio.io/v1beta1": kind])
+        }
+        let isSkipped = skippedGroups.contains(version.split(separator: "/").dropLast().joined())
+        if isSkipped, EditDistance.nearest(to: name, among: names) == nil { return nil }
+        return try kindNode.value(names.joined(separator: " or ")) { _ in MeshPolicy.Kind?.none }
+    }
+
+    private init(_ kind: MeshPolicy.Kind, _ fields: PolicyFields, defaultNamespace: String) throws {
+        fields.ignore("metadata", "spec", "status")
+        try fields.refuseOthers()
+        let metadata = try PolicyFields(fields.require("metadata"), allowing: Self.metadataFields)
+        let name = try metadata.require("name").value("a name of letters, digits, - and .") {
+            Self.isName($0) ? $0 : nil
+        }
+        let namespace =
+            try metadata["namespace"]?.value("a name of letters, digits, - and .") { Self.isName($0) ? $0 : nil }
+            ?? defaultNamespace
+        let dryRun = try metadata["annotations"].flatMap { try PolicyFields($0)["istio.io/dry-run"] }
+        let isDryRun = try dryRun?.bool() ?? false
+        if let dryRun, isDryRun, kind != .authorization {
+            throw dryRun.error("only an AuthorizationPolicy has a dry run")
+        }
+        // Istio takes a missing `spec` for an empty one.
+        let spec = try fields["spec"] ?? PolicyNode.documents(in: "{}", file: fields.node.file)[0]
+        let reader = SpecReader(namespace: namespace)
+        policy = try reader.policy(kind, name: name, spec: spec, isDryRun: isDryRun)
+        warnings = reader.warnings
+        created = try metadata["creationTimestamp"]?.string()
+        text = """
+            apiVersion: \(Self.group)/v1
+            kind: \(kind.rawValue)
+            metadata:
+              name: \(name.yamlScalar)
+              namespace: \(namespace.yamlScalar)\(isDryRun ? "\n  annotations:\n    istio.io/dry-run: \"true\"" : "")
+            spec:\(try spec.yaml(indent: "  "))
+
+            """
+    }
+
+    /// Those of Kubernetes. Any other is refused: a mistyped `namespace` would leave a workload unguarded.
+    private static let metadataFields = [
+        "name", "namespace", "labels", "annotations", "creationTimestamp", "uid", "resourceVersion", "generation",
+        "managedFields", "ownerReferences", "finalizers", "selfLink", "generateName", "deletionTimestamp",
+        "deletionGracePeriodSeconds",
+    ]
+
+    package static func isName(_ text: String) -> Bool {
+        (1...253).contains(text.utf8.count)
+            && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-._".contains($0)) }
+    }
+}

@@ -1,0 +1,67 @@
+import ApusAuthorization
+import ApusConfig
+
+/// Reads the `spec` of one policy.
+final class SpecReader {
+    let namespace: String
+    private(set) var warnings: [String] = []
+
+    init(namespace: String) { self.namespace = namespace }
+
+    func warn(_ node: PolicyNode, _ message: String) { warnings += node.error(message).problems }
+
+    func policy(_ kind: MeshPolicy.Kind, name: String, spec node: PolicyNode, isDryRun: Bool) throws -> MeshPolicy {
+        try node.refuseNulls()
+        for (name, member) in try node.entries() {
+            if name == "action", try member.string() == "CUSTOM" { throw RefusedField.custom.error(at: member) }
+        }
+        for (name, member) in try node.entries() {
+            let refused: [RefusedField] = [.targetRef, .targetRefs, .provider]
+            if let field = refused.first(where: { $0.rawValue == name }) { throw field.error(at: member) }
+        }
+        let names =
+            switch kind {
+            case .authorization: ["action", "rules"]
+            case .peerAuthentication: ["mtls", "portLevelMtls"]
+            case .requestAuthentication: ["jwtRules"]
+            }
+        let fields = try PolicyFields(node, allowing: ["selector"] + names)
+        let selector = try fields["selector"].map(selector) ?? [:]
+        let spec: MeshPolicy.Spec =
+            switch kind {
+            case .authorization: try authorization(fields, isDryRun: isDryRun)
+            case .peerAuthentication: try peerAuthentication(fields, hasSelector: !selector.isEmpty)
+            case .requestAuthentication: .requestAuthentication(try fields.list("jwtRules").map(tokenRule))
+            }
+        return MeshPolicy(namespace: namespace, name: name, selector: selector, spec: spec)
+    }
+
+    private func selector(_ node: PolicyNode) throws -> [String: String] {
+        guard let labels = try PolicyFields(node, allowing: ["matchLabels"])["matchLabels"] else { return [:] }
+        for (name, value) in try labels.entries() where try name.isEmpty || (name + value.string()).contains("*") {
+            throw value.error("a label needs a name, and neither its name nor its value may have a *")
+        }
+        return try labels.labels()
+    }
+
+    private func peerAuthentication(_ fields: PolicyFields, hasSelector: Bool) throws -> MeshPolicy.Spec {
+        func mode(_ node: PolicyNode) throws -> MeshPolicy.Mode {
+            try PolicyFields(node, allowing: ["mode"])["mode"]?
+                .choice(["STRICT": .strict, "PERMISSIVE": .permissive, "DISABLE": .disable, "UNSET": .unset]) ?? .unset
+        }
+        if hasSelector, namespace == MeshWorkload.rootNamespace {
+            throw RefusedField.rootSelector.error(at: try fields.require("selector"))
+        }
+        var ports: [Int: MeshPolicy.Mode] = [:]
+        if let node = fields["portLevelMtls"] {
+            guard hasSelector else { throw node.error("needs a selector with at least one label") }
+            for (name, setting) in try node.entries() {
+                guard let port = UInt16(name), port > 0, ports[Int(port)] == nil else {
+                    throw setting.error("expected a port from 1 to 65535, once, as the key")
+                }
+                ports[Int(port)] = try mode(setting)
+            }
+        }
+        return .peerAuthentication(try fields["mtls"].map(mode) ?? .unset, ports: ports)
+    }
+}
