@@ -1,0 +1,34 @@
+import ApusCoordination
+import ApusMesh
+import ApusPrimitives
+import ArgumentParser
+
+extension MeshSurvey.Topic: ExpressibleByArgument {}
+
+struct MeshCheckCommand: MeshPolicyLeaf {
+    static let configuration = CommandConfiguration(
+        commandName: "check",
+        abstract: "Finds who speaks in clear, what is about to expire, and which rule never matches.",
+        discussion:
+            "The exit status is 0 if it finds nothing, 1 if it does, and 2 if the control plane does not answer.")
+
+    @OptionGroup var window: ClearCallWindow
+    @Option(help: "Do not look for this; can be repeated.") var ignore: [MeshSurvey.Topic] = []
+    @OptionGroup(title: "The control plane") var connection: GlobalOptions
+
+    func run(_ store: any CoordinationStore) async throws {
+        let isJSON = try connection.output().format == .json
+        let survey = try await MeshSurvey(store: store)
+        let topics = MeshSurvey.Topic.allCases.filter { !ignore.contains($0) }
+        let findings = topics.map { survey.findings($0, within: window.duration) }
+        if isJSON {
+            print(try ConfigLayout.encode(Dictionary(uniqueKeysWithValues: zip(topics.map(\.rawValue), findings))).text)
+        } else {
+            print("\(survey.runningCount) running instances, \(survey.stored.documents.count) policies")
+            for (topic, lines) in zip(topics, findings) {
+                print("\(topic.rawValue): " + (lines.isEmpty ? "ok" : "\(lines.count) found\n\(lines.listed)"))
+            }
+        }
+        if findings.contains(where: { !$0.isEmpty }) { throw ExitCode.failure }
+    }
+}

@@ -1,0 +1,159 @@
+import ApusAuthorization
+import ApusConfig
+import ApusCoordination
+import ApusEtcd
+import ApusMesh
+import ArgumentParser
+import Foundation
+import Logging
+
+/// A command about the policies in the control plane.
+protocol MeshPolicyLeaf: AsyncParsableCommand {
+    var connection: GlobalOptions { get }
+
+    func run(_ store: any CoordinationStore) async throws
+}
+
+extension MeshPolicyLeaf {
+    /// Status 1 is a refusal, 2 a control plane that cannot be used.
+    func run() async throws {
+        do {
+            try await EtcdClient.with(connection.endpointList, settings: connection.settings(), logger: .quiet) {
+                try await run(EtcdStore($0, logger: .quiet))
+            }
+        } catch let error as CoordinationError {
+            let doubt = error.mayHaveHappened ? "; the change may have been made" : ""
+            tell(
+                "Error: \(error.message)\(doubt); check --endpoints (\(connection.endpointList.joined(separator: ",")))"
+            )
+            throw ExitCode(2)
+        } catch let failure as CtlFailure {
+            throw ValidationError(failure.message)
+        }
+    }
+
+    /// On the standard error.
+    func tell(_ line: String) { FileHandle.standardError.write(Data("\(line)\n".utf8)) }
+
+    func read(_ files: [String], namespace: String) throws -> [MeshDocument] {
+        let (documents, skipped) = try MeshDocument.read(PolicyText.read(files), namespace: namespace)
+        for line in skipped + documents.flatMap(\.warnings) { tell("warning: \(line)") }
+        guard !documents.isEmpty else {
+            throw PolicyError("there is no security policy in it", file: files.joined(separator: ", "))
+        }
+        return documents
+    }
+}
+
+/// The value of `--namespace`.
+struct MeshNamespace: ExpressibleByArgument {
+    let name: String
+
+    init?(argument: String) {
+        guard MeshDocument.isName(argument) else { return nil }
+        name = argument
+    }
+}
+
+/// A kind, as `kubectl` takes it: in any case, in the plural, or by its short name.
+private func policyKind(_ word: String) -> MeshPolicy.Kind? {
+    let names: [MeshPolicy.Kind: [String]] = [
+        .authorization: ["ap", "authorizationpolicies"], .peerAuthentication: ["pa", "peerauthentications"],
+        .requestAuthentication: ["ra", "requestauthentications"],
+    ]
+    return MeshPolicy.Kind.allCases.first {
+        ([$0.rawValue.lowercased()] + names[$0, default: []]).contains(word.lowercased())
+    }
+}
+
+private func unknownKind(_ word: String) -> ValidationError {
+    ValidationError("'\(word)' is not \(MeshPolicy.Kind.allCases.map(\.rawValue).joined(separator: " or "))")
+}
+
+/// `NAME` or `NAMESPACE/NAME`.
+private func policyName(_ word: String) -> (namespace: String?, name: String) {
+    let parts = word.split(separator: "/", maxSplits: 1).map(String.init)
+    return parts.count == 2 ? (parts[0], parts[1]) : (nil, word)
+}
+
+struct MeshApplyCommand: MeshPolicyLeaf {
+    static let configuration = CommandConfiguration(
+        commandName: "apply",
+        abstract: "Stores Istio's AuthorizationPolicy, PeerAuthentication and RequestAuthentication: all, or none.")
+
+    @Argument(help: "YAML or JSON files, folders of them, or - for the standard input.") var files: [String] = []
+    @Option(name: .shortAndLong, help: "The same, as kubectl takes it; can be repeated.") var file: [String] = []
+    @Option(name: .shortAndLong, help: "For policies that name none (default).") var namespace: MeshNamespace?
+    @Flag(help: "Only check the files; needs no control plane.") var dryRun = false
+    @OptionGroup(title: "The control plane") var connection: GlobalOptions
+
+    func validate() throws {
+        if files.isEmpty && file.isEmpty { throw ValidationError("name a file with policies") }
+    }
+
+    func run(_ store: any CoordinationStore) async throws {
+        let documents = try read(files + file, namespace: namespace?.name ?? "default")
+        if dryRun { return documents.forEach { print("\($0.policy.title) is valid") } }
+        let policies = StoredPolicies(store: store)
+        for (document, change) in zip(documents, try await policies.apply(documents)) {
+            print("\(document.policy.title) \(change.rawValue)")
+        }
+        let listing = try await policies.list()
+        for line in listing.shadowed { tell("warning: \(line)") }
+        for line in listing.problems { tell("warning: a stored policy is wrong, and holds up its namespace: \(line)") }
+    }
+}
+
+struct MeshDeleteCommand: MeshPolicyLeaf {
+    static let configuration = CommandConfiguration(
+        commandName: "delete", abstract: "Removes policies: all, or none.",
+        usage: "apus mesh delete KIND [NAMESPACE/]NAME…\napus mesh delete FILE…")
+
+    @Argument(help: "A kind and names, or the files that were applied.") var words: [String] = []
+    @Option(name: .shortAndLong, help: "A file that was applied; can be repeated.") var file: [String] = []
+    @Option(name: .shortAndLong, help: "For policies that name none (default).") var namespace: MeshNamespace?
+    @OptionGroup(title: "The control plane") var connection: GlobalOptions
+
+    func run(_ store: any CoordinationStore) async throws {
+        let namespace = namespace?.name ?? "default"
+        let kind = words.first.flatMap(policyKind)
+        var names = words.dropFirst().map(policyName).compactMap { name in
+            kind.map { (kind: $0, namespace: name.namespace ?? namespace, name: name.name) }
+        }
+        let files = (kind == nil ? words : []) + file
+        if !files.isEmpty {
+            names += try read(files, namespace: namespace).map { ($0.policy.kind, $0.policy.namespace, $0.policy.name) }
+        }
+        guard !names.isEmpty else { throw ValidationError("name a kind and a policy, or a file") }
+        try await StoredPolicies(store: store).delete(names)
+        for name in names { print("\(name.kind.rawValue) \(name.namespace)/\(name.name) deleted") }
+    }
+}
+
+struct MeshGetCommand: MeshPolicyLeaf {
+    static let configuration = CommandConfiguration(
+        commandName: "get", abstract: "Prints the stored policies, as YAML that `apus mesh apply` takes.")
+
+    @Argument(help: "Only of this kind.") var kind: String?
+    @Argument(help: "Only this one: NAME or NAMESPACE/NAME.") var name: String?
+    @Option(name: .shortAndLong, help: "Only of this namespace.") var namespace: MeshNamespace?
+    @OptionGroup(title: "The control plane") var connection: GlobalOptions
+
+    func run(_ store: any CoordinationStore) async throws {
+        let kind = try kind.map { word in
+            guard let kind = policyKind(word) else { throw unknownKind(word) }
+            return kind
+        }
+        let wanted = name.map(policyName)
+        let namespace = wanted?.namespace ?? namespace?.name
+        let listing = try await StoredPolicies(store: store).list()
+        let documents = listing.documents.filter {
+            let policy = $0.policy
+            return (kind ?? policy.kind, namespace ?? policy.namespace, wanted?.name ?? policy.name)
+                == (policy.kind, policy.namespace, policy.name)
+        }
+        for line in listing.problems { tell("warning: \(line)") }
+        if let name, documents.isEmpty { throw ServerFlaw("there is no such policy as \(name)") }
+        print(documents.map(\.text).joined(separator: "---\n"), terminator: "")
+    }
+}

@@ -1,0 +1,103 @@
+package import ApusAuthorization
+package import ApusCoordination
+import ApusKV
+import ApusPrimitives
+package import ApusResilience
+package import ApusSecurity
+import Foundation
+
+/// What the control plane knows of the mesh at one moment: policies, the workloads' reports and the registry.
+package struct MeshSurvey: Sendable {
+    /// Two ticks of the reporters, and time for their writes.
+    package static let answerTime = Duration.milliseconds(2500)
+    /// Keys in one answer of the store.
+    static let pageSize = 500
+
+    package let stored: StoredPolicies.Listing
+    let reports: [WorkloadReport]
+    let instances: [ServiceInstance]
+    /// Seconds since 1970.
+    let now: Int64
+    private let question: Revision
+
+    /// Asks the workloads for their news, and gives them `answerTime`.
+    ///
+    /// - Throws: `CoordinationError`.
+    package init(store: any CoordinationStore, time: TimeSource = .continuous, clock: WallClock = .system) async throws
+    {
+        question = try await store.put(MeshKeys.question, .empty)
+        try await time.sleep(for: Self.answerTime)
+        stored = try await StoredPolicies(store: store).list()
+        reports = try await Self.values(under: MeshKeys.reports, in: store)
+        instances = try await Self.values(under: ServiceInstance.keyPrefix, in: store)
+        now = clock.seconds
+    }
+
+    /// Of instances that have not stopped.
+    var running: [WorkloadReport] { reports.filter { !$0.hasStopped } }
+    package var runningCount: Int { running.count }
+
+    /// A sentence for each caller that has spoken in clear within `window` where `policies` would refuse it.
+    package func leftOut(by policies: [MeshPolicy], within window: Duration) -> [String] {
+        let peers = policies.filter { $0.kind == .peerAuthentication }
+        let before = stored.documents.map(\.policy).filter { $0.kind == .peerAuthentication }
+        return clearCalls(within: window) { report, caller in
+            // Port 0 has no setting of its own, and so stands for any.
+            func isStrict(_ all: [MeshPolicy]) -> Bool {
+                PeerModes(all, for: report.workload).strictPolicy(port: caller.port ?? 0) != nil
+            }
+            return report.followsStore && isStrict(peers) && !isStrict(before)
+        }
+    }
+
+    /// The running workloads of a namespace, or of the mesh, whose policies come from files.
+    package func followersOfFiles(in namespace: String) -> [String] {
+        let all = running.filter { !$0.followsStore && [$0.namespace, MeshWorkload.rootNamespace].contains(namespace) }
+        return Set(all.map(\.title)).sorted()
+    }
+
+    /// One sentence for each caller, workload and port, whatever the number of instances.
+    func clearCalls(
+        within window: Duration, where isWanted: (WorkloadReport, WorkloadReport.ClearCaller) -> Bool
+    ) -> [String] {
+        let services = Dictionary(grouping: instances.filter { !$0.isInMesh }, by: \.host)
+            .mapValues { Set($0.map(\.service)).sorted().abridged }
+        var calls: [String: WorkloadReport.ClearCaller] = [:]
+        for report in reports {
+            // An answer is fresh whatever its clock says.
+            let age = report.answers >= question.rawValue ? 0 : max(0, Double(now) - Double(report.madeAt))
+            for var caller in report.clearCallers {
+                let secondsAgo = Double(caller.secondsAgo) + age
+                guard (0...window.seconds).contains(secondsAgo), isWanted(report, caller) else { continue }
+                let who = caller.address.map { $0 + (services[$0].map { " (the address of \($0))" } ?? "") }
+                let key =
+                    "\(who ?? "a crowd of further addresses") calls \(report.title)\(caller.port.map { ":\($0)" } ?? "")"
+                caller.secondsAgo = min(Int64(secondsAgo), calls[key]?.secondsAgo ?? .max)
+                caller.calls &+= calls[key]?.calls ?? 0
+                calls[key] = caller
+            }
+        }
+        return calls.sorted { $0.key < $1.key }.map { key, caller in
+            "\(key) in clear\(caller.wasRefused ? " and is refused" : ""): \(caller.calls) call\(caller.calls == 1 ? "" : "s"), "
+                + "the last \(caller.secondsAgo) s ago"
+        }
+    }
+
+    /// Skips what is not such a value.
+    private static func values<Value: Decodable>(
+        under prefix: Bytes, in store: any CoordinationStore
+    ) async throws -> [Value] {
+        let decoder = JSONDecoder()
+        var (values, range) = ([Value](), KeyRange.prefix(prefix))
+        while true {
+            let page = try await store.range(RangeRequest(range, limit: pageSize))
+            values += page.kvs.compactMap { try? decoder.decode(Value.self, from: Data($0.value.array)) }
+            guard page.more, let last = page.kvs.last else { return values }
+            range = KeyRange(start: last.key + Bytes([0]), end: range.end)
+        }
+    }
+}
+
+extension ServiceInstance {
+    var isInMesh: Bool { metadata["mesh.id"]?.isEmpty == false }
+}

@@ -1,0 +1,127 @@
+package import ApusAuthorization
+import ApusConfig
+package import ApusCoordination
+import ApusKV
+import ApusPrimitives
+
+/// The policies in the control plane, as an operator reads and changes them.
+///
+/// Its functions throw `CoordinationError`, and `PolicyError` for a change that is refused.
+package struct StoredPolicies: Sendable {
+    package enum Change: String, Sendable { case created, configured, unchanged }
+
+    package struct Listing: Sendable {
+        /// The oldest first.
+        package var documents: [MeshDocument] = []
+        /// Of those that were written by hand and are wrong.
+        package var problems: [String] = []
+        fileprivate var values: [Bytes: Bytes] = [:]
+
+        /// A sentence for each `PeerAuthentication` that an older one of the same scope hides.
+        package var shadowed: [String] {
+            var oldest: [[String: String]: [String: String]] = [:]
+            return documents.map(\.policy).filter { $0.kind == .peerAuthentication }.compactMap { policy in
+                if let first = oldest[policy.selector]?[policy.namespace] {
+                    return "\(policy.title) has no effect: the older \(first) selects the same workloads; delete one"
+                }
+                oldest[policy.selector, default: [:]][policy.namespace] = policy.title
+                return nil
+            }
+        }
+    }
+
+    /// Of one `apply` or `delete`: the operations that etcd allows in a transaction.
+    package static let maxChanges = 128
+
+    private let store: any CoordinationStore
+
+    package init(store: any CoordinationStore) { self.store = store }
+
+    package func list() async throws -> Listing {
+        var listing = Listing()
+        let pairs = try await store.list(prefix: MeshKeys.policies).kvs.filter { $0.key != MeshKeys.marker }
+        for pair in pairs.sorted(by: { ($0.createRevision, $0.key) < ($1.createRevision, $1.key) }) {
+            listing.values[pair.key] = pair.value
+            do {
+                listing.documents.append(try MeshDocument(stored: pair))
+            } catch {
+                listing.problems.append("\(error)")
+            }
+        }
+        return listing
+    }
+
+    /// Creates or replaces them, all at one revision.
+    ///
+    /// - Returns: what became of each.
+    @discardableResult
+    package func apply(_ documents: [MeshDocument]) async throws -> [Change] {
+        let stored = try await list().values
+        let changes = documents.map { document -> Change in
+            stored[document.key].map { $0 == Bytes(document.text) ? .unchanged : .configured } ?? .created
+        }
+        let writes = zip(documents, changes).filter { $1 != .unchanged }.map { document, _ in
+            Operation.put(PutRequest(key: document.key, value: Bytes(document.text)))
+        }
+        try Self.check(count: writes.count)
+        guard !writes.isEmpty else { return changes }
+        _ = try await store.putIfAbsent(MeshKeys.marker, Bytes(String(UInt64.random(in: 0...UInt64.max))))
+        _ = try await store.txn(TxnRequest(success: writes))
+        return changes
+    }
+
+    /// Removes all of them at one revision, or none if one is not there.
+    package func delete(_ names: [(kind: MeshPolicy.Kind, namespace: String, name: String)]) async throws {
+        let keys = names.map { MeshKeys.policy($0.kind, namespace: $0.namespace, name: $0.name) }
+        let distinct = Set(keys).sorted()
+        try Self.check(count: distinct.count)
+        let deletes = distinct.map { Operation.delete(DeleteRangeRequest(.key($0))) }
+        if try await store.txn(TxnRequest(compares: distinct.map(Compare.exists), success: deletes)).succeeded {
+            return
+        }
+        let stored = try await list().values
+        let missing = zip(names, keys).filter { stored[$1] == nil }.map { name, _ in
+            "there is no \(name.kind.rawValue) \(name.namespace)/\(name.name)"
+        }
+        throw PolicyError(problems: missing + ["nothing was deleted; `apus mesh get` lists the policies"])
+    }
+
+    private static func check(count: Int) throws {
+        guard count > maxChanges else { return }
+        throw PolicyError(problems: [
+            "\(count) policies would change, and at most \(maxChanges) can at once; go one namespace at a time"
+        ])
+    }
+}
+
+extension StoredPolicies.Listing {
+    /// The policies as they would be with the mode of a namespace set; that of the root namespace is the mesh's.
+    ///
+    /// - Returns: also the `PeerAuthentication` to apply for it: the one in force there, or a new one.
+    package func setting(strict: Bool, in namespace: String) throws -> (document: MeshDocument, all: [MeshPolicy]) {
+        var all = documents.map(\.policy)
+        let peers = all.filter { $0.kind == .peerAuthentication && $0.namespace == namespace }
+        var name = peers.first { $0.selector.isEmpty }?.name ?? "default"
+        while peers.contains(where: { $0.name == name && !$0.selector.isEmpty }) { name += "-mode" }
+        let text = """
+            apiVersion: security.istio.io/v1
+            kind: PeerAuthentication
+            metadata: {name: \(name.yamlScalar), namespace: \(namespace.yamlScalar)}
+            spec: {mtls: {mode: \(strict ? "STRICT" : "PERMISSIVE")}}
+            """
+        let document = try MeshDocument.read([PolicyText(name: "--namespace", text: text)]).documents[0]
+        let index = all.firstIndex { $0.title == document.policy.title }
+        if let index { all[index] = document.policy } else { all.append(document.policy) }
+        return (document, all)
+    }
+
+    /// The titles of the narrower `PeerAuthentication`s that say otherwise than `setting(strict:in:)`, and so win.
+    package func exceptions(toStrict strict: Bool, in namespace: String) -> [String] {
+        documents.map(\.policy).filter { policy in
+            guard case .peerAuthentication(let mode, let ports) = policy.spec else { return false }
+            let isNarrower =
+                policy.namespace == namespace ? !policy.selector.isEmpty : namespace == MeshWorkload.rootNamespace
+            return isNarrower && ([mode] + ports.values).contains { $0 != .unset && ($0 == .strict) != strict }
+        }.map(\.title)
+    }
+}
