@@ -166,6 +166,7 @@ house.core("Resilience", on: ["Primitives", "Channels"])
 house.core("Placement", on: ["Primitives", "Resilience"])
 house.core("Patterns")
 house.core("Traffic", on: ["Primitives", "Resilience", "Placement", "Patterns"])
+house.core("Authorization")
 house.core("PromQL", on: ["Primitives", "Patterns"])
 house.core("KV", on: ["Primitives"], using: [.deque])
 house.core("Raft", on: ["Primitives"], using: [.deque])
@@ -256,6 +257,10 @@ house.platform(
     ],
     using: [.lifecycle, .logging, .metrics, .nioCore, .nioPosix])
 house.platform(
+    "Mesh",
+    on: ["Primitives", "Resilience", "KV", "Patterns", "Authorization", "Security", "Coordination", "Config"],
+    using: [.lifecycle, .logging, .metrics, .nioPosix])
+house.platform(
     "Dialects",
     on: [
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "GRPC", "Coordination", "RPC", "Hosting",
@@ -325,7 +330,7 @@ house.app(
         "Primitives", "Channels", "GRPC", "EtcdAPI", "Text", "Observability", "ControlPlane", "Etcd", "Resilience",
         "KV", "Coordination", "Messaging", "Hosting", "Config", "Dialects", "Console", "RabbitMQ", "ConfigBus", "HTTP",
         "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement", "Patterns", "Alerting", "OTLP", "TelemetryStore",
-        "Anomaly", "Deployment", "Kubernetes", "Healing", "Healer", "Security", "Identity",
+        "Anomaly", "Deployment", "Kubernetes", "Healing", "Healer", "Security", "Identity", "Authorization", "Mesh",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,
@@ -504,6 +509,9 @@ house.tests(
         "Security",
     ],
     support: ["TestSupport"], using: [.crypto, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL])
+house.tests(
+    "Mesh", on: ["Primitives", "Resilience", "KV", "Authorization", "Security", "Coordination", "Config", "Mesh"],
+    support: ["TestSupport"], using: [.crypto, .logging, .nioCore, .nioHTTP1, .nioPosix])
 house.preloaded("AttackClock")
 house.program(
     "Attack", product: "attack", on: ["Primitives", "Resilience", "KV", "GRPC", "EtcdAPI"],
