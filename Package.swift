@@ -258,8 +258,11 @@ house.platform(
     using: [.lifecycle, .logging, .metrics, .nioCore, .nioPosix])
 house.platform(
     "Mesh",
-    on: ["Primitives", "Resilience", "KV", "Patterns", "Authorization", "Security", "Coordination", "Config"],
-    using: [.lifecycle, .logging, .metrics, .nioPosix])
+    on: [
+        "Primitives", "Resilience", "KV", "Patterns", "Authorization", "Security", "Coordination", "Config", "HTTP",
+        "RPC", "Hosting", "Identity",
+    ],
+    using: [.lifecycle, .logging, .metrics, .nioCore, .nioPosix])
 house.platform(
     "Dialects",
     on: [
@@ -318,6 +321,7 @@ house.app(
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
         "Gateway", "Transactions", "Storage", "Etcd", "Postgres", "Messaging", "RabbitMQ", "Security", "HTTP", "Cache",
         "Redis", "OTLP", "Config", "Alerting", "TelemetryStore", "Console", "Deployment", "Healing", "Healer",
+        "Authorization", "Identity", "Mesh",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .configuration, .crypto, .cryptoExtras, .httpTypes, .hummingbird,
@@ -338,6 +342,8 @@ house.app(
     ])
 
 house.example("Hello", product: "hello", on: ["Hosting"], using: [.hummingbird])
+house.example(
+    "Meshed", product: "meshed", on: ["Coordination", "RPC", "Hosting", "Mesh", "Etcd"], using: [.hummingbird, .logging])
 house.example("Arith", product: "arith", on: ["RPC", "Hosting"])
 house.example(
     "Counter", product: "counter", on: ["Primitives", "Raft", "Node", "RPC", "Hosting"],

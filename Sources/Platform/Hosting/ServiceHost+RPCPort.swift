@@ -53,10 +53,16 @@ extension ServiceHost {
             FrameServer($0, settings: frameLimits, logger: logger)
         }
 
+        var (grpc, middleware) = (services(by: "grpc"), [GRPCTracing.carrying] as [any GRPCServerMiddleware])
+        if let mesh {
+            grpc = grpc.map { $0.within(HostMesh.CallGuard(mesh: mesh)) }
+            middleware.append(HostMesh.StandardGuard(mesh: mesh, declared: Set(rpc.map(\.name))))
+        }
+
         return RPCPort(
             server: GRPCServer(
-                services: try grpcServices(services(by: "grpc"), logger), settings: server,
-                middleware: [GRPCTracing.carrying] + (mesh.map { [HostMesh.GRPCGuard(mesh: $0)] } ?? []),
+                services: try grpcServices(grpc, logger), settings: server,
+                middleware: middleware,
                 otherwise: { [live] channel in
                     let settings = live.current
                     let chooser = PlainWireChooser(maxBytes: settings.maxBodyBytes) { wire, channel in
@@ -79,7 +85,7 @@ extension ServiceHost {
         guard let mesh = settings.mesh else { return { [shared = make(services)] _ in shared } }
         return { channel in
             guard let peer = MutualPeer.of(channel) else { throw ChannelError.ioOnClosedChannel }
-            return make(services.map { $0.within(HostMesh.ConnectionGuard(mesh: mesh, peer: peer)) })
+            return make(services.map { $0.within(HostMesh.CallGuard(mesh: mesh, peer: peer)) })
         }
     }
 

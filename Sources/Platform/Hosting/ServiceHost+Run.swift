@@ -13,7 +13,7 @@ import HummingbirdCore
 import Logging
 import NIOCore
 import NIOPosix
-import ServiceLifecycle
+public import ServiceLifecycle
 public import UnixSignals
 
 extension ServiceHost {
@@ -39,7 +39,7 @@ extension ServiceHost {
         if let ownStore { all.append(ownStore) }
         all += [registry, config, SettingsFollower(host: self)]
         if let mesh = settings.mesh { all.append(OwnedService(service: mesh.member, origin: origin)) }
-        all += services.map { OwnedService(service: $0, origin: origin) }
+        all += services.map { OwnedService(service: $0, origin: origin, after: settings.mesh) }
         if let rpcPort {
             // Both drain at the same time.
             all.append(ServicePair(first: server, second: rpcPort))
@@ -70,9 +70,17 @@ extension ServiceHost {
     ///
     /// - Throws: as `run`.
     public func runService(gracefulShutdownSignals: [UnixSignal] = [.sigterm, .sigint]) async throws {
+        try await runService(beside: [], gracefulShutdownSignals: gracefulShutdownSignals)
+    }
+
+    /// The same with what must outlive the host, such as its store.
+    public func runService(
+        beside others: [any Service], gracefulShutdownSignals: [UnixSignal] = [.sigterm, .sigint]
+    ) async throws {
         ApusObservability.bootstrap(service: name, instance: id, logLevel: settings.logLevel)
         var configuration = ServiceGroupConfiguration(
-            services: TelemetryExporter.fromEnvironment() + [self], gracefulShutdownSignals: gracefulShutdownSignals,
+            services: TelemetryExporter.fromEnvironment() + others + [self],
+            gracefulShutdownSignals: gracefulShutdownSignals,
             logger: Logger(label: "apus.host"))
         // The drain has its own bound; this one is for a service that does not stop at all.
         configuration.maximumGracefulShutdownDuration =
@@ -128,10 +136,15 @@ extension ServiceHost {
 private struct OwnedService: Service, CustomStringConvertible {
     let service: any Service
     let origin: SharedOrigin
+    /// Its first call needs the certificate.
+    var after: HostMesh?
 
     var description: String { "\(service)" }
 
     func run() async throws {
+        if let after {
+            do { try await cancelWhenGracefulShutdown(after.waitUntilReady) } catch is CancellationError { return }
+        }
         try await SharedOrigin.$current.withValue(origin) { try await service.run() }
     }
 }

@@ -94,15 +94,14 @@ final class ServiceResponder: Sendable {
         if request.head.path == "*" { return Response(status: .noContent) }
         var request = request
         do {
-            let asSent = request
-            request = try spelling.respelled(request)
             let answer: Response
             if let mesh, let peer = terms.peer, !Self.unlimitedPaths.contains(request.uri.path) {
-                let allowed = try spelling.respelled(try await mesh.admitted(asSent, from: peer))
+                request = try spelling.respelled(try await mesh.admitted(request, from: peer))
                 answer = try await CallingWorkload.$id.withValue(peer.identity) {
-                    try await admitted(allowed, context, terms)
+                    try await admitted(request, context, terms)
                 }
             } else {
+                request = try spelling.respelled(request)
                 answer = try await admitted(request, context, terms)
             }
             // A bare error status gets a body; whoever wrote a body of their own keeps it.

@@ -48,6 +48,9 @@ struct ClusterCommand: AsyncParsableCommand {
     @OptionGroup(title: "Healer")
     var healing: HealingOptions
 
+    @OptionGroup(title: "Mesh")
+    var mesh: MeshOptions
+
     @Option(
         help: ArgumentHelp(
             "The data folder; created if missing.",
@@ -106,7 +109,7 @@ struct ClusterCommand: AsyncParsableCommand {
             flags: .init(
                 host: host, port: port, publicURL: publicURL, data: data, logLevel: logLevel, corsOrigins: corsOrigins,
                 controlPlane: controlPlane.given, database: database.given, broker: events.broker, cache: caches.cache,
-                console: console, heal: healing.heal, playbooks: healing.playbooks),
+                console: console, heal: healing.heal, playbooks: healing.playbooks, mesh: mesh.mesh),
             apus: apus, environment: ProcessInfo.processInfo.environment)
     }
 }

@@ -55,6 +55,9 @@ struct RunCommand: AsyncParsableCommand {
     @OptionGroup(title: "Healer")
     var healing: HealingOptions
 
+    @OptionGroup(title: "Mesh")
+    var mesh: MeshOptions
+
     @Option(
         help: ArgumentHelp(
             "The data folder; created if missing.", discussion: "Environment: SHOP_DATA. Default: ./shop-data.",
@@ -103,7 +106,7 @@ struct RunCommand: AsyncParsableCommand {
         help: ArgumentHelp(
             "The address on which the services listen, and other hosts call them.",
             discussion:
-                "They trust every caller: use a private network. Environment: SHOP_INTERNAL_HOST. Default: 127.0.0.1.",
+                "Without --mesh they trust every caller: use a private network. Environment: SHOP_INTERNAL_HOST. Default: 127.0.0.1.",
             valueName: "address"))
     var internalHost: String?
 
@@ -164,7 +167,7 @@ struct RunCommand: AsyncParsableCommand {
                 logLevel: logLevel, corsOrigins: corsOrigins, controlPlane: controlPlane.given,
                 database: database.given, broker: events.broker, cache: caches.cache, internalHost: internalHost,
                 internalPort: internalPort,
-                name: name, console: console, heal: healing.heal, playbooks: healing.playbooks),
+                name: name, console: console, heal: healing.heal, playbooks: healing.playbooks, mesh: mesh.mesh),
             environment: ProcessInfo.processInfo.environment)
     }
 }

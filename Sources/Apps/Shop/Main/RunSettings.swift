@@ -41,6 +41,7 @@ struct RunSettings: Sendable, Equatable {
     var corsOrigins: [String] = []
     /// Whether faults can be switched on, for tests of what the shop bears.
     var allowsFaults = false
+    var isInMesh = false
     var console: ShopConsole.Port?
     var healing: HealingLevel?
     /// The path of their file.
@@ -67,6 +68,7 @@ struct RunSettings: Sendable, Equatable {
         var console: String?
         var heal: String?
         var playbooks: String?
+        var mesh = false
     }
 
     init() {}
@@ -89,6 +91,7 @@ struct RunSettings: Sendable, Equatable {
         publicURL = try Self.pick(flags.publicURL, "--public-url", environment, "SHOP_PUBLIC_URL").map(PublicURL.origin)
         console = try Self.pick(flags.console, "--console", environment, "SHOP_CONSOLE").map(ShopConsole.Port.init)
         try readHealing(flags, environment)
+        try readMesh(flags.mesh, environment)
         if let (text, name) = Self.pick(flags.data, "--data", environment, "SHOP_DATA", exactly: true) {
             guard !text.isEmpty else { throw ValidationError("\(name): the path of a folder is missing") }
             data = URL(filePath: text, directoryHint: .isDirectory)

@@ -3,6 +3,7 @@ import ApusCoordination
 import ApusGateway
 import ApusHosting
 import ApusKV
+import ApusMesh
 import ApusMessaging
 import ApusRPC
 import ApusSecurity
@@ -21,6 +22,8 @@ struct ShopApplication: Sendable {
     /// What a console in this process shows of the shop.
     let consoleAdditions: ConsoleAdditions
     private let caches: ShopCaches
+    private let mesh: ShopMesh?
+    private let gatewayMember: MeshMember?
     private let tenancy: FolderTenancy?
     private let data: [ShopPart: ServiceData]
 
@@ -43,11 +46,15 @@ struct ShopApplication: Sendable {
         directory = ServiceDirectory(store: store, selfPreservation: preservation, logger: logger)
         controls = ShopControls(store: store, allowsFaults: settings.allowsFaults, logger: logger)
         caches = try ShopCaches(settings, coordination: store, logger: logger)
-        let client = PeerClient(ServiceClient(directory: directory), controls: controls)
+        let mesh = settings.isInMesh ? try ShopMesh(settings, store: store, logger: logger) : nil
+        self.mesh = mesh
+        gatewayMember = settings.parts.contains(.gateway) ? mesh?.member(.gateway) : nil
+        let shared = mesh == nil ? PeerClient(ServiceClient(directory: directory), controls: controls) : nil
         var gatewaySettings = GatewaySettings(host: settings.host, port: settings.port)
         gatewaySettings.maxConnections = WaitingRoom.maxRequests
         // In a rush, a connection that is closed for being idle is opened again a moment later.
         gatewaySettings.maxIdlePerInstance = 1_024
+        gatewaySettings.mutualTLS = gatewayMember?.tls
         gatewaySettings.cors = try Self.cors(for: settings.corsOrigins)
         gateway =
             settings.parts.contains(.gateway)
@@ -59,10 +66,16 @@ struct ShopApplication: Sendable {
             for name in settings.names(of: part) {
                 let instance = ShopInstance(
                     part: part, id: name, host: settings.internalHost, port: settings.internalPort)
+                // In the mesh each instance calls under its own name.
+                let member = mesh?.member(part)
+                var calling = ServiceClientSettings()
+                if let member { calling.join(member) }
+                let client =
+                    shared ?? PeerClient(ServiceClient(directory: directory, settings: calling), controls: controls)
                 var platform = ShopPlatform(
                     instance: instance, store: store, directory: directory, client: client, stored: data[part],
                     clock: clock, logger: logger, controls: controls, settings: settings, publicURL: publicURL)
-                platform.caches = caches
+                (platform.caches, platform.mesh) = (caches, member)
                 if part == .mail, settings.hasEventLog {
                     let log = try await EventLog(of: instance, in: settings.data, store: store, logger: logger)
                     platform.eventLog = log
@@ -82,8 +95,11 @@ struct ShopApplication: Sendable {
     var services: [any Service] {
         var services: [any Service] = [store, directory]
         services += controls.services + caches.services
+        services += (mesh?.services ?? []) + (gatewayMember.map { [$0] } ?? [])
         services += members as [any Service]
-        if let gateway { services.append(GatewayAfter(members: members, directory: directory, gateway: gateway)) }
+        if let gateway {
+            services.append(GatewayAfter(members: members, mesh: gatewayMember, directory: directory, gateway: gateway))
+        }
         return services
     }
 
@@ -129,6 +145,7 @@ struct ShopApplication: Sendable {
 /// Opens the door once everybody is in: the gateway listens when all instances of this process are registered.
 private struct GatewayAfter: Service {
     let members: [ShopMember]
+    let mesh: MeshMember?
     let directory: ServiceDirectory
     let gateway: Gateway
 
@@ -136,6 +153,7 @@ private struct GatewayAfter: Service {
         let isOpen = await cancelWhenGracefulShutdown {
             do {
                 for member in members { try await member.host.waitUntilReady() }
+                try await mesh?.waitUntilReady()
                 try await directory.waitUntilReady()
                 return true
             } catch {

@@ -1,6 +1,7 @@
 import ApusConsole
 import ApusCoordination
 import ApusHosting
+import ApusMesh
 import ApusObservability
 import ApusRPC
 import ApusResilience
@@ -29,6 +30,7 @@ struct ShopPlatform: Sendable {
     /// Of a dashboard that shares them with the console.
     var pages: ShopPages?
     var caches = ShopCaches()
+    var mesh: MeshMember?
 
     var data: ServiceData {
         guard let stored else { preconditionFailure("\(instance.service) has no database") }
@@ -71,6 +73,7 @@ struct ShopPlatform: Sendable {
         settings.host = instance.host
         settings.port = instance.port
         settings.rpcPort = instance.port == 0 ? 0 : instance.port + 1
+        if let mesh { settings.join(mesh) }
         if ShopPolicies.withWaitingRoom.contains(instance.part) {
             // A fixed limit: the time that requests wait there would lower an adaptive one.
             let most = WaitingRoom.maxRequests

@@ -3,36 +3,40 @@ import ApusHTTP
 import ApusRPC
 
 extension HostMesh {
-    /// Applies the policy to the calls of one connection, on a wire without headers.
-    struct ConnectionGuard: RPCMiddleware {
+    /// Applies the policy to the calls of declared services.
+    struct CallGuard: RPCMiddleware {
         let mesh: HostMesh
-        let peer: MutualPeer
+        /// Of the one connection that it serves; nil for gRPC, whose calls say.
+        var peer: MutualPeer?
 
         func run<Answer: Sendable>(
             _ method: RPCSignature, _ call: @escaping @Sendable () async throws -> Answer
         ) async throws -> Answer {
-            let asked = Call(peer: peer, target: "/\(method.service)/\(method.method)")
+            let head = CallingWorkload.grpcHead
+            guard let peer = peer ?? head?.peer.mesh else { throw Problem.internalError() }
+            let asked = Call(peer: peer, host: head?.authority, target: "/\(method.service)/\(method.method)") {
+                head?.metadata.texts(named: $0) ?? []
+            }
             if case .refuse(let problem) = await mesh.verdict(on: asked) { throw problem }
             return try await CallingWorkload.$id.withValue(peer.identity) { try await call() }
         }
     }
 
-    /// Applies it to gRPC, reflection included. Health is open, as `/readyz` is.
-    struct GRPCGuard: GRPCServerMiddleware {
+    /// Applies it to gRPC's own services. It cannot wait for a token's keys, so it judges a call as one without a token.
+    struct StandardGuard: GRPCServerMiddleware {
         let mesh: HostMesh
+        /// Their calls pass a `CallGuard`.
+        let declared: Set<String>
 
         func began(_ head: inout GRPCRequestHead) throws {
-            guard head.path != "grpc.health.v1.Health/Check" else { return }
-            guard let peer = head.peer.mesh else { throw GRPCError(.internalError()) }
-            let call = Call(peer: peer, host: head.authority, target: "/" + head.path) { [head] in
-                head.metadata.texts(named: $0)
-            }
-            switch mesh.check(call) {
+            // As open as `/readyz`.
+            guard head.isKnown, head.path != "grpc.health.v1.Health/Check" else { return }
+            guard !declared.contains(String(head.path.prefix { $0 != "/" })) else { return }
+            switch head.peer.mesh.flatMap({ mesh.check(Call(peer: $0, host: head.authority, target: "/" + head.path)) })
+            {
             case .allow: break
             case .refuse(let problem): throw GRPCError(problem)
-            case nil:
-                throw GRPCError(
-                    .unavailable("The keys of the token's issuer are being fetched.", retryAfter: .seconds(1)))
+            case nil: throw GRPCError(.internalError())
             }
         }
     }

@@ -28,7 +28,8 @@ package struct HostMesh: Sendable {
     }
 
     package enum Verdict: Sendable {
-        case allow(removing: [String], adding: [(name: String, value: String)])
+        /// - target: in place of the one that was sent.
+        case allow(target: String?, removing: [String], adding: [(name: String, value: String)])
         case refuse(Problem)
     }
 
@@ -52,18 +53,19 @@ package struct HostMesh: Sendable {
         if let verdict = check(call) { verdict } else { await decide(call) }
     }
 
-    /// - Returns: the request with the headers that the policy adds, and without those that it removes.
+    /// - Returns: the request as the policy has judged it, with the headers that it adds and without those that it removes.
     /// - Throws: the refusal.
     func admitted(_ request: Request, from peer: MutualPeer) async throws(Problem) -> Request {
         let fields = request.headers
-        let call = Call(
+        var call = Call(
             peer: peer, host: request.head.authority, method: request.method.rawValue, target: request.head.path ?? "/"
         ) { name in HTTPField.Name(name).map { fields[values: $0] } ?? [] }
-        if let routed = call.asRouted, case .refuse(let problem) = await verdict(on: routed) { throw problem }
         switch await verdict(on: call) {
         case .refuse(let problem): throw problem
-        case .allow(let removed, let added):
+        case .allow(let target, let removed, let added):
             var head = request.head
+            if let target { (head.path, call.target) = (target, target) }
+            if let routed = call.asRouted, case .refuse(let problem) = await verdict(on: routed) { throw problem }
             for name in removed.compactMap({ HTTPField.Name($0) }) { head.headerFields[name] = nil }
             for (name, value) in added {
                 if let name = HTTPField.Name(name) { head.headerFields.append(HTTPField(name: name, value: value)) }

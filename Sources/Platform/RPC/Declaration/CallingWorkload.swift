@@ -1,5 +1,9 @@
+package import ApusGRPC
+
 /// Who calls, in the mesh.
 public enum CallingWorkload {
     /// In a handler, the SPIFFE id that the caller has proven; nil for a call in clear text, and outside the mesh.
     @TaskLocal public static var id: String?
+    /// Of a call by gRPC in the mesh, for the middleware that judges it.
+    @TaskLocal package static var grpcHead: GRPCRequestHead?
 }

@@ -37,8 +37,8 @@ extension GRPCService {
     private static func answering<Value>(
         _ call: GRPCServerCall, _ body: () async throws -> Value
     ) async throws -> Value {
-        guard let caller = call.head.peer.mesh?.identity else { return try await prioritized(call, body) }
-        return try await CallingWorkload.$id.withValue(caller) { try await prioritized(call, body) }
+        guard call.head.peer.mesh != nil else { return try await prioritized(call, body) }
+        return try await CallingWorkload.$grpcHead.withValue(call.head) { try await prioritized(call, body) }
     }
 
     private static func prioritized<Value>(

@@ -1,0 +1,33 @@
+import ApusCoordination
+import ApusEtcd
+import ApusHosting
+import ApusMesh
+import ApusRPC
+import Foundation
+import Hummingbird
+import Logging
+
+/// A service that is in the mesh without a sidecar. It says who calls it, and asks other services who it is.
+@main
+struct Meshed {
+    static func main() async throws {
+        let endpoints = ProcessInfo.processInfo.environment["APUS_ENDPOINTS"] ?? "http://127.0.0.1:2379"
+        let store = try EtcdStore(endpoints.components(separatedBy: ","))
+        let member = try MeshMember("meshed", store: store)
+        var (hosting, calling) = (HostSettings.environment, ServiceClientSettings())
+        hosting.join(member)
+        calling.join(member)
+
+        let directory = ServiceDirectory(store: store, logger: Logger(label: "directory"))
+        let client = ServiceClient(directory: directory, settings: calling)
+        let host = ServiceHost("meshed", store: store, settings: hosting, services: [directory]) { router in
+            router.get("/{path}") { request, _ in "meshed \(request.uri.path) \(CallingWorkload.id ?? "nobody")" }
+            router.get("/call/{service}/{path}") { _, context in
+                let request = ServiceRequest("GET", "/" + (try context.parameters.require("path")))
+                let answer = try await client.send(request, to: try context.parameters.require("service"))
+                return "\(answer.status) \(String(decoding: answer.body, as: UTF8.self))"
+            }
+        }
+        try await host.runService(beside: [store])
+    }
+}

@@ -1,0 +1,57 @@
+import ApusAuthorization
+import ApusHTTP
+public import ApusHosting
+public import ApusRPC
+import NIOCore
+
+extension HostSettings {
+    /// Puts the host into the mesh: its ports take mutual TLS, every request passes the member's policy, and it registers its
+    /// identity. The host runs the member, so a member joins one host.
+    public mutating func join(_ member: MeshMember) {
+        let policy = member.policy
+        mesh = HostMesh(
+            tls: member.tls, member: member, waitUntilReady: { try await member.waitUntilReady() },
+            check: { HostMesh.Verdict(policy.check(MeshRequest($0))) },
+            decide: { HostMesh.Verdict(await policy.decide(MeshRequest($0))) ?? .refuse(.internalError()) })
+    }
+}
+
+extension ServiceClientSettings {
+    /// Calls instances that are in the mesh by mutual TLS, as this member, and others in clear. Without a host that has joined,
+    /// run the member yourself.
+    public mutating func join(_ member: MeshMember) {
+        mutualTLS = member.tls
+    }
+}
+
+extension MeshRequest {
+    fileprivate init(_ call: HostMesh.Call) {
+        let http = HTTP(host: call.host ?? "", method: call.method, path: call.target) { name in
+            let values = call.header(name)
+            return values.isEmpty ? nil : values.joined(separator: name == "cookie" ? "; " : ",")
+        }
+        let local = call.peer.localAddress
+        self.init(
+            principal: call.peer.identity, sourceAddress: call.peer.address?.ipAddress ?? "",
+            destinationAddress: local?.ipAddress ?? "", port: local?.port ?? 0, http: http)
+    }
+}
+
+extension HostMesh.Verdict {
+    /// Nil while it is pending.
+    fileprivate init?(_ verdict: MeshVerdict) {
+        switch verdict {
+        case .pending: return nil
+        case .allow(let admission):
+            self = .allow(
+                target: admission.path, removing: admission.removedHeaders,
+                adding: admission.addedHeaders.map { ($0.name, $0.value) })
+        case .deny(let denial):
+            var problem =
+                denial.status == 401
+                ? .unauthorized(denial.message) : Problem(status: denial.status, detail: denial.message)
+            problem.extensions["policy"] = "mesh"
+            self = .refuse(problem)
+        }
+    }
+}

@@ -1,0 +1,75 @@
+import ApusAuthorization
+package import ApusHTTP
+public import ApusIdentity
+public import Logging
+public import ServiceLifecycle
+
+/// A workload in the mesh: its certificate and its policy, kept current while it runs.
+///
+/// ```swift
+/// let member = try MeshMember("payment", store: store)
+/// hostSettings.join(member)     // the host runs it
+/// clientSettings.join(member)
+/// ```
+public final class MeshMember: Service {
+    public let identity: WorkloadIdentity
+    public let policy: PolicyGuard
+    package let tls: MutualTLS
+
+    public init(identity: WorkloadIdentity, policy: PolicyGuard, logger: Logger = Logger(label: "apus.mesh")) {
+        (self.identity, self.policy, tls) = (identity, policy, MutualTLS(logger: logger))
+        identity.onChange { [tls] certificate in
+            guard Self.mismatch(certificate.id, policy.workload) == nil else {
+                return logger.error(
+                    "a certificate for another namespace is not used", metadata: ["id": "\(certificate.id)"])
+            }
+            do {
+                try tls.update(chain: certificate.chain, key: certificate.key, roots: certificate.roots)
+                policy.note(identity: certificate.id.description, expires: certificate.expires)
+            } catch {
+                logger.error("the new certificate cannot be used", metadata: ["reason": "\(error)"])
+            }
+        }
+    }
+
+    /// Renews the certificate and follows the policy, until graceful shutdown or cancellation.
+    ///
+    /// - Throws: `IdentityError` when the workload's proof is refused; an error for policy files that are wrong at the
+    ///   start; `MeshError` for a certificate of another namespace.
+    public func run() async throws {
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            group.addTask { try await self.identity.run() }
+            group.addTask { try await self.policy.run() }
+            group.addTask {
+                // What else it throws comes from one of the two above.
+                do { try await self.waitUntilReady() } catch let error as MeshError { throw error } catch {}
+            }
+            for try await _ in group {}
+        }
+    }
+
+    /// Returns when it has a certificate and its policies.
+    ///
+    /// - Throws: as `run`; `CancellationError`.
+    public func waitUntilReady() async throws {
+        try await identity.waitForCertificate()
+        if let error = identity.certificate.flatMap({ Self.mismatch($0.id, policy.workload) }) { throw error }
+        try await policy.waitUntilLoaded()
+    }
+
+    /// The policies of the wrong namespace would leave the workload open.
+    private static func mismatch(_ id: SPIFFEID, _ workload: MeshWorkload) -> MeshError? {
+        guard id.namespace != workload.namespace else { return nil }
+        return MeshError(
+            "the certificate is for \(id), but \(workload.name) runs in the namespace \(workload.namespace); "
+                + "change its namespace, or give it a proof for this one")
+    }
+}
+
+/// A workload that cannot join the mesh.
+public struct MeshError: Error, CustomStringConvertible {
+    /// The reason, and what the operator can change.
+    public let description: String
+
+    init(_ description: String) { self.description = description }
+}
