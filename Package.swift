@@ -508,15 +508,20 @@ house.tests(
     ],
     support: ["TestSupport"], using: [.crypto, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL])
 house.tests(
-    "Mesh", on: ["Primitives", "Resilience", "KV", "Authorization", "Security", "Coordination", "Config", "Mesh"],
-    support: ["TestSupport"], using: [.crypto, .logging, .nioCore, .nioHTTP1, .nioPosix])
+    "Mesh",
+    on: ["Primitives", "Resilience", "KV", "Authorization", "Security", "Coordination", "Config", "Mesh", "Etcd"],
+    support: ["TestSupport"], using: [.crypto, .logging], except: ["Examples.txt"])
 house.preloaded("AttackClock")
 house.program(
     "Attack", product: "attack", on: ["Primitives", "Resilience", "KV", "GRPC", "EtcdAPI"],
     using: [.argumentParser, .protobuf])
 house.tests("Attack", on: ["attack", "apus"], support: ["TestSupport"])
 house.tests(
-    "Apus", on: ["apus", "Primitives", "Resilience", "Text", "GRPC", "EtcdAPI", "ControlPlane", "Messaging", "HTTP"],
+    "Apus",
+    on: [
+        "apus", "Primitives", "Resilience", "Text", "GRPC", "EtcdAPI", "ControlPlane", "Messaging", "HTTP",
+        "Authorization", "Mesh", "Etcd",
+    ],
     support: ["TestSupport"],
     using: [.logging, .nioCore, .nioSSL, .protobuf])
 house.tests(
