@@ -22,8 +22,10 @@ final class RunningGuard: Sendable {
         let policy = PolicyGuard(
             workload: workload, source: source, trustedProxies: trustedProxies, time: time, clock: clock,
             logger: Logger(label: "test") { [log] _ in LineHandler(lines: log) })
-        (self.policy, self.folder, task) = (policy, folder, Task { try await policy.run() })
+        (self.policy, self.folder, task) = (policy, folder, Self.start(policy))
     }
+
+    private static func start(_ policy: PolicyGuard) -> Task<Void, any Error> { Task { try await policy.run() } }
 
     static func loaded(
         _ texts: [String], workload: MeshWorkload = .httpbin, trustedProxies: Int = 0, time: TimeSource = .continuous,

@@ -37,7 +37,8 @@ package struct RequestFacts: Sendable {
     func peer(_ part: RequestAttribute, _ body: (UnsafeBufferPointer<UInt8>) -> Bool) -> Bool {
         guard var principal = request.principal else { return false }
         return principal.withUTF8 { id in
-            let whole = id.dropFirst(id.starts(with: "spiffe://".utf8) ? "spiffe://".utf8.count : 0)
+            // The colon of `spiffe://`: a SPIFFE id can have no other.
+            let whole = id[(id.count > 9 && id[6] == UInt8(ascii: ":") ? 9 : 0)...]
             if case .principal = part { return body(.init(rebasing: whole)) }
             let domain = whole.prefix { $0 != .slash }
             let account = whole.dropFirst(domain.count + 1)

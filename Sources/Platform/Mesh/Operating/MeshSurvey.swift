@@ -1,5 +1,6 @@
 package import ApusAuthorization
 package import ApusCoordination
+import ApusHTTP
 import ApusKV
 import ApusPrimitives
 package import ApusResilience
@@ -99,5 +100,5 @@ package struct MeshSurvey: Sendable {
 }
 
 extension ServiceInstance {
-    var isInMesh: Bool { metadata["mesh.id"]?.isEmpty == false }
+    var isInMesh: Bool { metadata[MutualTLS.metadataKey]?.isEmpty == false }
 }
