@@ -8,6 +8,13 @@ package enum RequestAttribute: Hashable, Sendable {
     /// The name of a claim, then those nested in it.
     case claim([String])
 
+    var isFreeText: Bool {
+        switch self {
+        case .path, .requestPrincipal, .header, .claim: true
+        default: false
+        }
+    }
+
     package var needsHTTP: Bool {
         switch self {
         case .host, .method, .path, .requestPrincipal, .header, .claim: true

@@ -19,6 +19,9 @@ package enum ValuePattern: Hashable, Sendable {
     /// - Parameter namespace: that of the policy, for a service account that names none.
     package init(_ text: String, for attribute: RequestAttribute, namespace: String) throws(PatternFlaw) {
         guard !text.isEmpty else { throw PatternFlaw("an empty value matches nothing; \"*\" matches any") }
+        guard attribute.isFreeText || text.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
+            throw PatternFlaw("a space or a character beyond ASCII could never match here")
+        }
         switch attribute {
         case .sourceAddress, .remoteAddress, .destinationAddress:
             guard let block = AddressBlock(text) else {

@@ -114,8 +114,8 @@ package struct MeshDocument: Hashable, Sendable {
         "deletionGracePeriodSeconds",
     ]
 
-    package static func isName(_ text: String) -> Bool {
-        (1...253).contains(text.utf8.count)
+    package static func isName(_ text: String, maxLength: Int = 253) -> Bool {
+        (1...maxLength).contains(text.utf8.count)
             && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-._".contains($0)) }
     }
 }

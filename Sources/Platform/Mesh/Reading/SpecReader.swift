@@ -38,8 +38,11 @@ final class SpecReader {
 
     private func selector(_ node: PolicyNode) throws -> [String: String] {
         guard let labels = try PolicyFields(node, allowing: ["matchLabels"])["matchLabels"] else { return [:] }
-        for (name, value) in try labels.entries() where try name.isEmpty || (name + value.string()).contains("*") {
-            throw value.error("a label needs a name, and neither its name nor its value may have a *")
+        for (name, value) in try labels.entries() {
+            let text = name + (try value.string())
+            guard !name.isEmpty, MeshDocument.isName(text.replacing("/", with: "-"), maxLength: .max) else {
+                throw value.error("a label has only ASCII letters, digits, -, _, . and /; no spaces and no *")
+            }
         }
         return try labels.labels()
     }
