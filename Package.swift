@@ -343,7 +343,8 @@ house.app(
 
 house.example("Hello", product: "hello", on: ["Hosting"], using: [.hummingbird])
 house.example(
-    "Meshed", product: "meshed", on: ["Coordination", "RPC", "Hosting", "Mesh", "Etcd"], using: [.hummingbird, .logging])
+    "Meshed", product: "meshed", on: ["Coordination", "RPC", "Hosting", "Mesh", "Etcd"],
+    using: [.hummingbird, .logging])
 house.example("Arith", product: "arith", on: ["RPC", "Hosting"])
 house.example(
     "Counter", product: "counter", on: ["Primitives", "Raft", "Node", "RPC", "Hosting"],
@@ -517,8 +518,11 @@ house.tests(
     support: ["TestSupport"], using: [.crypto, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL])
 house.tests(
     "Mesh",
-    on: ["Primitives", "Resilience", "KV", "Authorization", "Security", "Coordination", "Config", "Mesh", "Etcd"],
-    support: ["TestSupport"], using: [.crypto, .logging], except: ["Examples.txt"])
+    on: [
+        "Primitives", "Resilience", "KV", "Authorization", "Security", "Coordination", "Config", "Mesh", "Etcd",
+        "Observability", "RPC", "Hosting", "Identity",
+    ],
+    support: ["TestSupport"], using: [.crypto, .hummingbird, .lifecycle, .logging], except: ["Examples.txt"])
 house.preloaded("AttackClock")
 house.program(
     "Attack", product: "attack", on: ["Primitives", "Resilience", "KV", "GRPC", "EtcdAPI"],

@@ -1,0 +1,54 @@
+import AsyncHTTPClient
+import Foundation
+import NIOHTTP1
+import TestSupport
+import Testing
+
+@testable import shop
+
+extension LiveTests {
+    struct ShopMeshTests {
+        private func buy(as name: String, at url: String) async throws -> Customer {
+            let buyer = try await Customer(name, client: .shared, url: url)
+            #expect(try await buyer.add("nest-box", quantity: 1).status == 200)
+            _ = try await Customer.untilAnswered { try await buyer.order(card: TestCard.approves.rawValue, key: "1") }
+            try await eventually { try await buyer.get("/orders").text.contains("confirmed") }
+            return buyer
+        }
+
+        @Test(.timeLimit(.minutes(5)))
+        func `every call has an identity, and the policy's file says who may call the payment service`() async throws {
+            let shop = try await LiveShop(arguments: ["--mesh"])
+            try await shop.start()
+            try await Operator(of: shop, client: .shared).makeSignUpCheap()
+            let ada = try await buy(as: "ada", at: shop.url)
+            for (id, port) in shop.instances where !id.hasPrefix("dashboard") {
+                let answer = try await Customer.call(.shared, .GET, "http://127.0.0.1:\(port)/openapi.json")
+                #expect(answer.status == 403 && answer.text.contains("requires mutual TLS"), "\(id)")
+            }
+
+            try await shop.kill()
+            let file = "\(shop.data)/mesh/policy.yaml"
+            let policy = try String(contentsOfFile: file, encoding: .utf8)
+            try policy.replacing("sa/order", with: "sa/cart").write(toFile: file, atomically: true, encoding: .utf8)
+            try await shop.start()
+            #expect(try await ada.add("nest-box", quantity: 1).status == 200)
+            let refused = try await ada.order(card: TestCard.approves.rawValue, key: "2")
+            #expect(refused.status >= 400 && refused.text.contains("access denied"), "\(refused.text)")
+
+            try policy.write(toFile: file, atomically: true, encoding: .utf8)
+            try await eventually { try await ada.order(card: TestCard.approves.rawValue, key: "2").status < 300 }
+            #expect(try await shop.stop() == 0, "\(shop.log)")
+            #expect(try await shop.audit().status == 0)
+        }
+
+        @Test(.timeLimit(.minutes(5)))
+        func `the processes of a cluster agree on one authority`() async throws {
+            let cluster = try await LiveCluster(arguments: ["--mesh"])
+            _ = try await buy(as: "ada", at: cluster.doors[0])
+            let payment = try #require(cluster.url(of: "payment-2"))
+            #expect(try await Customer.call(.shared, .POST, "\(payment)/internal/cards").status == 403)
+            #expect(try await cluster.end(SIGINT) == 0, "\(cluster.log)")
+        }
+    }
+}
