@@ -48,9 +48,10 @@ public final class Gateway: Service {
 
     init(
         routing: Routing, instances: @escaping @Sendable (String) -> [ServiceInstance],
-        settings: GatewaySettings, metrics: PrometheusRegistry?, health: HealthRegistry, logger: Logger
+        settings: GatewaySettings, metrics: PrometheusRegistry?, health: HealthRegistry, sidecar: SidecarHalf? = nil,
+        logger: Logger
     ) {
-        core = GatewayCore(instances: instances, registry: metrics, health: health, logger: logger)
+        core = GatewayCore(instances: instances, registry: metrics, health: health, sidecar: sidecar, logger: logger)
         configuration = Locked(Configuration(routing: routing, settings: settings))
     }
 

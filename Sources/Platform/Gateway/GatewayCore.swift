@@ -19,7 +19,8 @@ final class GatewayCore: Sendable {
     let health: HealthRegistry
     let logger: Logger
     let accessLog: AccessLogWriter
-    let origin = SharedOrigin(service: "gateway", instance: TelemetryRecorder.origin.instance)
+    let sidecar: SidecarHalf?
+    let origin: SharedOrigin
     /// The connections that the limit on open files allows: each may need two.
     let possibleConnections = (openFileLimit() - reservedFiles) / 2
     private let connections = Locked(0)
@@ -29,19 +30,25 @@ final class GatewayCore: Sendable {
 
     init(
         instances: @escaping @Sendable (String) -> [ServiceInstance], registry: PrometheusRegistry?,
-        health: HealthRegistry, logger: Logger
+        health: HealthRegistry, sidecar: SidecarHalf? = nil, logger: Logger
     ) {
         self.instances = instances
         self.registry = registry
         self.health = health
         self.logger = logger
+        self.sidecar = sidecar
+        origin = sidecar?.origin ?? SharedOrigin(service: "gateway", instance: TelemetryRecorder.origin.instance)
         let factory = registry ?? MetricsSystem.factory
         accessLog = AccessLogWriter(factory: factory)
-        active = Gauge(label: "apus_gateway_active_connections", dimensions: [], factory: factory)
+        let direction = sidecar.map { [("direction", $0.isOutbound ? "outbound" : "inbound")] }
+        active = Gauge(label: "apus_gateway_active_connections", dimensions: direction ?? [], factory: factory)
     }
 
     /// Where the metrics go.
     var factory: any MetricsFactory { registry ?? MetricsSystem.factory }
+
+    /// Where those of routes go. A sidecar has `CallMetrics` instead, or its calls would count as the gateway's.
+    var routeFactory: any MetricsFactory { sidecar == nil ? factory : NOOPMetricsHandler.instance }
 
     var connectionCount: Int { connections.withLock { $0 } }
 

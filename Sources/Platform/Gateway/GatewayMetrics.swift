@@ -10,7 +10,7 @@ final class GatewayMetrics {
 
     init(_ core: GatewayCore) {
         self.core = core
-        unrouted = RouteMetrics(route: nil, service: "gateway", factory: core.factory)
+        unrouted = RouteMetrics(route: nil, service: "gateway", factory: core.routeFactory)
     }
 
     /// A request that the gateway answered without a service.

@@ -60,6 +60,7 @@ final class Worker {
     let core: GatewayCore
     let loop: any EventLoop
     let metrics: GatewayMetrics
+    private let callMetrics: CallMetrics?
     let batch: WriteBatch
     let tasks = FilterTasks()
     private(set) var settings: GatewaySettings
@@ -92,6 +93,7 @@ final class Worker {
         self.loop = loop
         self.settings = settings
         metrics = GatewayMetrics(core)
+        callMetrics = core.sidecar.map { CallMetrics($0, factory: core.factory) }
         batch = WriteBatch(on: loop)
         timeouts = Timeouts(settings)
     }
@@ -237,6 +239,7 @@ final class Worker {
     func ended(_ request: Request) {
         let took = NIODeadline.now() - request.started
         func count() {
+            if let callMetrics { return callMetrics.record(request, nanoseconds: took.nanoseconds) }
             request.forwarding?.metrics.ended(
                 status: request.status, method: request.head.method, nanoseconds: took.nanoseconds)
         }

@@ -1,4 +1,4 @@
-import ApusConfig
+package import ApusConfig
 package import ApusCoordination
 package import ApusGateway
 package import ApusObservability
@@ -20,34 +20,43 @@ package final class ConfiguredGateway: Service {
     private let source: PolicySource
     private let initial: [PolicyText]
     private let threads: Int
-    private let hasRegistry: Bool
+    private let read: @Sendable ([PolicyText]) throws -> GatewayConfiguration
     private let isRefused: Gauge
     private let time: TimeSource
     private let logger: Logger
 
     /// - Parameter directory: the registry, if there is one; the caller runs it.
     /// - Throws: `PolicyError`.
-    package init(
+    package convenience init(
         _ source: PolicySource, directory: ServiceDirectory?, metrics: PrometheusRegistry?,
         time: TimeSource = .continuous,
         logger: Logger
     ) async throws {
-        (self.source, self.time, self.logger) = (source, time, logger)
-        hasRegistry = directory != nil
+        try await self.init(source, metrics: metrics, time: time, logger: logger) {
+            try GatewayConfiguration($0, hasRegistry: directory != nil)
+        } make: {
+            Gateway(policy: $0.policy, directory: directory, settings: $0.settings, metrics: metrics, logger: logger)
+        }
+    }
+
+    /// - Throws: `PolicyError`.
+    package init(
+        _ source: PolicySource, metrics: PrometheusRegistry?, time: TimeSource = .continuous, logger: Logger,
+        read: @escaping @Sendable ([PolicyText]) throws -> GatewayConfiguration, make: (GatewayConfiguration) -> Gateway
+    ) async throws {
+        (self.source, self.time, self.logger, self.read) = (source, time, logger, read)
         initial = try await source.texts()
-        let configuration = try Self.runnable(initial, store: source.store, hasRegistry: hasRegistry)
+        let configuration = try Self.runnable(read(initial), store: source.store)
         for warning in configuration.warnings { logger.warning("\(warning)") }
         (listeners, threads) = (configuration.settings.listeners, configuration.settings.threads)
-        gateway = Gateway(
-            policy: configuration.policy, directory: directory, settings: configuration.settings, metrics: metrics,
-            logger: logger)
+        gateway = make(configuration)
         isRefused = Gauge(label: "apus_gateway_policy_refused", factory: metrics ?? MetricsSystem.factory)
         isRefused.record(0)
     }
 
     package func run() async throws {
         try await withThrowingDiscardingTaskGroup { group in
-            group.addTask { try? await cancelWhenGracefulShutdown { try await self.follow() } }
+            if !source.isEmpty { group.addTask { try? await cancelWhenGracefulShutdown { try await self.follow() } } }
             defer { group.cancelAll() }
             try await gateway.run()
         }
@@ -80,17 +89,17 @@ package final class ConfiguredGateway: Service {
     }
 
     private func apply(_ texts: [PolicyText]) async throws {
-        let configuration = try Self.runnable(texts, store: source.store, hasRegistry: hasRegistry)
+        let configuration = try Self.runnable(read(texts), store: source.store)
         try await gateway.update(policy: configuration.policy, settings: configuration.settings)
         for warning in configuration.warnings { logger.warning("\(warning)") }
         if configuration.settings.threads != threads { logger.warning("'threads' changes only with a restart") }
         logger.info("policy reloaded", metadata: ["routes": "\(configuration.policy.routes.count)"])
     }
 
-    private static func runnable(_ texts: [PolicyText], store: (any CoordinationStore)?, hasRegistry: Bool) throws
+    private static func runnable(_ read: GatewayConfiguration, store: (any CoordinationStore)?) throws
         -> GatewayConfiguration
     {
-        var configuration = try GatewayConfiguration(texts, hasRegistry: hasRegistry)
+        var configuration = read
         configuration.settings.quotaStore = store
         guard configuration.missingSecrets.isEmpty else { throw PolicyError(problems: configuration.missingSecrets) }
         return configuration

@@ -39,6 +39,27 @@ package struct GatewayConfiguration: Sendable {
         if let admin = draft.site.admin { try add(admin, file: file) }
     }
 
+    /// The routes of the mesh as a workload sees them, on each listener of `settings` that has a role.
+    ///
+    /// - Throws: `PolicyError`.
+    package init(_ texts: [PolicyText], sidecar settings: GatewaySettings, namespace: String, labels: [String: String])
+        throws
+    {
+        let (draft, file) = (PolicyDraft(), texts.first?.name ?? "")
+        (draft.isSidecar, draft.services.hasRegistry) = (true, true)
+        (draft.site.settings, draft.site.namespace, draft.site.labels) = (settings, namespace, labels)
+        try Self.read(texts, into: draft)
+        guard draft.site.listen.isEmpty, draft.site.admin == nil else {
+            throw PolicyError("'listen' and 'admin' are for a gateway; a sidecar has flags for its ports", file: file)
+        }
+        (self.settings, policy.routes) = (draft.site.settings, draft.routes)
+        (warnings, missingSecrets) = (draft.warnings.withoutRepeats, draft.missingSecrets.withoutRepeats)
+        for socket in settings.listeners where socket.role != nil {
+            policy.tables[socket.name] = try ListenerDraft(socket: socket, claims: draft.defaultClaims).table(
+                file: file)
+        }
+    }
+
     private mutating func add(_ socket: GatewayListener, file: String) throws {
         if socket.port != 0,
             let other = settings.listeners.first(where: { ($0.host, $0.port) == (socket.host, socket.port) })

@@ -20,10 +20,13 @@ package struct PolicySource: Sendable {
         self.published = published
     }
 
+    var isEmpty: Bool { paths.isEmpty && published.isEmpty }
+
     /// Waits until the config center has been read once.
     ///
     /// - Throws: `PolicyError`, `CancellationError`.
     package func texts() async throws -> [PolicyText] {
+        guard !isEmpty else { return [] }
         var texts = try await NIOThreadPool.singleton.runIfActive { [paths] in try PolicyText.read(paths) }
         for (center, file) in published {
             try await center.waitUntilReady()

@@ -87,6 +87,7 @@ extension ClientHandler {
         isFirstRequest = false
         let request = newRequest(at: now)
         try request.head.parse(bytes, within: worker.settings.headLimits)
+        if request.head.method == .connect, takesOver(request, at: now) { return }
         body = BodyDecoder(request.head.body)
         unsentWatch = UnsentWatch()
         state.limits = worker.timeouts.client

@@ -17,6 +17,7 @@ extension ClientHandler: Downstream {
 
     func sendHead(_ head: ResponseHead, of request: Request, isOwn: Bool) {
         let isTunnel = request.isTunnel
+        guard isTunnel || !isBareTunnel else { return abort() }
         let framing = isTunnel ? .close : head.framing(forHTTP10: request.head.isHTTP10)
         // What is left of a body could not be told from the next request.
         let isInStep = isOwn ? !state.takesRequests && restIsShort : request.isComplete
@@ -26,6 +27,7 @@ extension ClientHandler: Downstream {
         responseIsChunked = framing == .chunked
         let output = worker.borrowOutput()
         self.output = output
+        guard !isBareTunnel else { return }
         output.append { out in
             head.writeStatusLine(to: &out)
             head.writeFields(to: &out, answering: request, isOwn: isOwn)

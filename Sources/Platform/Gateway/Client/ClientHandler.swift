@@ -39,6 +39,8 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget {
     var scanner = HeadScanner()
     var body = BodyDecoder.none
     var isFirstRequest: Bool
+    /// Whether it carries plain TCP, so that no head is written to it.
+    var isBareTunnel = false
     var isProcessing = false
     private var readHeld = false
 
@@ -77,8 +79,9 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget {
         case .serve:
             armTimer()
             if origin == .accepted { identified() }
-        case .refuse: if peer.isTLS { abort() } else { newRequest(at: .now()).respond(.tooManyConnections) }
-        case .drop: abort()
+            if let role = peer.role { assume(role) }
+        case .refuse where !peer.isTLS && peer.role == nil: newRequest(at: .now()).respond(.tooManyConnections)
+        case .refuse, .drop: abort()
         }
     }
 
@@ -94,6 +97,7 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard http2 == nil else { return context.fireChannelRead(data) }
+        if peer.role == .inboundTCP { beginTunnel() }
         guard state.phase != .lingering, state.phase != .closed else { return }
         inbound.appendInput(unwrapInboundIn(data))
         process()
@@ -119,6 +123,10 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget {
         } else if event as? ChannelEvent == .inputClosed {
             // Only a tunnel asks for this event.
             request?.bodyEnded()
+        } else if event is MutualPeer.RetireEvent {
+            if let http2 { http2.drain() } else { state.closeAfterResponse() }
+        } else if event is ChannelShouldQuiesceEvent {
+            drain()
         }
     }
 

@@ -1,3 +1,4 @@
+import ApusHTTP
 import NIOCore
 
 /// What is known of the other end of a client's connection.
@@ -14,10 +15,30 @@ final class Peer {
     /// Whether it counts towards `maxConnectionsPerSource`.
     var isCounted = false
 
+    /// Nil unless it has reached a sidecar, as is all that follows.
+    let role: SidecarRole?
+    var mutual: MutualPeer?
+    /// The IP address that it has reached.
+    lazy var localAddress = mutual?.localAddress?.sourceAddress ?? ""
+    /// Where all its requests go, whatever their `Host`.
+    var destination: String?
+    /// The address that it meant before the kernel diverted it.
+    var originalDestination: String?
+    private var forwardedIdentity: String?
+
     init(_ listener: GatewayListener) {
         self.listener = listener.name
         port = listener.port
         isTLS = listener.tls != nil
+        role = listener.role
+    }
+
+    /// The value of `X-Forwarded-Client-Cert`, in Envoy's form; nil without a verified identity.
+    func clientCertificateField(by own: MutualTLS?) -> String? {
+        if forwardedIdentity == nil, let identity = mutual?.identity {
+            forwardedIdentity = (own?.identity.map { "By=\($0);" } ?? "") + "URI=\(identity)"
+        }
+        return forwardedIdentity
     }
 }
 

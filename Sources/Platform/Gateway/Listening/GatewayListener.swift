@@ -12,6 +12,8 @@ public struct GatewayListener: Sendable, Hashable {
     /// Whether every connection begins with a header of the PROXY protocol, version 1 or 2, which names the client.
     /// Whoever can connect can then claim any address, so only a load balancer should be able to.
     public var expectsProxyProtocol = false
+    /// Nil unless it is a sidecar's.
+    package var role: SidecarRole?
 
     public init(name: String, host: String = "127.0.0.1", port: Int, tls: ServerTLS? = nil) {
         self.name = name

@@ -18,6 +18,7 @@ final class ListeningSocket: Sendable {
             }
             if let tls { try channel.pipeline.syncOperations.addHandler(tls.makeHandler()) }
             try client.install(in: channel)
+            try client.acceptMutualTLS(on: channel)
         }
     }
 

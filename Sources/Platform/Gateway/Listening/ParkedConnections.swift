@@ -131,7 +131,9 @@ private func release(_ socket: CInt) {
 
 extension ClientHandler {
     fileprivate func canBeParked(at now: NIODeadline) -> Bool {
-        guard !peer.isTLS, !isFirstRequest, state.phase == .idle, let due = state.deadline else { return false }
+        guard !peer.isTLS, peer.role == nil, !isFirstRequest, state.phase == .idle, let due = state.deadline else {
+            return false
+        }
         let idle = now - (due - state.limits.idle)
         return idle >= (origin == .parked ? ParkedConnections.laterDelay : ParkedConnections.delay)
             && inbound.readableBytes == 0 && unsentBytes == 0

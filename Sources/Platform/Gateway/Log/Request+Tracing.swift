@@ -17,12 +17,18 @@ extension Request {
     func endSpan(took: TimeAmount) -> TraceContext? {
         guard TelemetryRecorder.isOn, let forwarding, var span = (exchange?.newTrace ?? makeSpan())?.context,
             // A stream is not slow for being long.
-            !isStream || span.isSampled || status >= 500
+            !isStream || span.isSampled || callStatus >= 500
         else { return nil }
         span.origin = worker.core.origin
-        let isKept = span.end(after: .nanoseconds(took.nanoseconds), hasFailed: status >= 500) {
+        let isKept = span.end(after: .nanoseconds(took.nanoseconds), hasFailed: callStatus >= 500) {
             let head = received ?? head
             var facts = SpanFacts.request(method, route: forwarding.label, path: head.text(head.path), status: status)
+            if let grpcStatus, callStatus >= 500 { facts.error = "gRPC status \(grpcStatus)" }
+            if let half = worker.core.sidecar {
+                facts.kind = half.isOutbound ? .client : .server
+                if let identity = peer.mutual?.identity { facts.attributes.append(.init("peer.identity", identity)) }
+                guard half.isOutbound else { return facts }
+            }
             if let service = forwarding.pool?.plan.name { facts.attributes.append(.init("peer.service", service)) }
             if let id = exchange?.endpoint?.instance.id { facts.attributes.append(.init("peer.instance", id)) }
             facts.attributes.append(.init("apus.attempts", exchange?.state.attempts ?? 0))

@@ -8,6 +8,8 @@ final class Forwarding {
     /// Nil when a filter answers.
     let pool: UpstreamPool?
     let metrics: RouteMetrics
+    /// The service, without its subset, in a sidecar's metrics.
+    var peer: String
     var filters: [any RequestFilter] = []
     /// Until the response begins; nil: as long as `streamIdleTimeout`.
     var timeout: Duration?
@@ -18,9 +20,10 @@ final class Forwarding {
 
     init(label: String, to plan: UpstreamCluster?, worker: Worker) {
         self.label = label
+        peer = plan.map { String($0.name.prefix { $0 != "/" }) } ?? label
         pool = plan.map(worker.pool)
         pool?.users += 1
-        metrics = RouteMetrics(route: label, service: plan?.name ?? "gateway", factory: worker.core.factory)
+        metrics = RouteMetrics(route: label, service: plan?.name ?? "gateway", factory: worker.core.routeFactory)
     }
 
     deinit { pool?.users -= 1 }

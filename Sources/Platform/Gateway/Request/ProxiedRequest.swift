@@ -37,6 +37,8 @@ final class Request {
     var replacement: OwnResponse?
     /// 0 until the response has begun.
     var status = 0
+    /// Noted only in a sidecar.
+    var grpcStatus: Int?
     var hasResponseBody = false
     var responseBytes = 0
     /// Whether what follows on the client's connection cannot be trusted to be a request.

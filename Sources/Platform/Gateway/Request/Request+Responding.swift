@@ -23,6 +23,7 @@ extension Request {
             }
         }
         status = head.status
+        if isGRPC, peer.role != nil { grpcStatus = head.values(of: "grpc-status").first.flatMap { Int($0) } }
         if isTunnel { passedObservers = observers.count }
         hasResponseBody = head.body != .none
         downstream?.sendHead(response.head, of: self, isOwn: isOwn)
@@ -39,6 +40,7 @@ extension Request {
         for index in (0..<listeningObservers).reversed() {
             if let last = observers[index].responseEnding(), hasResponseBody { send(last, through: index) }
         }
+        if isGRPC, peer.role != nil, let trailers { grpcStatus = trailers.grpcStatus }
         finish(isComplete: true)
         downstream.sendEnd(trailers)
     }

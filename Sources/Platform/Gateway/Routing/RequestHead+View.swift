@@ -6,10 +6,12 @@ extension RequestHead {
     private static let root: StaticString = "/"
 
     /// The path of the view is not yet decoded.
+    /// - Parameter destination: stands in for the authority.
     @inline(__always)
-    func withView<Result>(isTLS: Bool = false, from clientAddress: String = "", _ body: (RequestView) -> Result)
-        -> Result
-    {
+    func withView<Result>(
+        isTLS: Bool = false, from clientAddress: String = "", to destination: String? = nil,
+        _ body: (RequestView) -> Result
+    ) -> Result {
         bytes.withUnsafeReadableBytes { bytes in
             var view = RequestView(method: bytes[methodSpan], path: bytes[path])
             if path.count == 0 { view.path = UnsafeRawBufferPointer(start: Self.root.utf8Start, count: 1) }
@@ -17,7 +19,11 @@ extension RequestHead {
             if path.end < target.end { view.query = bytes[Span(Int(path.end) + 1, Int(target.end))] }
             if let first = fields.first { view.headerLines = bytes[Span(Int(first.name.start), bytes.count)] }
             (view.isTLS, view.clientAddress) = (isTLS, clientAddress)
-            return body(view)
+            guard var destination else { return body(view) }
+            return destination.withUTF8 {
+                view.authority = UnsafeRawBufferPointer($0)
+                return body(view)
+            }
         }
     }
 }

@@ -42,9 +42,16 @@ final class RouteTable: Sendable {
 
     func cors(of route: Int?) -> CORSPolicy? { route.flatMap { routeCORS[$0] } ?? defaultCORS }
 
-    func resolve(_ head: RequestHead, isTLS: Bool, from clientAddress: String = "") -> Resolution {
+    /// Whether there are rules for the request's host, or for `destination` in its place.
+    func hasHost(of head: RequestHead, to destination: String?) -> Bool {
+        !rules.hosts.isEmpty && head.withView(to: destination) { rules.host(of: $0) != nil }
+    }
+
+    func resolve(_ head: RequestHead, isTLS: Bool, from clientAddress: String = "", to destination: String? = nil)
+        -> Resolution
+    {
         if head.isAsterisk { return .answer(.noContent, route: nil) }
-        return head.withView(isTLS: isTLS, from: clientAddress) { view in
+        return head.withView(isTLS: isTLS, from: clientAddress, to: destination) { view in
             do throws(RequestFault) {
                 guard let path = try RoutingPath(view.path) else { return resolve(head, view) }
                 // Whether an escaped slash divides segments or not, the rule must be the same.

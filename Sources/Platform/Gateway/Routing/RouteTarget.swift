@@ -13,7 +13,9 @@ final class RouteTarget {
     init(_ rule: RuleTable.Rule, of routing: Routing, worker: Worker) {
         (route, match) = (routing.policy.routes[rule.route], rule.match)
         let evidence = routing.evidence[rule.route]
-        let access = routing.access.filters(for: route.options.access ?? worker.settings.access)
+        let access =
+            (worker.core.sidecar?.filters ?? [])
+            + routing.access.filters(for: route.options.access ?? worker.settings.access)
         var probes: [any RequestFilter] = (evidence?.mirrors ?? []).map {
             MirrorFilter($0, route: route.traffic, worker: worker, now: routing.now)
         }

@@ -11,12 +11,15 @@ final class Router {
         case later(@Sendable () async -> OwnResponse)
     }
 
+    /// Nil unless it is a sidecar's.
+    let outbound: OutboundRoutes?
     private let routing: Routing
     /// With one target for each rule of the table.
     private let listeners: [(name: String, table: RouteTable, targets: [RouteTarget])]
 
     init(_ routing: Routing, worker: Worker) {
         self.routing = routing
+        outbound = OutboundRoutes(worker.core.sidecar)
         var known: [RuleTable.Rule: RouteTarget] = [:]
         listeners = worker.settings.allListeners.map { listener in
             let table = RouteTable(routing.policy, listener: listener.name, settings: worker.settings)
@@ -34,8 +37,17 @@ final class Router {
         guard let index = listeners.firstIndex(where: { $0.name == request.peer.listener }) ?? sharedListener else {
             return .answer(.notFound, cors: nil)
         }
-        let table = listeners[index].table
-        switch table.resolve(request.head, isTLS: request.peer.isTLS, from: request.peer.address) {
+        let (table, peer) = (listeners[index].table, request.peer)
+        // Which paths are ambiguous is for the mesh's policy to say, and no path is the sidecar's own.
+        if peer.role == .inbound, !request.head.isAsterisk, let only = listeners[index].targets.first {
+            return .forward(only.choose(for: request))
+        }
+        if let outbound, peer.role != nil,
+            request.head.method == .connect || !table.hasHost(of: request.head, to: peer.destination)
+        {
+            return outbound.route(request)
+        }
+        switch table.resolve(request.head, isTLS: peer.isTLS, from: peer.address, to: peer.destination) {
         case .rule(let rule): return .forward(listeners[index].targets[rule].choose(for: request))
         case .refused(let fault): throw fault
         case .answer(let response, let route):
@@ -46,6 +58,14 @@ final class Router {
         case .page(.metrics): return .later { [core = request.worker.core] in core.exposition() }
         case .page(.traffic): return .later { [routing] in OwnResponse(status: 200, text: Array(routing.report.utf8)) }
         }
+    }
+
+    /// Whether a CONNECT to a sidecar names an HTTP service.
+    func leadsToHTTP(_ request: Request) -> Bool {
+        guard let authority = request.authority else { return false }
+        let kind = outbound?.kind(of: authority, on: request.worker)
+        guard kind == .foreign, !authority.hasSuffix(":443") else { return kind == .http }
+        return listeners.contains { $0.name == request.peer.listener && $0.table.hasHost(of: request.head, to: nil) }
     }
 
     private var sharedListener: Int? { routing.policy.tables.isEmpty ? 0 : nil }

@@ -10,6 +10,8 @@ final class Endpoint {
     let address: SocketAddress?
     /// The SPIFFE id that it is registered with. All its connections were made for this one.
     let identity: String?
+    /// Whether it is a sidecar, to which another one sends all requests by HTTP/2: many then share a write.
+    private(set) var isMultiplexed: Bool
     /// Gone from the directory: its connections are not kept any more.
     private(set) var isRemoved = false
     /// The longest idle first.
@@ -23,6 +25,7 @@ final class Endpoint {
         self.instance = instance
         address = try? SocketAddress(ipAddress: instance.host, port: instance.port)
         identity = instance.metadata[MutualTLS.metadataKey]
+        isMultiplexed = instance.metadata[SidecarHalf.multiplexingKey] == "true"
     }
 
     var idleCount: Int { idle.count + multiplexed.count { $0.idleSince != nil } }
@@ -40,6 +43,7 @@ final class Endpoint {
             new.metadata[MutualTLS.metadataKey] == identity
         else { return false }
         instance = new
+        isMultiplexed = new.metadata[SidecarHalf.multiplexingKey] == "true"
         return true
     }
 

@@ -14,6 +14,7 @@ extension Exchange {
         guard let placed else { return act(on: state.nowhereToGo()) }
         isPlaced = true
         state.placed()
+        chooseProtocol(for: placed.endpoint)
         if again { forwarding.metrics.retried() } else { set.requestBegan(at: now) }
         pool.link(self, to: placed.endpoint, at: now)
         if again { proceed() }

@@ -11,7 +11,8 @@ final class Exchange {
     let request: Request
     let forwarding: Forwarding
     let pool: UpstreamPool
-    let usesHTTP2: Bool
+    /// For the attempt at hand.
+    private(set) var usesHTTP2: Bool
     /// The same for all attempts; nil when the request's own trace context is passed on.
     let newTrace: NewTrace?
     /// Whether the deadline is the route's own; a client's short one says nothing about the instance.
@@ -72,6 +73,11 @@ final class Exchange {
         place(again: false, at: now)
     }
 
+    func chooseProtocol(for endpoint: Endpoint) {
+        usesHTTP2 = pool.usesHTTP2(for: request, isMultiplexed: endpoint.isMultiplexed && request.peer.role != nil)
+        state.mayBeRefused = usesHTTP2
+    }
+
     // MARK: The request
 
     /// Whether the client's body should wait.
@@ -103,7 +109,10 @@ final class Exchange {
             instanceAuthority: request.head.host == nil ? endpoint?.authority ?? "" : "",
             timeLeft: hasDeadline ? max(1, (min(deadline, attemptDue) - now).nanoseconds / 1_000_000) : nil,
             traceparent: newTrace, isTLS: request.peer.isTLS, isHTTP2: request.isHTTP2,
-            certificate: request.peer.certificate)
+            certificate: request.peer.certificate,
+            identity: request.peer.mutual == nil
+                ? nil : request.peer.clientCertificateField(by: worker.settings.mutualTLS),
+            isLocal: request.peer.role != nil && request.peer.mutual == nil)
     }
 
     func bodyContinued(_ piece: ByteBuffer) {

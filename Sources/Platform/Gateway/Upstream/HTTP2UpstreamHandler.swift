@@ -86,7 +86,8 @@ final class HTTP2UpstreamHandler: BatchingHTTP2Driver, AlarmTarget {
         guard isUsable else {
             closeWhenWritten()
             // Where the client chooses the protocol, it could otherwise eject instances that only speak HTTP/1.1.
-            for exchange in waiting { exchange.notConnected(blamesInstance: pool.plan.version == .http2) }
+            let isExpected = pool.plan.version == .http2 || endpoint.isMultiplexed
+            for exchange in waiting { exchange.notConnected(blamesInstance: isExpected) }
             return
         }
         endpoint.multiplexed.append(self)

@@ -3,7 +3,7 @@ import ApusTraffic
 import NIOCore
 
 /// One attempt on an HTTP/2 connection to an instance.
-final class HTTP2UpstreamStream: UpstreamLink {
+final class HTTP2UpstreamStream: UpstreamLink, BatchWriter {
     private let connection: HTTP2UpstreamHandler
     private var id: HTTP2Stream?
     private var exchange: Exchange?
@@ -87,7 +87,12 @@ final class HTTP2UpstreamStream: UpstreamLink {
         // Trailers may follow an empty body.
         if !endStream, !isBodiless, head.body == .none { head.body = .bytes(0) }
         exchange?.responseBegan(head)
-        if head.body == .none { responseEnded(nil) } else { exchange?.flushToClient() }
+        // The body has mostly come with the same read, and then leaves with the same write.
+        if head.body == .none { responseEnded(nil) } else { worker.batch.add(self) }
+    }
+
+    func writeBatch() {
+        exchange?.flushToClient()
     }
 
     func received(_ piece: ByteBuffer, endStream: Bool) {

@@ -39,7 +39,8 @@ extension UpstreamCluster {
             var seen: Set<String> = []
             instances = endpoints.filter { seen.insert($0.address).inserted }.map {
                 ServiceInstance(
-                    service: name, id: $0.address, host: $0.host, port: $0.port, weight: $0.weight, zone: $0.zone)
+                    service: name, id: $0.address, host: $0.host, port: $0.port, weight: $0.weight, zone: $0.zone,
+                    metadata: $0.labels)
             }
         }
         guard !zoneShares.isEmpty else { return instances }

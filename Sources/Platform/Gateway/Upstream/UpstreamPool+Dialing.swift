@@ -54,7 +54,9 @@ extension UpstreamPool {
         done: @escaping ((any Channel)?) -> Void
     ) {
         let limit = worker.loop.scheduleTask(in: connectTimeout) { channel.closeBelowTLS() }
-        let handshake = worker.loop.makeCompletedFuture { try mesh.connect(channel, expecting: identity) }.flatMap { $0 }
+        let handshake = worker.loop.makeCompletedFuture { try mesh.connect(channel, expecting: identity) }.flatMap {
+            $0
+        }
         handshake.assumeIsolated().whenComplete { [self] result in
             limit.cancel()
             guard case .failure(let error) = result else { return done(channel.isActive ? channel : nil) }

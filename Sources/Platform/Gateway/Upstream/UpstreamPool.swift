@@ -34,10 +34,10 @@ final class UpstreamPool {
         ) { [registered = worker.core.instances] _ in plan.instances(registered: registered) }
     }
 
-    func usesHTTP2(for request: Request) -> Bool {
+    func usesHTTP2(for request: Request, isMultiplexed: Bool = false) -> Bool {
         guard !request.head.wantsWebSocket, request.head.method != .connect else { return false }
         return switch plan.version {
-        case .automatic: request.isGRPC
+        case .automatic: request.isGRPC || isMultiplexed
         case .http1: false
         case .http2: true
         case .sameAsClient: request.isHTTP2

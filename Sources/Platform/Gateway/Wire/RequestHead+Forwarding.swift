@@ -17,6 +17,10 @@ struct ForwardedFacts {
     var isHTTP2 = false
     /// The client's, DER in Base64.
     var certificate: String?
+    /// For `X-Forwarded-Client-Cert`.
+    var identity: String?
+    /// Whether the client is a sidecar's own service, of which `X-Forwarded-*` have nothing to tell.
+    var isLocal = false
 }
 
 extension RequestHead {
@@ -54,8 +58,11 @@ extension RequestHead {
         if let certificate = facts.certificate, values(of: "client-cert").isEmpty || !facts.trustsForwarded {
             out.writeField("client-cert", ":\(certificate):")
         }
-        out.writeLine("x-forwarded-for: ", facts.clientAddress)
-        if !keeps(.forwardedProto, facts) { out.writeLine("x-forwarded-proto: ", facts.isTLS ? "https" : "http") }
+        if let identity = facts.identity { out.writeLine("x-forwarded-client-cert: ", identity) }
+        if !facts.isLocal {
+            out.writeLine("x-forwarded-for: ", facts.clientAddress)
+            if !keeps(.forwardedProto, facts) { out.writeLine("x-forwarded-proto: ", facts.isTLS ? "https" : "http") }
+        }
         if let timeLeft = facts.timeLeft { out.writeLine("apus-timeout-ms: ", String(timeLeft)) }
         if let trace = facts.traceparent {
             out.writeStaticString("traceparent: ")
@@ -88,7 +95,7 @@ extension RequestHead {
         } else if host == nil {
             out.writeLine("host: ", facts.instanceAuthority)
         }
-        guard let host = authority ?? host, !keeps(.forwardedHost, facts) else { return }
+        guard let host = authority ?? host, !facts.isLocal, !keeps(.forwardedHost, facts) else { return }
         out.writeLine("x-forwarded-host: ", bytes[host])
     }
 }

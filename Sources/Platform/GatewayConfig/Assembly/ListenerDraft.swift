@@ -89,7 +89,7 @@ extension PolicyDraft {
     /// Whether the routes of a `Gateway` that is not in the files go to the default listener. Once there is any
     /// `Gateway`, they do not: they might be meant for an internal one.
     func standsIn(forGateway name: String, at node: PolicyNode) -> Bool {
-        let standsIn = all(.gateway).isEmpty && all(.istioGateway).isEmpty
+        let standsIn = !isSidecar && all(.gateway).isEmpty && all(.istioGateway).isEmpty
         warn(
             node,
             "\(name) is not in the files, so \(standsIn ? "the default listener serves" : "it does not serve") this route"

@@ -6,6 +6,8 @@ import Foundation
 /// What the readers of all formats contribute to.
 final class PolicyDraft {
     var site = SiteSettings()
+    /// A sidecar opens no `Gateway`, and has its identity from the mesh instead of from files.
+    var isSidecar = false
     var services = KnownServices()
     var listeners: [ListenerDraft] = []
     /// For the listeners of `listen`: routes that name no `Gateway`.
@@ -24,6 +26,7 @@ final class PolicyDraft {
         guard let object = try KubernetesObject(document, defaultNamespace: site.namespace) else {
             return warn(kind, "\(try kind.string()) is not traffic policy, and is skipped")
         }
+        if isSidecar, object.kind == .gateway || object.kind == .istioGateway { return }
         if let old = objects[object.kind, default: [:]].updateValue(object, forKey: object.qualifiedName) {
             warn(kind, "\(object.title) replaces the one at \(old.spec.origin)")
         }

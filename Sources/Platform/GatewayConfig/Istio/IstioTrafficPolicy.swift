@@ -82,7 +82,7 @@ struct IstioTrafficPolicy {
         tls.verifies = try fields["insecureSkipVerify"]?.bool() != true
         // Certificates of a mesh name service accounts, not hosts.
         tls.verifiesName = mode != .mesh
-        guard let mode, mode != .disabled else { return nil }
+        guard let mode, mode != .disabled, mode != .mesh || !draft.isSidecar else { return nil }
         if tls.verifies, secret != nil || fields["caCertificates"] != nil {
             tls.trustRootsFile = try file("caCertificates", "ca.crt")
         }

@@ -1,0 +1,91 @@
+import ApusHTTP
+import NIOCore
+
+#if canImport(Glibc)
+    import Glibc
+#elseif canImport(Musl)
+    import Musl
+#else
+    import Darwin
+#endif
+
+extension ClientHandler {
+    /// `SO_ORIGINAL_DST` of linux/netfilter_ipv4.h.
+    private static let originalDestinationOption: CInt = 80
+
+    /// Puts mutual TLS below an inbound connection.
+    func acceptMutualTLS(on channel: any Channel) throws {
+        guard peer.role == .inbound || peer.role == .inboundTCP else { return }
+        peer.mutual = try worker.settings.mutualTLS?.accept(channel)
+        guard peer.role == .inboundTCP else { return }
+        try channel.pipeline.syncOperations.addHandler(HandshakeWatch(for: self), position: .first)
+    }
+
+    /// Learns what a connection to a sidecar's listener is for.
+    func assume(_ role: SidecarRole) {
+        switch role {
+        case .proxy, .inbound, .inboundTCP: break
+        case .upstream(let service):
+            peer.destination = service
+            if worker.router?.outbound?.kind(of: service, on: worker) == .tcp { beginTunnel() }
+        case .redirected(let httpPorts):
+            guard let (host, port) = originalDestination else { return abort() }
+            let authority = "\(host):\(port)"
+            let kind = worker.router?.outbound?.kind(of: authority, on: worker)
+            guard kind != nil else { return abort() }
+            if kind == .http || kind == .foreign && httpPorts.contains(port) {
+                peer.originalDestination = authority
+            } else {
+                peer.destination = authority
+                beginTunnel()
+            }
+        }
+    }
+
+    /// Treats the connection as if it had asked for a tunnel, and keeps the answer from it.
+    func beginTunnel() {
+        guard state.phase == .idle, !isBareTunnel else { return }
+        isBareTunnel = true
+        inbound.appendInput(ByteBuffer(string: "CONNECT \(SidecarRole.tunnelAuthority) HTTP/1.0\r\n\r\n"))
+        process()
+    }
+
+    /// A CONNECT to an HTTP service ends here, so that each request inside is routed, retried and counted.
+    /// - Returns: whether `request` was one. The connection is then as new.
+    func takesOver(_ request: Request, at now: NIODeadline) -> Bool {
+        guard peer.role == .proxy, peer.destination == nil, !state.closesAfter, let authority = request.authority,
+            worker.router?.leadsToHTTP(request) == true
+        else { return false }
+        (self.request, request.downstream) = (nil, nil)
+        (peer.destination, isFirstRequest) = (authority, true)
+        state = ClientState(limits: worker.timeouts.client, at: now)
+        context?.writeAndFlush(NIOAny(ByteBuffer(staticString: "HTTP/1.1 200 OK\r\n\r\n")), promise: nil)
+        return true
+    }
+
+    private var originalDestination: (host: String, port: Int)? {
+        // A `sockaddr_in`: family, port and address, the last two in network order.
+        var (bytes, size) = ([UInt8](repeating: 0, count: 16), socklen_t(16))
+        let result = try? context?.pipeline.syncOperations.withUnsafeTransportIfAvailable(of: CInt.self) {
+            getsockopt($0, CInt(IPPROTO_IP), Self.originalDestinationOption, &bytes, &size)
+        }
+        guard result == 0 else { return nil }
+        return (bytes[4..<8].map { String($0) }.joined(separator: "."), Int(bytes[2]) << 8 | Int(bytes[3]))
+    }
+}
+
+/// Opens the tunnel as soon as the client is known, since in some protocols the server speaks first.
+private final class HandshakeWatch: ChannelInboundHandler {
+    typealias InboundIn = NIOAny
+
+    private var client: ClientHandler?
+
+    init(for client: ClientHandler) {
+        self.client = client
+    }
+
+    func channelReadComplete(context: ChannelHandlerContext) {
+        context.fireChannelReadComplete()
+        if client?.peer.mutual?.identity != nil { client.take()?.beginTunnel() }
+    }
+}

@@ -1,0 +1,60 @@
+import ApusHTTP
+package import ApusRPC
+
+/// A request, or a plain TCP connection, that has reached a sidecar.
+package struct InboundCall: Sendable {
+    /// The caller's verified SPIFFE id; nil for clear text.
+    package let identity: String?
+    package let sourceAddress: String
+    package let destinationAddress: String
+    /// If not, there is no method, host, path or header.
+    package let isHTTP: Bool
+    private let head: RequestHead
+
+    init(_ request: Request) {
+        let peer = request.peer
+        (identity, sourceAddress, destinationAddress) = (peer.mutual?.identity, peer.address, peer.localAddress)
+        (isHTTP, head) = (peer.role != .inboundTCP, request.head)
+    }
+
+    package var method: String { head.text(head.methodSpan) }
+    package var host: String { (head.authority ?? head.host).map(head.text) ?? "" }
+    /// Path and query, not decoded.
+    package var target: String { (head.path.count == 0 ? "/" : "") + head.text(head.target) }
+
+    package func values(of header: String) -> [String] { head.values(of: header) }
+}
+
+package enum InboundVerdict: Sendable {
+    /// Headers are removed before they are added. `target` replaces the request's, unless it is nil.
+    case allow(target: String?, removing: [String], adding: [(name: String, value: String)])
+    case deny(Problem)
+    case later(@Sendable () async -> InboundVerdict)
+}
+
+/// Asks the sidecar's policy.
+struct InboundFilter: RequestFilter {
+    let admit: @Sendable (InboundCall) -> InboundVerdict
+
+    func inspect(_ request: Request) -> Verdict {
+        follow(admit(InboundCall(request)), for: request)
+    }
+
+    private func follow(_ verdict: InboundVerdict, for request: Request) -> Verdict {
+        switch verdict {
+        case .allow(let target, let removed, let added):
+            if target != nil || !removed.isEmpty || !added.isEmpty {
+                request.edit(HeadEdits(remove: removed, add: added, target: target))
+            }
+            return .pass
+        case .deny(let problem):
+            var response = OwnResponse(problem)
+            // A gRPC client sees no body.
+            if request.isGRPC, let detail = problem.detail {
+                response.reason += ": " + detail.filter { $0.isASCII && $0 >= " " && $0 <= "~" && $0 != "%" }
+            }
+            return .answer(response)
+        case .later(let decide): return request.decide(decide) { follow($0, for: request) }
+        }
+    }
+}

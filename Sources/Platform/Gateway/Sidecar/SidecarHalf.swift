@@ -1,0 +1,73 @@
+package import ApusCoordination
+package import ApusObservability
+package import ApusTraffic
+package import Logging
+
+/// What makes a gateway one half of a sidecar. The halves are gateways of their own, since they stop at different
+/// times.
+package struct SidecarHalf: Sendable {
+    package enum Direction: Sendable {
+        case inbound(admit: @Sendable (InboundCall) -> InboundVerdict)
+        /// `resolve` is asked for hosts that no route names, and again every second while they are in use. It gets
+        /// the host in lower case, and returns nil for one that must not be called.
+        case outbound(resolve: @Sendable (_ host: String, _ port: Int) -> OutboundDestination?)
+    }
+
+    /// In the metadata of an instance that takes HTTP/2 for all requests, so that they can share a connection.
+    package static let multiplexingKey = "mesh.http2"
+
+    let direction: Direction
+    let origin: SharedOrigin
+
+    /// Telemetry goes by the names of the service and its instance.
+    package init(_ direction: Direction, service: String, instance: String) {
+        self.direction = direction
+        origin = SharedOrigin(service: service, instance: instance)
+    }
+
+    var isOutbound: Bool { if case .outbound = direction { true } else { false } }
+
+    /// What every request passes first.
+    var filters: [any RequestFilter] {
+        guard case .inbound(let admit) = direction else { return [] }
+        return [ForgedIdentityFilter(["x-forwarded-client-cert"]), InboundFilter(admit: admit)]
+    }
+}
+
+/// What a listener of a sidecar is for.
+package enum SidecarRole: Hashable, Sendable {
+    /// Mutual TLS or clear text, with HTTP inside.
+    case inbound
+    /// The same with any bytes inside.
+    case inboundTCP
+    /// Requests and CONNECT name their destination.
+    case proxy
+    /// Everything is for this service.
+    case upstream(String)
+    /// The kernel has diverted the connections. Those to `httpPorts` are HTTP, whatever their address.
+    case redirected(httpPorts: Set<Int>)
+
+    /// The target of the CONNECT that stands in for a plain TCP connection.
+    static let tunnelAuthority = "sidecar:1"
+}
+
+extension Gateway {
+    package convenience init(
+        _ half: SidecarHalf, policy: GatewayPolicy, instances: @escaping @Sendable (String) -> [ServiceInstance],
+        settings: GatewaySettings, metrics: PrometheusRegistry?, health: HealthRegistry, logger: Logger
+    ) {
+        self.init(
+            routing: Routing(policy), instances: instances, settings: settings, metrics: metrics, health: health,
+            sidecar: half, logger: logger)
+    }
+}
+
+extension GatewayPolicy {
+    /// Everything that arrives on an inbound `listener` takes `route`.
+    package init(inbound route: TrafficRoute, on listener: GatewayListener) {
+        self.init()
+        let match = listener.role == .inboundTCP ? .tunnel(to: SidecarRole.tunnelAuthority) : RequestMatch()
+        routes = [Route(route, options: RouteOptions())]
+        tables[listener.name] = RuleTable([.any: [RuleTable.Rule(match, route: 0)]])
+    }
+}
