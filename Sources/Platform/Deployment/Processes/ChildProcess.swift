@@ -8,6 +8,8 @@ package final class ChildProcess: Sendable {
         let status: Int32
         let bySignal: Bool
 
+        /// As a shell reports it.
+        package var exitStatus: Int32 { bySignal ? 128 + status : status }
         package var description: String { bySignal ? "was killed by signal \(status)" : "ended with status \(status)" }
     }
 
@@ -15,9 +17,9 @@ package final class ChildProcess: Sendable {
     private let ended = Signal<End>()
     private let isOver = Locked(false)
 
-    /// - Parameter log: where its output and its errors are added.
+    /// - Parameter log: where its output and its errors are added; nil leaves them where those of this process go.
     /// - Throws: `DeploymentError`.
-    package static func start(_ command: ProcessCommand, log: String) async throws -> ChildProcess {
+    package static func start(_ command: ProcessCommand, log: String?) async throws -> ChildProcess {
         let child = ChildProcess(id: try await Spawner.shared.start(command, log: log))
         let thread = Thread { child.wait() }
         thread.name = "apus.child"

@@ -40,7 +40,7 @@ final class Spawner: Sendable {
     }
 
     /// - Returns: the ID of the process and of its group.
-    func start(_ command: ProcessCommand, log: String) async throws -> Int32 {
+    func start(_ command: ProcessCommand, log: String?) async throws -> Int32 {
         try await withCheckedThrowingContinuation { continuation in
             let job = Job { continuation.resume(with: Result { try self.startGuarded(command, log: log) }) }
             jobs.withLock { $0.append(job) }
@@ -50,16 +50,16 @@ final class Spawner: Sendable {
 
     func forget(_ group: Int32) { changeGroups { $0.removeAll { $0 == group } } }
 
-    private func startGuarded(_ command: ProcessCommand, log: String) throws -> Int32 {
+    private func startGuarded(_ command: ProcessCommand, log: String?) throws -> Int32 {
         if guarded.withLock({ $0.guardian == nil }) { try startGuardian() }
         var words = [try command.executable()] + command.arguments
         if FileManager.default.isExecutableFile(atPath: Self.setpriv) {
             words = [Self.setpriv, "--pdeathsig", "KILL", "--"] + words
         }
-        let output = open(log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
-        guard output >= 0 else { throw DeploymentError.system("cannot write \(log)") }
-        defer { close(output) }
-        let id = try Self.spawn(words, as: command, input: nil, output: output)
+        let file = log.map { open($0, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600) }
+        if let log, file == -1 { throw DeploymentError.system("cannot write \(log)") }
+        defer { if let file { close(file) } }
+        let id = try Self.spawn(words, as: command, streams: [nil, file ?? STDOUT_FILENO, file ?? STDERR_FILENO])
         changeGroups { $0.append(id) }
         return id
     }
@@ -74,7 +74,7 @@ final class Spawner: Sendable {
         do {
             let shell = ProcessCommand("/bin/sh", environment: [:], directory: "/")
             _ = try Self.spawn(
-                [shell.program, "-c", Self.guardian, "apus-guardian"], as: shell, input: ends[1], output: nil)
+                [shell.program, "-c", Self.guardian, "apus-guardian"], as: shell, streams: [ends[1], nil, nil])
         } catch {
             close(ends[0])
             throw error
@@ -90,9 +90,8 @@ final class Spawner: Sendable {
         }
     }
 
-    private static func spawn(_ words: [String], as command: ProcessCommand, input: Int32?, output: Int32?) throws
-        -> Int32
-    {
+    /// - Parameter streams: its input, output and errors; nil for none.
+    private static func spawn(_ words: [String], as command: ProcessCommand, streams: [Int32?]) throws -> Int32 {
         var (actions, attributes) = (posix_spawn_file_actions_t(), posix_spawnattr_t())
         posix_spawn_file_actions_init(&actions)
         posix_spawnattr_init(&attributes)
@@ -100,7 +99,7 @@ final class Spawner: Sendable {
             posix_spawn_file_actions_destroy(&actions)
             posix_spawnattr_destroy(&attributes)
         }
-        for (source, target) in [(input, STDIN_FILENO), (output, STDOUT_FILENO), (output, STDERR_FILENO)] {
+        for (source, target) in zip(streams, [STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO]) {
             if let source {
                 posix_spawn_file_actions_adddup2(&actions, source, target)
             } else {
