@@ -47,7 +47,7 @@ final class GatewayCore: Sendable {
     /// Where the metrics go.
     var factory: any MetricsFactory { registry ?? MetricsSystem.factory }
 
-    /// Where those of routes go. A sidecar has `CallMetrics` instead, or its calls would count as the gateway's.
+    /// Where those of routes go. A sidecar has `SidecarMetrics` instead, or its calls would count as the gateway's.
     var routeFactory: any MetricsFactory { sidecar == nil ? factory : NOOPMetricsHandler.instance }
 
     var connectionCount: Int { connections.withLock { $0 } }

@@ -60,7 +60,7 @@ final class Worker {
     let core: GatewayCore
     let loop: any EventLoop
     let metrics: GatewayMetrics
-    private let callMetrics: CallMetrics?
+    private let sidecarMetrics: SidecarMetrics?
     let batch: WriteBatch
     let tasks = FilterTasks()
     private(set) var settings: GatewaySettings
@@ -93,7 +93,7 @@ final class Worker {
         self.loop = loop
         self.settings = settings
         metrics = GatewayMetrics(core)
-        callMetrics = core.sidecar.map { CallMetrics($0, factory: core.factory) }
+        sidecarMetrics = core.sidecar.map { SidecarMetrics($0, factory: core.factory) }
         batch = WriteBatch(on: loop)
         timeouts = Timeouts(settings)
     }
@@ -239,7 +239,7 @@ final class Worker {
     func ended(_ request: Request) {
         let took = NIODeadline.now() - request.started
         func count() {
-            if let callMetrics { return callMetrics.record(request, nanoseconds: took.nanoseconds) }
+            if let sidecarMetrics { return sidecarMetrics.record(request, nanoseconds: took.nanoseconds) }
             request.forwarding?.metrics.ended(
                 status: request.status, method: request.head.method, nanoseconds: took.nanoseconds)
         }

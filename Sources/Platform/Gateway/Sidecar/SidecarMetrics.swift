@@ -4,7 +4,7 @@ import CoreMetrics
 import NIOCore
 
 /// What one event loop of a sidecar records in its service's name, in the metrics that a `ServiceHost` has.
-final class CallMetrics {
+final class SidecarMetrics {
     private struct Series: Hashable {
         let other: String
         let method: RequestHead.Method
