@@ -166,6 +166,7 @@ house.core("Resilience", on: ["Primitives", "Channels"])
 house.core("Placement", on: ["Primitives", "Resilience"])
 house.core("Patterns")
 house.core("Traffic", on: ["Primitives", "Resilience", "Placement", "Patterns"])
+house.core("Authorization")
 house.core("PromQL", on: ["Primitives", "Patterns"])
 house.core("KV", on: ["Primitives"], using: [.deque])
 house.core("Raft", on: ["Primitives"], using: [.deque])
@@ -195,6 +196,9 @@ house.platform("Bolt", on: ["Primitives"])
 house.platform(
     "Coordination", on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Storage"],
     using: [.configuration, .lifecycle, .logging])
+house.platform(
+    "Identity", on: ["Primitives", "Channels", "Resilience", "KV", "Security", "GRPC", "Coordination"],
+    using: [.crypto, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL, .swiftASN1, .x509])
 house.platform(
     "Node", on: ["Primitives", "Channels", "Raft", "Storage"],
     using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL])
@@ -250,6 +254,13 @@ house.platform(
     on: [
         "Resilience", "Placement", "Traffic", "Text", "HTTP", "Security", "Coordination", "Gateway", "Config",
         "Observability", "Patterns",
+    ],
+    using: [.lifecycle, .logging, .metrics, .nioCore, .nioPosix])
+house.platform(
+    "Mesh",
+    on: [
+        "Primitives", "Resilience", "KV", "Patterns", "Authorization", "Security", "Coordination", "Config", "HTTP",
+        "RPC", "Hosting", "Identity",
     ],
     using: [.lifecycle, .logging, .metrics, .nioCore, .nioPosix])
 house.platform(
@@ -310,6 +321,7 @@ house.app(
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
         "Gateway", "Transactions", "Storage", "Etcd", "Postgres", "Messaging", "RabbitMQ", "Security", "HTTP", "Cache",
         "Redis", "OTLP", "Config", "Alerting", "TelemetryStore", "Console", "Deployment", "Healing", "Healer",
+        "Authorization", "Identity", "Mesh",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .configuration, .crypto, .cryptoExtras, .httpTypes, .hummingbird,
@@ -322,7 +334,7 @@ house.app(
         "Primitives", "Channels", "GRPC", "EtcdAPI", "Text", "Observability", "ControlPlane", "Etcd", "Resilience",
         "KV", "Coordination", "Messaging", "Hosting", "Config", "Dialects", "Console", "RabbitMQ", "ConfigBus", "HTTP",
         "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement", "Patterns", "Alerting", "OTLP", "TelemetryStore",
-        "Anomaly", "Deployment", "Kubernetes", "Healing", "Healer",
+        "Anomaly", "Deployment", "Kubernetes", "Healing", "Healer", "Security", "Identity", "Authorization", "Mesh",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,
@@ -330,6 +342,8 @@ house.app(
     ])
 
 house.example("Hello", product: "hello", on: ["Hosting"], using: [.hummingbird])
+house.example(
+    "Meshed", product: "meshed", on: ["Coordination", "RPC", "Hosting", "Mesh", "Etcd"], using: [.hummingbird, .logging])
 house.example("Arith", product: "arith", on: ["RPC", "Hosting"])
 house.example(
     "Counter", product: "counter", on: ["Primitives", "Raft", "Node", "RPC", "Hosting"],
@@ -501,13 +515,19 @@ house.tests(
         "Security",
     ],
     support: ["TestSupport"], using: [.crypto, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL])
+house.tests(
+    "Mesh", on: ["Primitives", "Resilience", "KV", "Authorization", "Security", "Coordination", "Config", "Mesh"],
+    support: ["TestSupport"], using: [.crypto, .logging, .nioCore, .nioHTTP1, .nioPosix])
 house.preloaded("AttackClock")
 house.program(
     "Attack", product: "attack", on: ["Primitives", "Resilience", "KV", "GRPC", "EtcdAPI"],
     using: [.argumentParser, .protobuf])
 house.tests("Attack", on: ["attack", "apus"], support: ["TestSupport"])
 house.tests(
-    "Apus", on: ["apus", "Primitives", "Resilience", "Text", "GRPC", "EtcdAPI", "ControlPlane", "Messaging", "HTTP"],
+    "Apus",
+    on: [
+        "apus", "Primitives", "Resilience", "Text", "GRPC", "EtcdAPI", "ControlPlane", "Messaging", "HTTP", "Identity",
+    ],
     support: ["TestSupport"],
     using: [.logging, .nioCore, .nioSSL, .protobuf])
 house.tests(
@@ -523,6 +543,12 @@ house.tests(
 house.tests(
     "Deployment", on: ["Primitives", "Deployment", "Kubernetes"], support: ["TestSupport"],
     using: [.lifecycle, .logging], except: ["Programs"])
+house.tests(
+    "Identity",
+    on: ["Primitives", "Channels", "Resilience", "KV", "HTTP", "Security", "GRPC", "Coordination", "Identity"],
+    support: ["TestSupport"],
+    using: [.crypto, .heap, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .swiftASN1, .x509], except: ["Programs"]
+)
 house.tests("Tidy", on: [], support: ["TestSupport"])
 
 let package = Package(

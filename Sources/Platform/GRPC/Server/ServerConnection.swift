@@ -34,8 +34,9 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
 
     init(core: ServerCore, channel: any Channel, opened: MonotonicTime) {
         self.core = core
-        let mesh = core.settings.mutualTLS == nil ? nil : MutualPeer.of(channel)
-        peer = GRPCPeer(address: channel.remoteAddress, certificate: nil, mesh: mesh)
+        peer = GRPCPeer(
+            address: channel.remoteAddress, certificate: nil, unixUser: PeerCredentials.of(channel)?.user,
+            mesh: core.settings.mutualTLS == nil ? nil : MutualPeer.of(channel))
         executor = core.settings.handlers == .eventLoop ? LoopExecutor(channel.eventLoop) : nil
         clock = ServerClock(settings: core.settings, now: opened)
         templates = ServerTemplates()
@@ -202,6 +203,6 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
             http2.close(.inadequateSecurity, "the client's certificate has none of the allowed names")
             return
         }
-        peer = GRPCPeer(address: peer.address, certificate: certificate)
+        peer = GRPCPeer(address: peer.address, certificate: certificate, unixUser: peer.unixUser, mesh: nil)
     }
 }
