@@ -279,6 +279,13 @@ house.platform(
     "Deployment", on: ["Primitives", "Channels", "Text", "Config", "CSpawn"],
     using: [.asyncHTTPClient, .lifecycle, .nioCore, .nioHTTP1, .nioPosix])
 house.platform(
+    "Sidecar",
+    on: [
+        "Primitives", "Channels", "Placement", "Traffic", "Authorization", "Observability", "HTTP", "Coordination",
+        "RPC",
+        "Gateway", "GatewayConfig", "Identity", "Mesh", "Deployment",
+    ], using: [.lifecycle, .logging, .nioCore, .nioPosix])
+house.platform(
     "Alerting",
     on: ["Primitives", "Channels", "Resilience", "Patterns", "PromQL", "Storage", "Coordination", "Config"],
     using: [.asyncHTTPClient, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL])
@@ -335,6 +342,7 @@ house.app(
         "KV", "Coordination", "Messaging", "Hosting", "Config", "Dialects", "Console", "RabbitMQ", "ConfigBus", "HTTP",
         "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement", "Patterns", "Alerting", "OTLP", "TelemetryStore",
         "Anomaly", "Deployment", "Kubernetes", "Healing", "Healer", "Security", "Identity", "Authorization", "Mesh",
+        "Sidecar",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,
@@ -343,7 +351,8 @@ house.app(
 
 house.example("Hello", product: "hello", on: ["Hosting"], using: [.hummingbird])
 house.example(
-    "Meshed", product: "meshed", on: ["Coordination", "RPC", "Hosting", "Mesh", "Etcd"], using: [.hummingbird, .logging])
+    "Meshed", product: "meshed", on: ["Coordination", "RPC", "Hosting", "Mesh", "Etcd"],
+    using: [.hummingbird, .logging])
 house.example("Arith", product: "arith", on: ["RPC", "Hosting"])
 house.example(
     "Counter", product: "counter", on: ["Primitives", "Raft", "Node", "RPC", "Hosting"],
@@ -518,6 +527,9 @@ house.tests(
 house.tests(
     "Mesh", on: ["Primitives", "Resilience", "KV", "Authorization", "Security", "Coordination", "Config", "Mesh"],
     support: ["TestSupport"], using: [.crypto, .logging, .nioCore, .nioHTTP1, .nioPosix])
+house.tests(
+    "Sidecar", on: ["Authorization", "Observability", "Coordination", "Identity", "Mesh", "Sidecar"],
+    support: ["TestSupport"], using: [.lifecycle, .logging, .nioCore])
 house.preloaded("AttackClock")
 house.program(
     "Attack", product: "attack", on: ["Primitives", "Resilience", "KV", "GRPC", "EtcdAPI"],

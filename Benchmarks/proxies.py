@@ -1,4 +1,4 @@
-"""Configures the peers of gateway.py: one thread, no access log, and connections that are kept on both sides.
+"""Configures the peers of gateway.py and mesh.py: one thread, no access log, and connections that are kept on both sides.
 
 Each function takes a folder, the port, the origin's port and a PEM file or None, and returns the command.
 """
@@ -70,26 +70,55 @@ def envoy_program():
     return os.path.join(folder, "envoy", "_bin", "envoy")
 
 
-def envoy(folder, port, upstream, pem):
+def extension(kind, **fields):
+    return {"name": kind, "typed_config": {"@type": f"type.googleapis.com/envoy.extensions.{kind}", **fields}}
+
+
+def envoy_with(folder, port, upstream, chain, cluster, filters=(), **manager):
     def address(number):
         return {"address": {"socket_address": {"address": "127.0.0.1", "port_value": number}}}
 
-    def extension(kind, **fields):
-        return {"name": kind, "typed_config": {"@type": f"type.googleapis.com/envoy.extensions.{kind}", **fields}}
-
     host = {"name": "all", "domains": ["*"], "routes": [{"match": {"prefix": "/"}, "route": {"cluster": "origin"}}]}
-    chain = {"filters": [extension(
+    http = extension(
         "filters.network.http_connection_manager.v3.HttpConnectionManager", stat_prefix="proxy", generate_request_id=False,
-        route_config={"virtual_hosts": [host]}, http_filters=[extension("filters.http.router.v3.Router")])]}
+        route_config={"virtual_hosts": [host]}, http_filters=[*filters, extension("filters.http.router.v3.Router")], **manager)
+    endpoints = {"cluster_name": "origin", "endpoints": [{"lb_endpoints": [{"endpoint": address(upstream)}]}]}
+    resources = {
+        "listeners": [{**address(port), "filter_chains": [{"filters": [http], **chain}]}],
+        "clusters": [{"name": "origin", "load_assignment": endpoints, **cluster}],
+    }
+    path = write(folder, f"{port}.json", json.dumps({"static_resources": resources}))
+    return [envoy_program(), "--concurrency", "1", "--disable-hot-restart", "--log-level", "error", "-c", path]
+
+
+def envoy(folder, port, upstream, pem):
+    chain = {}
     if pem:
         files = {"certificate_chain": {"filename": pem}, "private_key": {"filename": pem}}
         chain["transport_socket"] = extension(
             "transport_sockets.tls.v3.DownstreamTlsContext",
             common_tls_context={"tls_certificates": [files], "alpn_protocols": ["h2", "http/1.1"]})
-    endpoints = {"cluster_name": "origin", "endpoints": [{"lb_endpoints": [{"endpoint": address(upstream)}]}]}
-    resources = {
-        "listeners": [{**address(port), "filter_chains": [chain]}],
-        "clusters": [{"name": "origin", "load_assignment": endpoints}],
+    return envoy_with(folder, port, upstream, chain, {})
+
+
+def envoy_sidecar(folder, port, upstream, name, peer, protocol):
+    """With NAME.pem, NAME.key and root.pem of the folder. The caller's has the protocol to call `peer` by; the callee's has None."""
+    tls = {
+        "tls_params": {"tls_minimum_protocol_version": "TLSv1_3", "tls_maximum_protocol_version": "TLSv1_3"},
+        "tls_certificates": [{"certificate_chain": {"filename": f"{folder}/{name}.pem"}, "private_key": {"filename": f"{folder}/{name}.key"}}],
+        "validation_context": {"trusted_ca": {"filename": f"{folder}/root.pem"},
+                               "match_typed_subject_alt_names": [{"san_type": "URI", "matcher": {"exact": peer}}]},
+        "alpn_protocols": [protocol] if protocol else ["h2", "http/1.1"],
     }
-    path = write(folder, f"{port}.json", json.dumps({"static_resources": resources}))
-    return [envoy_program(), "--concurrency", "1", "--disable-hot-restart", "--log-level", "error", "-c", path]
+    if protocol:
+        version = {"http2_protocol_options" if protocol == "h2" else "http_protocol_options": {}}
+        options = extension("upstreams.http.v3.HttpProtocolOptions", explicit_http_config=version)["typed_config"]
+        return envoy_with(folder, port, upstream, {}, {
+            "transport_socket": extension("transport_sockets.tls.v3.UpstreamTlsContext", common_tls_context=tls),
+            "typed_extension_protocol_options": {"envoy.extensions.upstreams.http.v3.HttpProtocolOptions": options}})
+    rule = {"principals": [{"authenticated": {"principal_name": {"exact": peer}}}],
+            "permissions": [{"header": {"name": ":method", "string_match": {"exact": "GET"}}}]}
+    socket = extension("transport_sockets.tls.v3.DownstreamTlsContext", common_tls_context=tls, require_client_certificate=True)
+    return envoy_with(
+        folder, port, upstream, {"transport_socket": socket}, {}, [extension("filters.http.rbac.v3.RBAC", rules={"policies": {"origin": rule}})],
+        forward_client_cert_details="SANITIZE_SET", set_current_client_cert_details={"uri": True})

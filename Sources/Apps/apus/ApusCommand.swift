@@ -12,7 +12,8 @@ struct ApusCommand: AsyncParsableCommand {
             or three. `apus --version` prints the version.
             """,
         subcommands: [
-            ServerCommand.self, DialectsCommand.self, GatewayCommand.self, CtlCommand.self, BrokerCommand.self,
+            ServerCommand.self, DialectsCommand.self, GatewayCommand.self, SidecarCommand.self, CtlCommand.self,
+            BrokerCommand.self,
             ConsoleCommand.self, TopCommand.self, TraceCommand.self, LogsCommand.self, BenchCommand.self,
             LearnCommand.self, RulesCommand.self, AnomalyCommand.self, UpCommand.self, PsCommand.self,
             ScaleCommand.self, RestartCommand.self, StopCommand.self, StartCommand.self, ChaosCommand.self,

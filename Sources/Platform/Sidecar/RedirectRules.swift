@@ -1,0 +1,57 @@
+import ApusDeployment
+import Foundation
+
+/// The nftables rules that lead the connections of a network namespace through its sidecar.
+///
+/// They stay if the sidecar is killed or fails, and then lead to ports on which nobody listens.
+struct RedirectRules {
+    private static let table = "inet apus_sidecar"
+    /// Deleting a table that is not there is an error.
+    private static let removal = "add table \(table); delete table \(table);"
+
+    /// The service's port, and the sidecar's for it; nil for a service that only makes calls.
+    let inbound: (from: Int, to: Int)?
+
+    /// One transaction, so that the rules of a predecessor are replaced without a gap.
+    private var script: String {
+        var chains = [
+            """
+            chain outbound { type nat hook output priority -100; meta skuid \(geteuid()) return; \
+            fib daddr type local return; meta nfproto ipv4 meta l4proto tcp redirect to :\(SidecarSettings.redirectedPort); }
+            """
+        ]
+        if let inbound {
+            chains += [
+                """
+                chain inbound { type nat hook prerouting priority -100; \
+                fib daddr type local tcp dport \(inbound.from) redirect to :\(inbound.to); }
+                """,
+                // Connections that are older than the rules are not diverted.
+                """
+                chain closed { type filter hook input priority 0; \
+                iif != lo tcp dport \(inbound.from) reject with tcp reset; }
+                """,
+            ]
+        }
+        return "\(Self.removal) table \(Self.table) { \(chains.joined(separator: "; ")); }"
+    }
+
+    /// - Throws: `SidecarError`.
+    func install() async throws { try await Self.nft(script) }
+
+    /// - Throws: `SidecarError`.
+    func remove() async throws { try await Self.nft(Self.removal) }
+
+    private static func nft(_ script: String) async throws {
+        let path = (ProcessInfo.processInfo.environment["PATH"].map { $0 + ":" } ?? "") + "/usr/sbin:/sbin"
+        let advice = "--transparent needs nftables and CAP_NET_ADMIN"
+        let end: ChildProcess.End
+        do {
+            end = try await ChildProcess.start(ProcessCommand("nft", [script], environment: ["PATH": path]), log: nil)
+                .end()
+        } catch {
+            throw SidecarError("\(advice): \(error)")
+        }
+        guard end.exitStatus == 0 else { throw SidecarError("\(advice): nft \(end)") }
+    }
+}

@@ -1,0 +1,80 @@
+import ApusCoordination
+import ApusGateway
+import ApusHTTP
+import ApusPrimitives
+import ApusTraffic
+import NIOCore
+
+/// Tells what a host means that a service calls: a service in the registry, one of its instances, or something else.
+final class ServiceNames: Sendable {
+    /// Names with a dot that are remembered as services.
+    static let maxKnown = 10_000
+    private static let clusterSuffixes = [".svc.cluster.local", ".svc"]
+
+    private let directory: ServiceDirectory
+    private let namespace: String
+    /// A service whose instances are all gone must not turn into a host outside the mesh.
+    private let known = Locked<[String: OutboundDestination]>([:])
+    private let ownPorts = Locked<Set<Int>>([])
+
+    init(directory: ServiceDirectory, namespace: String) {
+        (self.directory, self.namespace) = (directory, namespace)
+    }
+
+    /// Calls to these ports of this machine would come back to the sidecar.
+    func refuse(ports: [Int]) { ownPorts.withLock { $0.formUnion(ports) } }
+
+    /// `payment.shop` is the service of that name, or else those instances of `payment` whose identity is in `shop`.
+    func instances(of name: String) -> [ServiceInstance] {
+        let exact = directory.instances(of: name)
+        guard exact.isEmpty, let dot = name.lastIndex(of: ".") else { return exact }
+        let part = "/ns/\(name[dot...].dropFirst())/"
+        return directory.instances(of: String(name[..<dot])).filter { instance in
+            instance.metadata[MutualTLS.metadataKey]?.contains(part) ?? (part == "/ns/\(namespace)/")
+        }
+    }
+
+    func resolve(host: String, port: Int) -> OutboundDestination? {
+        let isAddress = (try? SocketAddress(ipAddress: host, port: port)) != nil
+        if !isAddress, host != "localhost", let service = service(named: host) { return service }
+        let isLocal = host.hasPrefix("127.") && isAddress || ["localhost", "::1", "0.0.0.0", "::"].contains(host)
+        guard !isLocal || !ownPorts.withLock({ $0.contains(port) }) else { return nil }
+        // Until the registry is read, any address may be one that takes mutual TLS.
+        guard directory.freshness != .neverSynced else { return Self.destination(of: host, among: []) }
+        let registered = directory.allServices.lazy.flatMap(directory.allInstances).first {
+            $0.port == port && $0.host == (host == "localhost" ? "127.0.0.1" : host)
+        }
+        var endpoint = UpstreamCluster.Endpoint(host: registered?.host ?? host, port: port)
+        endpoint.labels = registered?.metadata ?? [:]
+        // Hosts outside the registry share a name, since metrics keep theirs for ever.
+        let peer = registered?.service ?? "external"
+        let isInMesh = endpoint.labels[MutualTLS.metadataKey] != nil
+        return OutboundDestination(
+            isInMesh ? Self.kind(of: registered) : .foreign, UpstreamCluster(name: peer, source: .fixed([endpoint])),
+            peer: peer)
+    }
+
+    private func service(named host: String) -> OutboundDestination? {
+        let suffix = Self.clusterSuffixes.first(where: host.hasSuffix)
+        let short = String(host.dropLast(suffix?.count ?? 0))
+        let name = directory.allServices.first { $0.lowercased() == short } ?? short
+        let instances = instances(of: name)
+        guard !instances.isEmpty else {
+            let isService = suffix != nil || !name.contains(".")
+            return known.withLock { $0[host] } ?? (isService ? Self.destination(of: name, among: []) : nil)
+        }
+        let found = Self.destination(of: name, among: instances)
+        known.withLock { if $0.count < Self.maxKnown || $0[host] != nil { $0[host] = found } }
+        return found
+    }
+
+    private static func destination(of name: String, among instances: [ServiceInstance]) -> OutboundDestination {
+        let peer = instances.first?.service ?? name
+        let cluster = UpstreamCluster(name: peer, source: .registry(service: name, labels: [:]))
+        return OutboundDestination(kind(of: instances.first), cluster, peer: peer)
+    }
+
+    private static func kind(of instance: ServiceInstance?) -> OutboundDestination.Kind {
+        instance?.metadata[SidecarSettings.wireKey] == SidecarSettings.Wire.tcp.rawValue ? .tcp : .http
+    }
+}

@@ -1,0 +1,99 @@
+import ApusAuthorization
+import ApusGateway
+import ApusGatewayConfig
+import ApusHTTP
+import ApusMesh
+import ApusPlacement
+import ApusPrimitives
+import ApusRPC
+import ApusTraffic
+import NIOCore
+
+extension Sidecar {
+    /// Nil for a service that only makes calls.
+    func inboundHalf(on loops: any EventLoopGroup) -> Gateway? {
+        guard let port = settings.port else { return nil }
+        var cluster = UpstreamCluster(name: settings.service, source: .fixed([.init(host: "127.0.0.1", port: port)]))
+        cluster.version = settings.wire == .http2 ? .http2 : .automatic
+        var route = TrafficRoute(name: "/*")
+        route.destinations = [.init(cluster)]
+        // Another attempt is for the caller, who knows other instances.
+        route.retry.maxAttempts = 1
+        var engine = engineSettings(on: loops)
+        engine.listeners = [settings.inboundListener]
+        let admit: @Sendable (InboundCall) -> InboundVerdict = { [policy = member.policy, hasJoined] call in
+            guard hasJoined.withLock({ $0 }) else {
+                return .deny(.unavailable("The sidecar has no certificate or no policy yet.", retryAfter: .seconds(1)))
+            }
+            return policy.admit(call, port: port)
+        }
+        let half = SidecarHalf(.inbound(admit: admit), service: settings.service, instance: settings.instance)
+        return Gateway(
+            half, policy: GatewayPolicy(inbound: route, on: settings.inboundListener), instances: { _ in [] },
+            settings: engine, metrics: metrics, health: health, logger: logger)
+    }
+
+    /// - Throws: `PolicyError`.
+    func outboundHalf(on loops: any EventLoopGroup) async throws -> ConfiguredGateway {
+        var engine = engineSettings(on: loops)
+        engine.listeners = settings.outboundListeners
+        engine.zone = settings.zone.map { ZonePreference($0) }
+        let half = SidecarHalf(
+            .outbound { [names] in names.resolve(host: $0, port: $1) }, service: settings.service,
+            instance: settings.instance)
+        return try await ConfiguredGateway(PolicySource(paths: settings.routeFiles), metrics: metrics, logger: logger) {
+            [settings, engine] in
+            try GatewayConfiguration($0, sidecar: engine, namespace: settings.namespace, labels: settings.labels)
+        } make: {
+            Gateway(
+                half, policy: $0.policy, instances: names.instances, settings: $0.settings, metrics: metrics,
+                health: health, logger: logger)
+        }
+    }
+
+    /// Without the limits of a gateway that faces the public: the service must work as it did without a sidecar.
+    private func engineSettings(on loops: any EventLoopGroup) -> GatewaySettings {
+        var engine = GatewaySettings()
+        (engine.eventLoopGroup, engine.mutualTLS, engine.drainTimeout) = (loops, member.tls, settings.drainTimeout)
+        (engine.hiddenPrefixes, engine.trustForwarded, engine.parkingThreshold) = ([], true, .max)
+        (engine.maxBodyBytes, engine.maxHeaderBytes, engine.maxTargetBytes) = (.max, 60 << 10, 60 << 10)
+        (engine.maxHeaderFields, engine.maxIdlePerInstance, engine.connectTimeout) = (256, 256, .seconds(3))
+        (engine.bodyTimeout, engine.stallTimeout) = (engine.streamIdleTimeout, engine.streamIdleTimeout)
+        return engine
+    }
+}
+
+extension PolicyGuard {
+    fileprivate func admit(_ call: InboundCall, port: Int) -> InboundVerdict {
+        var request = MeshRequest(
+            principal: call.identity, sourceAddress: call.sourceAddress, destinationAddress: call.destinationAddress,
+            port: port)
+        if call.isHTTP {
+            request.http = MeshRequest.HTTP(host: call.host, method: call.method, path: call.target) { name in
+                let values = call.values(of: name)
+                return values.isEmpty ? nil : values.joined(separator: name == "cookie" ? "; " : ",")
+            }
+        }
+        return InboundVerdict(check(request))
+            ?? .later { [request] in InboundVerdict(await self.decide(request)) ?? .deny(.internalError()) }
+    }
+}
+
+extension InboundVerdict {
+    /// Nil while it is pending.
+    fileprivate init?(_ verdict: MeshVerdict) {
+        switch verdict {
+        case .pending: return nil
+        case .allow(let admission):
+            self = .allow(
+                target: admission.path, removing: admission.removedHeaders,
+                adding: admission.addedHeaders.map { ($0.name, $0.value) })
+        case .deny(let denial):
+            var problem =
+                denial.status == 401
+                ? Problem.unauthorized(denial.message) : Problem(status: denial.status, detail: denial.message)
+            problem.extensions["policy"] = .string(denial.rule)
+            self = .deny(problem)
+        }
+    }
+}
