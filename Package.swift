@@ -279,6 +279,13 @@ house.platform(
     "Deployment", on: ["Primitives", "Channels", "Text", "Config", "CSpawn"],
     using: [.asyncHTTPClient, .lifecycle, .nioCore, .nioHTTP1, .nioPosix])
 house.platform(
+    "Sidecar",
+    on: [
+        "Primitives", "Channels", "Placement", "Traffic", "Authorization", "Observability", "HTTP", "Coordination",
+        "RPC",
+        "Gateway", "GatewayConfig", "Identity", "Mesh", "Deployment",
+    ], using: [.lifecycle, .logging, .nioCore, .nioPosix])
+house.platform(
     "Alerting",
     on: ["Primitives", "Channels", "Resilience", "Patterns", "PromQL", "Storage", "Coordination", "Config"],
     using: [.asyncHTTPClient, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL])
@@ -335,6 +342,7 @@ house.app(
         "KV", "Coordination", "Messaging", "Hosting", "Config", "Dialects", "Console", "RabbitMQ", "ConfigBus", "HTTP",
         "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement", "Patterns", "Alerting", "OTLP", "TelemetryStore",
         "Anomaly", "Deployment", "Kubernetes", "Healing", "Healer", "Security", "Identity", "Authorization", "Mesh",
+        "Sidecar",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,
@@ -523,6 +531,9 @@ house.tests(
         "Observability", "RPC", "Hosting", "Identity",
     ],
     support: ["TestSupport"], using: [.crypto, .hummingbird, .lifecycle, .logging], except: ["Examples.txt"])
+house.tests(
+    "Sidecar", on: ["Authorization", "Observability", "Coordination", "Identity", "Mesh", "Sidecar"],
+    support: ["TestSupport"], using: [.lifecycle, .logging, .nioCore])
 house.preloaded("AttackClock")
 house.program(
     "Attack", product: "attack", on: ["Primitives", "Resilience", "KV", "GRPC", "EtcdAPI"],
