@@ -10,6 +10,10 @@ public struct ModelSystem {
         /// Its calls are slow, also after a restart.
         case slow(Place)
         case paused(Place)
+        /// Its calls fail and it is not ready, also after a restart.
+        case cutOff(Place)
+        /// While it gets calls, its commits keep all instances of its service waiting.
+        case slowDisk(Place)
         /// A setting makes the service fail.
         case setting(String)
         /// Its connections are used up while it has fewer than four instances.
@@ -85,17 +89,25 @@ public struct ModelSystem {
             let isSaturated = faults.contains(.saturated(service)) && serving.count < 4
             let isBroken =
                 faults.contains(.broken(service)) || faults.contains(.setting(service)) && settings[service] != nil
+            let holder = serving.first { faults.contains(.slowDisk($0.place)) }?.place
+            for instance in serving where holder != nil {
+                view.transactions += (0..<6).map { round in
+                    let wait: Int64 = instance.place == holder ? 0 : 8
+                    return .init(at: instance.place, end: (time - 700 * Int64(round) + wait) * 1_000_000)
+                }
+            }
             var sum = (failing: 0.0, seconds: 0.0)
             view.sizes[service] = ServiceSize(replicas: all.count, maximum: 6)
             for instance in all {
-                let (place, isPaused) = (instance.place, faults.contains(.paused(instance.place)))
+                let place = instance.place
+                let isPaused = faults.contains(.paused(place)) || faults.contains(.cutOff(place))
                 var shown = InstanceView(place)
                 shown.state = instance.readyAt > time ? .starting : isPaused ? .unready : .ready
                 (shown.isRouted, shown.isSilent) = (instance.isRouted, isPaused)
                 view.instances.append(shown)
                 guard instance.isRouted, instance.readyAt <= time else { continue }
                 var failing = isBroken || isPaused || faults.contains(.wedged(place)) ? 1 : 0.001
-                var seconds = 0.005 + (faults.contains(.slow(place)) || isSaturated ? 1.5 : 0)
+                var seconds = 0.005 + (faults.contains(.slow(place)) || isSaturated || holder != nil ? 1.5 : 0)
                 for peer in peers where !isPaused {
                     let (peerFailing, peerSeconds) = outside[peer] ?? (1, 0)
                     view.calls.append(calls(at: place, peer: peer, rate, peerFailing, peerSeconds + stall))

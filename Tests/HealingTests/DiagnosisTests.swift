@@ -64,6 +64,23 @@ struct DiagnosisTests {
         #expect(found.first == "the instance payment-1")
     }
 
+    @Test func `transactions name an instance only if it nearly always ends first, and often`() {
+        let payment2 = Place("payment", "payment-2")
+        let symptoms = [payment1, payment2].map { Symptom(.latency, at: $0, since: 0) }
+        func first(leaders: [Place]) -> String? {
+            causes(symptoms) { view in
+                for (round, leader) in leaders.enumerated() {
+                    view.transactions += [payment1, payment2].map {
+                        .init(at: $0, end: Int64(round) * 700_000_000 + ($0 == leader ? 0 : 5_000_000))
+                    }
+                }
+            }.first
+        }
+        #expect(first(leaders: [payment1, payment2, payment2, payment2]) == "the instance payment-2")
+        #expect(first(leaders: [payment2, payment2, payment2]) == "the service payment")
+        #expect(first(leaders: [payment1, payment2, payment2, payment1, payment2]) == "the service payment")
+    }
+
     @Test func `services that call each other in a ring still get a cause`() {
         let ring =
             complaints

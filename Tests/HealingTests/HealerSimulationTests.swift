@@ -43,7 +43,7 @@ struct HealerSimulationTests {
             guard chance(0.04), let place = system.instances.randomElement(using: &random)?.place else { return }
             let faults: [ModelSystem.Fault] = [
                 .wedged(place), .slow(place), .paused(place), .setting(place.service), .saturated(place.service),
-                .broken(place.service),
+                .broken(place.service), .cutOff(place),
             ]
             system.faults.insert(faults[Int.random(in: faults.indices, using: &random)])
             if system.faults.contains(.setting(place.service)) || chance(0.3) {

@@ -55,12 +55,82 @@ struct HealingMachineTests {
         #expect(ward.system.instances(of: "cart").count == 2)
     }
 
-    @Test func `a paused instance is drained, then restarted`() {
+    @Test func `a paused instance is drained, and restarted only when the drain's time is over`() {
         var ward = Ward()
         ward.system.faults = [.paused(cart1)]
+        ward.run(seconds: 300)
+        #expect(ward.steps == [.route(cart1, isOn: false)] && ward.said("cart-1 is still ill, and stays drained"))
         ward.run(seconds: 30)
         #expect(ward.steps.prefix(2) == [.route(cart1, isOn: false), .restart(instance: "cart-1", force: true)])
         #expect(ward.system.faults.isEmpty && ward.story.contains(.ended))
+    }
+
+    @Test func `a drained instance that is still ill neither hides another fault nor spoils its check`() {
+        var ward = Ward()
+        ward.system.faults = [.cutOff(cart1)]
+        ward.run(seconds: 20)
+        ward.breakSetting(of: "cart")
+        ward.run(seconds: 60)
+        #expect(ward.steps == [.route(cart1, isOn: false), .rollBack("cart")] && !ward.story.contains(.failed))
+    }
+
+    @Test func `an instance that registers anew with its fault is drained again`() {
+        var ward = Ward(playbooks: [Playbook("drain", .drain)])
+        ward.system.faults = [.cutOff(cart1)]
+        ward.run(seconds: 20)
+        ward.system.instances = ward.system.instances.map { instance in
+            var instance = instance
+            instance.isRouted = true
+            return instance
+        }
+        ward.run(seconds: 20)
+        #expect(ward.steps == [false, true, false].map { .route(cart1, isOn: $0) })
+    }
+
+    @Test func `trouble that has ended is not acted on, though its symptoms linger`() {
+        var ward = Ward.withDetectors()
+        ward.system.faults = [.slow(cart1)]
+        while ward.story.isEmpty { ward.run(seconds: 1) }
+        ward.system.faults = []
+        ward.run(seconds: 10)
+        #expect(ward.story == [.seen, .ended] && ward.steps.isEmpty)
+    }
+
+    @Test func `a remedy has helped after three good samples, before the symptoms are gone`() {
+        var ward = Ward.withDetectors()
+        ward.breakSetting(of: "payment")
+        while ward.steps.isEmpty { ward.run(seconds: 1) }
+        ward.run(seconds: 3)
+        #expect(ward.story == [.seen, .cause, .acted, .helped])
+    }
+
+    @Test func `an instance whose slow disk keeps the other waiting is named and drained`() {
+        var ward = Ward()
+        ward.system.faults = [.slowDisk(cart2)]
+        ward.run(seconds: 20)
+        #expect(ward.story == [.seen, .cause, .acted, .helped, .ended] && ward.steps == [.route(cart2, isOn: false)])
+        #expect(ward.said("the instance cart-2: the other instances waited for its commit 6 of 6 times"))
+    }
+
+    @Test func `a timeline that is behind holds a remedy back, but not its check`() {
+        var ward = Ward()
+        ward.breakSetting(of: "payment")
+        ward.run(seconds: 20) { ($0.changes, $0.changesAsOf) = ([], 0) }
+        #expect(ward.story == [.seen, .held] && ward.said("the timeline of changes does not answer"))
+        while ward.steps.isEmpty { ward.run(seconds: 1) { $0.changesAsOf -= 4_000 } }
+        ward.run(seconds: 5) { $0.changesAsOf = 0 }
+        #expect(ward.steps == [.rollBack("payment")] && ward.story.contains(.helped))
+    }
+
+    @Test func `a recovery that is first seen after the end of the check is not taken for a loss of calls`() {
+        var ward = Ward()
+        ward.system.faults = [.saturated("cart")]
+        while ward.steps.isEmpty { ward.run(seconds: 1) }
+        ward.run(seconds: 1)
+        for _ in 0..<40 { _ = ward.system.look() }
+        ward.run(seconds: 3) { $0.calls = [] }
+        ward.run(seconds: 3)
+        #expect(ward.steps.count == 1 && ward.story.contains(.helped))
     }
 
     @Test func `trouble that returns after a drain is met by a restart`() {

@@ -7,10 +7,19 @@ struct Ward {
     var machine: HealingMachine
     private(set) var steps: [HealingStep] = []
     private var thresholds = Thresholds()
+    private var detectors: SymptomJudge?
 
     init(_ level: HealingLevel = .act, playbooks: [Playbook] = Playbook.standard, seed: UInt64 = 1) {
         (system, machine) = (ModelSystem(seed: seed), HealingMachine(name: "a", level: level, playbooks: playbooks))
         run(seconds: 20)
+    }
+
+    /// With the real detectors, whose symptoms outlast their samples.
+    static func withDetectors() -> Ward {
+        var ward = Ward()
+        ward.detectors = SymptomJudge()
+        ward.run(seconds: 15)
+        return ward
     }
 
     var events: [Incident.Event] { machine.ledger.incidents.flatMap(\.events) }
@@ -23,7 +32,7 @@ struct Ward {
         for _ in 0..<seconds {
             var view = system.look()
             change(&view)
-            guard let order = machine.step(thresholds.judge(view), in: view) else { continue }
+            guard let order = machine.step(detectors?.judge(view) ?? thresholds.judge(view), in: view) else { continue }
             steps += order.steps
             for step in order.steps where failure == nil { system.apply(step) }
             machine.finished(order, failure: failure, at: view.time)

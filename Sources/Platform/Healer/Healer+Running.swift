@@ -20,15 +20,17 @@ extension Healer: Service {
                 tasks.addTask {
                     while (try? await Task.sleep(for: Self.interval / 2)) != nil { self.publishNotices() }
                 }
-                await watch()
+                let timeline = ChangeFollower(runner.desk)
+                tasks.addTask { await timeline.run() }
+                await watch(timeline)
             }
         }
         await ownStore?.close()
     }
 
-    private func watch() async {
+    private func watch(_ timeline: ChangeFollower) async {
         var observer = SystemObserver(
-            telemetry: telemetry, deployment: runner.deployment, directory: directory, desk: runner.desk)
+            telemetry: telemetry, deployment: runner.deployment, directory: directory, timeline: timeline)
         var shift = HealerShift(self)
         var (next, patience) = (ContinuousClock.now, Optional(ContinuousClock.now + Self.startTakes))
         while (try? await Task.sleep(until: next)) != nil {

@@ -18,14 +18,16 @@ struct SystemObserver {
     private let telemetry: TelemetryStore
     private let deployment: (any Deployment)?
     private let directory: ServiceDirectory?
-    private let desk: ChangeDesk
+    private let timeline: ChangeFollower
     private var reader = MetricReader()
     private var judge = SymptomJudge()
     private var revisions: [String: (text: String, change: Change?)] = [:]
     private var lastLook: Int64?
 
-    init(telemetry: TelemetryStore, deployment: (any Deployment)?, directory: ServiceDirectory?, desk: ChangeDesk) {
-        (self.telemetry, self.deployment, self.directory, self.desk) = (telemetry, deployment, directory, desk)
+    init(
+        telemetry: TelemetryStore, deployment: (any Deployment)?, directory: ServiceDirectory?, timeline: ChangeFollower
+    ) {
+        (self.telemetry, self.deployment, self.directory, self.timeline) = (telemetry, deployment, directory, timeline)
     }
 
     mutating func look() async -> (view: SystemView, symptoms: [Symptom]) {
@@ -43,13 +45,10 @@ struct SystemObserver {
         reader.read(telemetry, into: &view)
         let symptoms = judge.judge(view)
         guard !symptoms.isEmpty, blindness == nil else { return (view, symptoms) }
-        view.clues = await clues()
-        if let entries = await desk.entries(within: Self.patience) {
-            view.changes =
-                entries.compactMap(Change.init) + revisions.sorted { $0.key < $1.key }.compactMap(\.value.change)
-        } else {
-            view.blindness = "the timeline of changes cannot be read"
-        }
+        let lately = telemetry.nowUnixNanoseconds - Self.clueWindowNanoseconds ... .max
+        (view.clues, view.transactions) = (await clues(in: lately), await transactions(in: lately))
+        (view.changesAsOf, view.changes) = await timeline.changes(at: view.time)
+        view.changes += revisions.sorted { $0.key < $1.key }.compactMap(\.value.change)
         return (view, symptoms)
     }
 
@@ -76,9 +75,18 @@ struct SystemObserver {
         }
     }
 
+    private func transactions(in time: ClosedRange<Int64>) async -> [SystemView.Transaction] {
+        let query = SpanQuery(
+            name: "sqlite transaction", slowerThan: Self.slowSpan, time: time, limit: Self.cluesOfAKind)
+        return ((try? await telemetry.spans(query)) ?? []).filter { $0.error == nil }.map {
+            .init(
+                at: Place($0.origin.service, $0.origin.instance), end: $0.startUnixNanoseconds &+ $0.durationNanoseconds
+            )
+        }
+    }
+
     /// Calls are held against the instance that was called, and a database against the instance that used it.
-    private func clues() async -> [SpanClue] {
-        let time = telemetry.nowUnixNanoseconds - Self.clueWindowNanoseconds ... .max
+    private func clues(in time: ClosedRange<Int64>) async -> [SpanClue] {
         let failed = try? await telemetry.spans(SpanQuery(onlyFailed: true, time: time, limit: Self.cluesOfAKind))
         let slow = try? await telemetry.spans(
             SpanQuery(slowerThan: Self.slowSpan, time: time, limit: Self.cluesOfAKind))

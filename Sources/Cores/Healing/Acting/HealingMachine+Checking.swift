@@ -1,4 +1,7 @@
 extension HealingMachine {
+    /// A service without symptoms has lost its calls if none is seen for this long.
+    private static let callsTake: Int64 = 10_000
+
     mutating func review(_ attempt: HealingLedger.Attempt, _ diagnosis: Diagnosis, _ view: SystemView, isWarm: Bool) {
         let (now, remedy) = (view.time, attempt.remedy)
         let instances = view.instances(of: remedy.service)
@@ -23,6 +26,8 @@ extension HealingMachine {
             let isIll = diagnosis.symptoms.contains {
                 diagnosis.blamed(for: $0) == remedy.service && !remedy.causes($0)
             }
+            // It has helped, so it may be done again if the trouble has come back with the instance.
+            if isVoid { ledger.open?.tried.removeAll { $0 == [attempt.playbook, remedy.target] } }
             if isVoid && remedy.addedInstances == 0 || now >= until && !isIll { takeBack(attempt, at: now) }
         case .undoing: break
         }
@@ -72,7 +77,9 @@ extension HealingMachine {
         let hasCalls = recovery?.hasCalls == true || view.hasCalls(of: remedy.service)
         recovery = flaw == nil ? (recovery?.since ?? now, hasCalls) : nil
         let isWell = recovery.map { now - $0.since >= attempt.wellFor && (hasCalls || !attempt.needsCalls) } ?? false
-        guard isWell || now >= until + (recovery == nil ? 0 : attempt.wellFor) else { return }
+        // A recovery that has begun gets its time, however late the look that saw it begin.
+        let isRecovering = recovery.map { now - $0.since < max(attempt.wellFor, Self.callsTake) } ?? false
+        guard isWell || now >= until && !isRecovering else { return }
         suspected = [:]
         // Undoing it for what is only slow or busy would bring the failures back.
         let isBetter =
@@ -93,7 +100,8 @@ extension HealingMachine {
     private func symptoms(after remedy: Remedy, _ diagnosis: Diagnosis, _ instances: [InstanceView]) -> [Symptom] {
         let away = instances.filter { remedy.drained.contains($0.place) && $0.isRouted != true }.map(\.place)
         return diagnosis.symptoms.filter {
-            diagnosis.blamed(for: $0) == remedy.service && !away.contains($0.place) && !remedy.causes($0)
+            $0.course != .fading && diagnosis.blamed(for: $0) == remedy.service && !away.contains($0.place)
+                && !remedy.causes($0)
         }
     }
 }

@@ -3,15 +3,23 @@ extension HealingMachine {
     private static let likely = 0.7
     /// The first symptoms arrive one by one, so a cause is named when it has led for this long.
     private static let settling: Int64 = 900
+    /// People are told when the timeline of changes is this far behind.
+    private static let changesTake: Int64 = 5_000
 
-    mutating func name(_ diagnosis: Diagnosis, at now: Int64) {
+    mutating func name(_ diagnosis: Diagnosis, _ view: SystemView) {
+        let now = view.time
         let likeliest = diagnosis.causes.filter { $0.score >= Self.likely }.map(\.description)
         suspected = Dictionary(uniqueKeysWithValues: likeliest.map { ($0, suspected[$0] ?? now) })
         // What a remedy leaves of the symptoms, or what is left as they fade, would point elsewhere.
-        guard let first = diagnosis.causes.first, now - (suspected[first.description] ?? now) >= Self.settling,
+        guard let first = diagnosis.causes.first, let since = suspected[first.description],
+            now - since >= Self.settling, diagnosis.isFresh(first, in: first.signals),
             !ledger.attempts.contains(where: \.isChecking)
         else { return }
-        record(diagnosis, at: now)
+        if view.changesAsOf >= since {
+            record(diagnosis, at: now)
+        } else if now - since >= Self.changesTake {
+            ledger.open?.noteOnce(.held, "it cannot see: the timeline of changes does not answer", at: now)
+        }
     }
 
     /// The first playbook that answers one of the likeliest causes and may run.
@@ -23,7 +31,9 @@ extension HealingMachine {
             for playbook in candidates(for: cause) {
                 guard let remedy = remedy(playbook, for: cause, diagnosis, view) else { continue }
                 // It keeps its turn while it waits, or the order of the playbooks would mean nothing.
-                guard now - since >= playbook.after.wholeMilliseconds else { return nil }
+                guard now - since >= playbook.after.wholeMilliseconds, view.changesAsOf >= since,
+                    diagnosis.isFresh(cause, in: playbook.signals)
+                else { return nil }
                 record(diagnosis, at: now)
                 guard !playbook.isDryRun else {
                     ledger.open?.noteOnce(.would, "\(remedy.words) (dry run of \(playbook.name))", at: now)
@@ -57,7 +67,7 @@ extension HealingMachine {
         _ playbook: Playbook, for cause: Cause, _ diagnosis: Diagnosis, _ view: SystemView
     ) -> Remedy? {
         do throws(Remedy.Refusal) {
-            guard let remedy = try Remedy.plan(playbook.action, for: cause, diagnosis.symptoms, view),
+            guard let remedy = try Remedy.plan(playbook.action, for: cause, diagnosis.symptoms(apartFrom: cause), view),
                 ledger.open?.tried.contains([playbook.name, remedy.target]) == false
             else { return nil }
             guard ledger.uses.count(where: { $0.playbook == playbook.name }) < playbook.times else {

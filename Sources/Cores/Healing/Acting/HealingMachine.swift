@@ -61,9 +61,9 @@ public struct HealingMachine: Sendable {
             for attempt in ledger.attempts where attempt.isChecking { prolong(attempt, at: now) }
             return nil
         }
-        let diagnosis = Diagnosis(symptoms, in: view)
+        let diagnosis = diagnose(symptoms, in: view)
         let isWarm = now - (firstLook ?? now) >= Self.warmUp
-        if now >= restingUntil { name(diagnosis, at: now) }
+        if now >= restingUntil { name(diagnosis, view) }
         for attempt in ledger.attempts { review(attempt, diagnosis, view, isWarm: isWarm) }
         if let order = undoing(symptoms, view) { return order }
         guard !ledger.attempts.contains(where: \.isChecking) else { return nil }
@@ -100,6 +100,23 @@ public struct HealingMachine: Sendable {
 
     func order(_ steps: [HealingStep], of attempt: HealingLedger.Attempt, at now: Int64) -> Order {
         Order(steps: steps, incident: attempt.incident, notAfter: now + Self.ownership / 3, attempt: attempt.id)
+    }
+
+    /// Leaves out the instances whose drain has helped, until its time is over. They harm nobody, and a restart would: the
+    /// new process registers without the mark, and gets calls although the fault may still be there.
+    private mutating func diagnose(_ symptoms: [Symptom], in view: SystemView) -> Diagnosis {
+        let drained = ledger.attempts.flatMap { attempt -> [Place] in
+            if case .kept(let until) = attempt.phase, view.time < until { attempt.remedy.drained } else { [] }
+        }
+        let away = view.instances.filter { drained.contains($0.place) && $0.isRouted != true }.map(\.place)
+        for place in away
+        where symptoms.contains(where: { $0.place == place && $0.course == .fresh && !$0.signal.travels }) {
+            ledger.open?.noteOnce(.held, "\(place) is still ill, and stays drained", at: view.time)
+        }
+        var rest = view
+        rest.clues.removeAll { away.contains($0.place) }
+        rest.transactions.removeAll { away.contains($0.place) }
+        return Diagnosis(symptoms.filter { !away.contains($0.place) }, in: rest)
     }
 
     private static func silence(in view: SystemView) -> String? {

@@ -44,7 +44,7 @@ public struct Playbook: Hashable, Sendable {
     public var period = Duration.seconds(3_600)
     /// How many of its remedies may be in force at once.
     public var atOnce = 1
-    /// It has helped when the service has had no symptom for `wellFor`. If that takes longer than `within`, it is undone.
+    /// It has helped when the service has had no bad sample for `wellFor`. If that takes longer than `within`, it is undone.
     public var within = Duration.seconds(30)
     public var wellFor = Duration.seconds(2)
     /// How long after it has helped it is undone; nil for never.

@@ -56,6 +56,25 @@ public struct Diagnosis: Sendable {
         return isConfirmed || isNarrow || !hasOtherCallers ? peer : symptom.place.service
     }
 
+    /// Whether the newest samples still show one of these signals of the cause.
+    func isFresh(_ cause: Cause, in signals: [Signal]) -> Bool {
+        symptoms.contains { symptom in
+            let isSibling =
+                cause.kind == .instance && symptom.place.service == cause.service
+                && symptom.place.description != cause.subject
+            return symptom.course == .fresh && signals.contains(symptom.signal) && !isSibling
+                && blamed(for: symptom) == cause.service
+        }
+    }
+
+    /// Without those of instances that only wait for the one that is the cause: they are fit to take its calls.
+    func symptoms(apartFrom cause: Cause) -> [Symptom] {
+        guard let holder = LockHolder(of: cause.service, in: view)?.place, holder.instance == cause.subject else {
+            return symptoms
+        }
+        return symptoms.filter { $0.place.service != holder.service || $0.place == holder || !$0.signal.travels }
+    }
+
     private func explanations(_ service: String) -> [Cause] {
         let direct = symptoms.filter { blamed(for: $0) == service }
         let callers = affectedCallers(of: service)
@@ -101,12 +120,16 @@ public struct Diagnosis: Sendable {
             let weights = own.filter { $0.place == place }.reduce(0) { $0 + $1.weight * ($1.signal.travels ? 1 : 4) }
             return (place: place, weight: weights + clueWeight * Double(clues.count { $0.place == place }))
         }
-        guard let most = votes.max(by: { $0.weight < $1.weight }) else { return nil }
+        let holder = LockHolder(of: whole.service, in: view)
+        guard let most = votes.first(where: { $0.place == holder?.place }) ?? votes.max(by: { $0.weight < $1.weight })
+        else { return nil }
+        let holdsLock = most.place == holder?.place
         let (its, spans) = (own.filter { $0.place == most.place }, clues.filter { $0.place == most.place })
         // One that gets no calls looks well whatever is wrong.
         let hasSiblings = view.instances(of: whole.service).contains { $0.place != most.place && $0.isRouted != false }
         let isSingledOut =
-            most.weight >= Self.majority * votes.reduce(0) { $0 + $1.weight } && (!its.isEmpty || spans.count >= 3)
+            (holdsLock || most.weight >= Self.majority * votes.reduce(0) { $0 + $1.weight })
+            && (!its.isEmpty || spans.count >= 3)
             && (hasSiblings || its.contains { !$0.signal.travels })
         var cause = whole
         (cause.kind, cause.subject, cause.traceID) = (.instance, most.place.description, spans.first?.traceID)
@@ -119,7 +142,11 @@ public struct Diagnosis: Sendable {
                 "\(spans.count) of the \(clues.count) failed or slow spans of \(whole.service) are its, such as \(span.text)"
             )
         }
-        if isSingledOut, hasSiblings { cause.reasons.append("the other instances of \(whole.service) look better") }
+        if holdsLock, let holder {
+            cause.reasons.insert(holder.reason, at: 0)
+        } else if isSingledOut, hasSiblings {
+            cause.reasons.append("the other instances of \(whole.service) look better")
+        }
         return cause
     }
 

@@ -23,6 +23,16 @@ public enum Signal: String, CaseIterable, Codable, Sendable {
 
 /// Something that is wrong now.
 public struct Symptom: Hashable, Sendable, CustomStringConvertible {
+    /// What the newest sample says. A symptom outlasts its last bad sample, so that one that comes and goes stays one.
+    public enum Course: Sendable {
+        /// It is bad.
+        case fresh
+        /// It was bad, and the next one is overdue.
+        case stale
+        /// It is good.
+        case fading
+    }
+
     public var signal: Signal
     /// Where it was measured.
     public var place: Place
@@ -34,6 +44,7 @@ public struct Symptom: Hashable, Sendable, CustomStringConvertible {
     public var confidence: Double
     /// The numbers behind it.
     public var detail: String
+    public var course = Course.fresh
 
     public init(
         _ signal: Signal, at place: Place, peer: String? = nil, since: Int64, confidence: Double = 1,

@@ -39,6 +39,8 @@ public struct SymptomJudge: Sendable {
     private static let leastErrors = 5.0
     /// A symptom ends when its metric has had no sample for this long, and for three times its pace.
     private static let staleAfter: Int64 = 5_000
+    /// How much later than by its pace a sample may come.
+    private static let jitter: Int64 = 500
     private static let forgetAfter: Int64 = 3_600_000
     private static let crashLasts: Int64 = 8_000
     private static let startTakes: Int64 = 60_000
@@ -61,9 +63,10 @@ public struct SymptomJudge: Sendable {
         for gauge in view.gauges where gauge.signal == .clock { clocks[gauge.place] = gauge.value }
         var symptoms: [(Key, Symptom)] = []
         for index in metrics.indices {
-            let (key, age) = (metrics.keys[index], now - metrics.values[index].sampledAt)
-            guard let symptom = metrics.values[index].symptom else { continue }
-            if age <= max(Self.staleAfter, 3 * metrics.values[index].pace) { symptoms.append((key, symptom)) }
+            guard var symptom = metrics.values[index].symptom else { continue }
+            let (age, pace) = (now - metrics.values[index].sampledAt, metrics.values[index].pace)
+            if symptom.course == .fresh, age > pace + Self.jitter { symptom.course = .stale }
+            if age <= max(Self.staleAfter, 3 * pace) { symptoms.append((metrics.keys[index], symptom)) }
         }
         for key in metrics.keys.filter({ now - (metrics[$0]?.sampledAt ?? now) > Self.forgetAfter }) {
             metrics[key] = nil
@@ -106,6 +109,7 @@ public struct SymptomJudge: Sendable {
         }
         let excursion = (since: metric.excursion?.since ?? now, errors: (metric.excursion?.errors ?? 0) + errors)
         metric.excursion = excursion
+        metric.symptom?.course = .fading
         // A sample inside the band neither begins a symptom nor describes it.
         guard verdict.isAnomalous, verdict.seen > verdict.usual.upperBound,
             key.signal != .errors || excursion.errors >= Self.leastErrors

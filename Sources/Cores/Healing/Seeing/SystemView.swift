@@ -27,19 +27,31 @@ public struct SystemView: Sendable {
         }
     }
 
+    /// A slow one, on a database that has one write lock for all instances of its service.
+    public struct Transaction: Sendable {
+        public var place: Place
+        /// Unix nanoseconds.
+        public var end: Int64
+
+        public init(at place: Place, end: Int64) { (self.place, self.end) = (place, end) }
+    }
+
     public var time: Int64
     public var calls: [Calls] = []
     public var gauges: [Gauge] = []
     public var instances: [InstanceView] = []
     /// Of the services that a deployment runs.
     public var sizes: [String: ServiceSize] = [:]
-    /// Failed and slow spans of the last seconds. Only needed while there are symptoms, as are the changes.
+    /// Failed and slow spans of the last seconds. Only needed while there are symptoms, as are the transactions and changes.
     public var clues: [SpanClue] = []
+    public var transactions: [Transaction] = []
     public var changes: [Change] = []
+    /// `changes` has all that was changed before this; reading them may take longer than a look.
+    public var changesAsOf: Int64
     /// Why this look cannot be trusted, such as "the registry does not answer".
     public var blindness: String?
 
-    public init(time: Int64) { self.time = time }
+    public init(time: Int64) { (self.time, changesAsOf) = (time, time) }
 
     func instances(of service: String) -> [InstanceView] { instances.filter { $0.place.service == service } }
 }
