@@ -185,6 +185,10 @@ struct ChaosFaultTests {
             await expectFailure(.invalid, "at most 1h") { try await inject(.pause, "web-1", seconds: 3601) }
             await expectFailure(.invalid, "1MiB to 4GiB") { try await inject(.memory(bytes: 4 << 30 + 1), "web-1") }
             await expectFailure(.invalid, "1 to 16 threads") { try await inject(.cpu(threads: 17), "web-1") }
+            await expectFailure(.refused, "18 threads in all") { try await inject(.cpu(threads: 9), "web-1", "web-2") }
+            try await stack.client.withFault(.cpu(threads: 1), on: ["web-2"], for: long) { () async throws in
+                await expectFailure(.refused, "17 threads in all") { try await inject(.cpu(threads: 16), "web-1") }
+            }
             let name = "/proc/\(try #require(stack.instance("bare-1").process))/comm"
             try await eventually { try FileHandle(forReadingAtPath: name)?.readToEnd() == Data("sleep\n".utf8) }
             await expectFailure(.invalid, "bare-1 has not loaded") { try await inject(.diskFull, "web-1", "bare-1") }

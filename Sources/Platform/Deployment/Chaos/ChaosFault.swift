@@ -27,14 +27,14 @@ public enum ChaosFault: Hashable, Codable, Sendable, CustomStringConvertible {
     case clock(Duration)
     /// Its process takes this much more: up to 4 GiB, and half of what the machine has available.
     case memory(bytes: Int)
-    /// So many threads of its process spin; up to 16.
+    /// So many threads of its process spin; up to 16 in all instances together.
     case cpu(threads: Int)
 
     public static let maxDuration = Duration.seconds(3600)
     private static let maxDelay = Duration.seconds(60)
     private static let maxOffset = Duration.seconds(10 * 365 * 86_400)
     private static let maxBytes = 4 << 30
-    private static let maxThreads = 16
+    static let maxThreads = 16
 
     public var description: String {
         switch self {

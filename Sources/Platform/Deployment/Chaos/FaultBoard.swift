@@ -107,11 +107,15 @@ final class FaultBoard: Sendable {
         if let other = leases.first(where: { names.contains($0.view.instance) && $0.excludes(fault) }) {
             throw DeploymentError(.refused, "\(other.view.instance) has such a fault already: \(other.view.fault)")
         }
-        guard case .memory(let bytes) = fault else { return }
         // Other loads count in full: they may not have grown yet.
-        let others = leases.filter { $0.isInForce && $0.view.fault.slots == [.memory] }.map {
+        let others = leases.filter { $0.isInForce && $0.view.fault.slots == fault.slots }.map {
             Int($0.view.fault.amount)
         }
+        if case .cpu(let threads) = fault {
+            let (wanted, room) = (others.reduce(threads * names.count, +), ChaosFault.maxThreads)
+            if wanted > room { throw DeploymentError(.refused, "loads of \(wanted) threads in all exceed \(room)") }
+        }
+        guard case .memory(let bytes) = fault else { return }
         let (wanted, room) = (others.reduce(bytes * names.count, +), availableBytes / 2)
         guard wanted <= room else {
             throw DeploymentError(
