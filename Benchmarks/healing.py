@@ -4,13 +4,16 @@
 matrix        twelve faults, with the healer at the level act and without one
 connections   the connections of a database are used up (needs PostgreSQL)
 
-Exit status 1 if a fault ends worse with the healer, or the connections are not healed and told.
+A fault ends worse if more of the visits in its last 8 s are bad with the healer than without, by a one-sided Fisher test at 5 %.
+Exit status 1 if one does, or if the connections are not healed and told.
 """
 
 import argparse
+import collections
 import contextlib
 import http.client
 import json
+import math
 import os
 import queue
 import random
@@ -32,10 +35,12 @@ FAULTS = {
     "loss 40 %": "{loss: 40%}", "full disk": "disk-full", "disk 700 ms slower": "{disk-slow: 700ms}",
     "clock +2 h": "{clock: +2h}", "memory +512 MiB": "{memory: 512MiB}", "CPU, 1 thread": "{cpu: 1}", SETTING: None,
 }
-FAULT_SECONDS, LAST_SECONDS, WARM_SECONDS, PATIENCE = 18, 5, 16, 2
-# The standard drain, but for a budget and a time to keep that allow for a fault every half minute.
+FAULT_SECONDS, LAST_SECONDS, WARM_SECONDS, PATIENCE = 18, 8, 16, 2
+SIGNIFICANCE = 0.05
+# The standard drain, but for a budget and a time to keep that allow for a fault every half minute. The drain
+# outlasts the fault, as the standard five minutes would.
 PLAYBOOKS = """playbooks:
-- {name: drain, do: drain, budget: {times: 3, per: 1m, at_once: 2}, undo_after: 8s}
+- {name: drain, do: drain, budget: {times: 3, per: 20s, at_once: 2}, undo_after: 14s}
 """
 
 
@@ -78,7 +83,7 @@ class Cluster:
             sys.exit(f"the cluster did not open: {output}")
         self.doors = re.findall(r"gateway-\d +process \d+ +(\S+)", output)
         self.dashboard = re.search(r"dashboard-1 +process \d+ +(\S+)", output)[1]
-        # In a debug build the console needs half a core, and falls behind if it has to share that with twenty processes.
+        # In a debug build the console needs much of a core, and falls behind if it has to share that with twenty processes.
         for service in spared:
             subprocess.run([self.apus, "scale", service, "1", "--data", self.data], stdout=subprocess.DEVNULL, check=True)
         for thread in os.listdir(f"/proc/{self.process.pid}/task"):
@@ -119,13 +124,17 @@ class Cluster:
         return min((moment - since for line in lines if (moment := float(line.split()[0])) >= since), default=None)
 
     def is_calm(self):
-        kinds = [event["kind"] for event in self.story(0)]
+        story = self.story(0)
+        kinds = [event["kind"] for event in story]
+        drains = [event["kind"] for event in story if event["text"].startswith("drain ")]
+        if kinds.count("seen") > kinds.count("ended") or drains.count("acted") > drains.count("undone"):
+            return False
         states = subprocess.run([self.apus, "ps", "--data", self.data], capture_output=True, text=True, check=True).stdout
-        return kinds.count("seen") == kinds.count("ended") and not re.search("unready|starting|waiting|stopping", states)
+        return not re.search("unready|starting|waiting|stopping", states)
 
 
 @contextlib.contextmanager
-def cluster(arguments, level, flags=(), playbooks=None, buyers=24, spared=("auth", "user", "dashboard")):
+def cluster(arguments, level, flags=(), playbooks=None, buyers=32, spared=("auth", "user", "dashboard")):
     with tempfile.TemporaryDirectory() as folder:
         flags = [*flags, *(["--heal", level] if level else [])]
         if level and playbooks:
@@ -141,6 +150,11 @@ def cluster(arguments, level, flags=(), playbooks=None, buyers=24, spared=("auth
             shop.process.kill()
             shop.process.wait()
             time.sleep(1)
+
+
+class Visits(collections.namedtuple("Visits", "bad total")):
+    def __str__(self):
+        return f"{self.bad} of {self.total}"
 
 
 class Load:
@@ -169,10 +183,9 @@ class Load:
         with contextlib.suppress(OSError, http.client.HTTPException, queue.Empty):
             outcome[1] = self.visit(number) and time.time() - outcome[0] <= PATIENCE
 
-    def bad(self, start, end):
-        """In percent."""
+    def visits(self, start, end):
         outcomes = [is_good for began, is_good in self.outcomes if start <= began < end]
-        return round(100 * outcomes.count(False) / max(1, len(outcomes)))
+        return Visits(outcomes.count(False), len(outcomes))
 
     def last_bad(self, start, end):
         moments = [began - start for began, is_good in self.outcomes if start <= began < end and not is_good]
@@ -213,26 +226,43 @@ end: {{after: {FAULT_SECONDS}s, recovery: 10ms}}
     return [moment for moment, line in lines if target in line][1]
 
 
+Outcome = collections.namedtuple("Outcome", "visits last_visits last_bad story told")
+
+
 def series(arguments, level, plan):
-    """For each fault: the bad visits in all of it and in its last seconds, the story, when people were told, the last bad visit."""
-    rows = []
+    """An Outcome for each fault."""
+    outcomes = []
     with cluster(arguments, level, playbooks=PLAYBOOKS) as shop, Load(lambda n: purchase(shop, n), arguments.rate) as load:
         time.sleep(WARM_SECONDS)
         for fault, target in plan:
             start = inject(shop, fault, target)
-            time.sleep(3)
-            until(lambda: shop.is_calm() and load.bad(time.time() - 3, time.time() - 1) == 0, 14)
+            time.sleep(PATIENCE + 0.5)
+            until(lambda: shop.is_calm() and load.visits(time.time() - 3, time.time() - 1).bad == 0, 14)
             end = start + FAULT_SECONDS
-            rows.append((load.bad(start, end), load.bad(end - LAST_SECONDS, end), shop.story(start), shop.told(start),
-                         load.last_bad(start, end)))
-            print(f"healer {level or 'off'}: {fault} on {target}: {rows[-1][0]} % bad, at the end {rows[-1][1]} %", file=sys.stderr)
-            for event in rows[-1][2]:
+            outcome = Outcome(load.visits(start, end), load.visits(end - LAST_SECONDS, end), load.last_bad(start, end),
+                              shop.story(start), shop.told(start))
+            outcomes.append(outcome)
+            print(f"healer {level or 'off'}: {fault} on {target}: {outcome.visits} bad, at the end {outcome.last_visits}", file=sys.stderr)
+            for event in outcome.story:
                 print(f"  {event['time']:5.1f} s  {event['kind']}: {event['text'][:arguments.width]}", file=sys.stderr)
-    return rows
+    return outcomes
 
 
 def seconds(value):
     return "no" if value is None else f"{value:.1f} s"
+
+
+def fisher(on, off):
+    """One-sided: the chance that `on` gets this many of all bad visits or more, if the healer makes no difference."""
+    bad, total = on.bad + off.bad, on.total + off.total
+    ways = sum(math.comb(bad, count) * math.comb(total - bad, on.total - count) for count in range(on.bad, min(bad, on.total) + 1))
+    return ways / math.comb(total, on.total)
+
+
+def pair(on, off):
+    """With p wherever the healer has the larger share of bad visits."""
+    is_more = on.bad * off.total > off.bad * on.total
+    return f"{on} / {off}" + (f" (p = {fisher(on, off):.3f})" if is_more else "")
 
 
 def matrix(arguments):
@@ -240,23 +270,26 @@ def matrix(arguments):
     plan = [(fault, f"resilience/{service}-host" if fault == SETTING else f"{service}-{draw.randint(1, 2)}")
             for fault in draw.sample(list(FAULTS), len(FAULTS)) for service in [draw.choice(SERVICES)]]
     plan = [(fault, target) for fault, target in plan if re.search(arguments.only, fault)]
-    on, off, is_worse = series(arguments, "act", plan), series(arguments, None, plan), False
+    if not plan:
+        sys.exit(f"--only: '{arguments.only}' matches none of: {'; '.join(FAULTS)}")
+    began, worse = time.time(), []
+    both = series(arguments, "act", plan), series(arguments, None, plan)
     print("| fault | target | seen | right cause | first named | told | actions | verified | last bad visit | bad visits | at the end |")
     print("| --- " * 11 + "|")
-    for (fault, target), (bad, last, story, told, until_on), (bad_off, last_off, _, _, until_off) in zip(plan, on, off):
-        during = [event for event in story if event["time"] <= FAULT_SECONDS]
+    for (fault, target), on, off in zip(plan, *both):
+        during = [event for event in on.story if event["time"] <= FAULT_SECONDS]
         named = [event for event in during if event["kind"] == "cause"]
         right = next((event["time"] for event in named if target in [cause["subject"] for cause in event["causes"][:2]]), None)
         seen, helped = (next((event["time"] for event in during if event["kind"] in kinds), None)
                         for kinds in (("seen", "cause"), ("helped",)))
-        actions = ", ".join(f"{event['text'].split(' (')[0]} at {event['time']:.1f} s" for event in story if event["kind"] == "acted")
-        # Five points are one visit in the last seconds.
-        worse = last > last_off + 5
-        is_worse |= worse
-        print(f"| {fault} | {target} | {seconds(seen)} | {seconds(right)} | {named[0]['subject'] if named else 'none'} | {seconds(told)} "
-              f"| {actions or 'none'} | {seconds(helped)} | {until_on} / {until_off} "
-              f"| {bad} / {bad_off} % | {last} / {last_off} %{' **worse**' if worse else ''} |")
-    return not is_worse
+        actions = ", ".join(f"{event['text'].split(' (')[0]} at {event['time']:.1f} s" for event in on.story if event["kind"] == "acted")
+        if fisher(on.last_visits, off.last_visits) < SIGNIFICANCE:
+            worse.append(fault)
+        print(f"| {fault} | {target} | {seconds(seen)} | {seconds(right)} | {named[0]['subject'] if named else 'none'} | {seconds(on.told)} "
+              f"| {actions or 'none'} | {seconds(helped)} | {on.last_bad} / {off.last_bad} | {pair(on.visits, off.visits)} "
+              f"| {pair(on.last_visits, off.last_visits)}{' **worse**' if fault in worse else ''} |")
+    print(f"\n{arguments.rate:g} purchases a second, {time.time() - began:.0f} s in all. Ends worse: {'; '.join(worse) or 'none'}.")
+    return not worse
 
 
 def connections(arguments):
@@ -271,9 +304,15 @@ def connections(arguments):
                 time.sleep(WARM_SECONDS + 4)
                 start, load.rate = time.time(), 26
                 told = until(lambda: shop.told(start, "helped"), 60)
-                for event in shop.story(start):
-                    print(f"{event['time']:5.1f} s  {event['kind']}: {event['text'][:arguments.width]}")
-                print(f"People were told of the cause: {seconds(shop.told(start, 'cause'))}; that it is healed: {seconds(told)}")
+                story = shop.story(start)
+                for event in story:
+                    print(f"{event['time']:5.1f} s  {event['kind']}: {event['text'][:arguments.width]}", file=sys.stderr)
+                seen, acted, helped = (next((event["time"] for event in story if event["kind"] == kind), None)
+                                       for kind in ("seen", "acted", "helped"))
+                actions = ", ".join(event["text"].split(" (")[0] for event in story if event["kind"] == "acted")
+                print("| seen | cause told | acted | actions | verified | outcome told |\n" + "| --- " * 6 + "|")
+                print(f"| {seconds(seen)} | {seconds(shop.told(start, 'cause'))} | {seconds(acted)} | {actions or 'none'} "
+                      f"| {seconds(helped)} | {seconds(told)} |")
                 return told is not None
 
 
@@ -282,8 +321,8 @@ def main():
     parser.add_argument("case", choices=["matrix", "connections"])
     parser.add_argument("--programs", default=os.path.join(HERE, "..", ".build", "debug"), help="the folder of shop and apus")
     parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="of the faults' order and targets")
-    parser.add_argument("--only", default="", help="a regular expression for the names of faults")
-    parser.add_argument("--rate", type=float, default=5, help="purchases a second")
+    parser.add_argument("--only", default="", help="a regular expression for the names of faults, such as 'clock|slower'")
+    parser.add_argument("--rate", type=float, default=6, help="purchases a second")
     parser.add_argument("--width", type=int, default=160, help="of a line of a story")
     arguments = parser.parse_args()
     if arguments.case == "matrix":
