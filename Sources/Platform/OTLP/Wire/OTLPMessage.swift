@@ -91,8 +91,13 @@ enum OTLPMessage {
             guard all.count < Self.maxNumbers else { return }
             guard case .block(let bytes) = value else { return all.append(value) }
             guard bytes.count.isMultiple(of: 8) else { throw Self.wrong(field, "a list of 64-bit numbers") }
-            var reader = ByteReader(bytes)
-            while reader.remaining > 0, all.count < Self.maxNumbers { all.append(.bits(try reader.read())) }
+            bytes.withUnsafeBytes { raw in
+                var offset = 0
+                while offset < raw.count, all.count < Self.maxNumbers {
+                    all.append(.bits(raw.loadUnaligned(fromByteOffset: offset, as: UInt64.self).littleEndian))
+                    offset += 8
+                }
+            }
         }
         return all
     }
@@ -106,25 +111,46 @@ enum OTLPMessage {
             case let value?: try body(.json(value))
             }
         case .protobuf(let bytes):
-            var reader = ByteReader(bytes)
-            while reader.remaining > 0 {
-                guard let (number, value) = try? Self.next(&reader) else {
-                    throw OTLPError("the body is not protobuf, or it is cut off")
+            // Each field that is asked for passes over all others. The generic loops of `ByteReader` are too slow for
+            // that in a debug build, where a console would fall behind.
+            let end = bytes.endIndex
+            var position = bytes.startIndex
+            var malformed: OTLPError { OTLPError("the body is not protobuf, or it is cut off") }
+            func variable() throws -> UInt64 {
+                var (value, shift): (UInt64, UInt64) = (0, 0)
+                while position < end {
+                    let byte = bytes[position]
+                    if shift == 63, byte > 1 { break }
+                    value |= UInt64(byte & 0x7F) &<< shift
+                    position += 1
+                    shift += 7
+                    if byte < 0x80 { return value }
                 }
-                if number == field.number { try body(value) }
+                throw malformed
             }
-        }
-    }
-
-    private static func next(_ reader: inout ByteReader) throws -> (UInt64, Value)? {
-        let tag = try reader.readVariable(UInt64.self)
-        guard tag >> 3 > 0 else { return nil }
-        switch tag & 7 {
-        case 0: return (tag >> 3, .bits(try reader.readVariable(UInt64.self)))
-        case 1: return (tag >> 3, .bits(try reader.read()))
-        case 2: return (tag >> 3, .block(try reader.read(raw: Int(clamping: try reader.readVariable(UInt64.self)))))
-        case 5: return (tag >> 3, .bits(UInt64(try reader.read(UInt32.self))))
-        default: return nil
+            let wanted = UInt64(field.number)
+            while position < end {
+                let tag = try variable()
+                guard tag >= 8 else { throw malformed }
+                let (kind, isWanted) = (tag & 7, tag / 8 == wanted)
+                if kind == 0 {
+                    let bits = try variable()
+                    if isWanted { try body(.bits(bits)) }
+                    continue
+                }
+                let length: UInt64 = kind == 1 ? 8 : kind == 2 ? try variable() : kind == 5 ? 4 : .max
+                guard length <= UInt64(end - position) else { throw malformed }
+                let start = position
+                position += Int(length)
+                guard isWanted else { continue }
+                let block = bytes[start..<position]
+                switch kind {
+                case 1: try body(.bits(block.withUnsafeBytes { $0.loadUnaligned(as: UInt64.self).littleEndian }))
+                case 5:
+                    try body(.bits(block.withUnsafeBytes { UInt64($0.loadUnaligned(as: UInt32.self).littleEndian) }))
+                default: try body(.block(block))
+                }
+            }
         }
     }
 
