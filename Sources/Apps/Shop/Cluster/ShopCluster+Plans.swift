@@ -24,7 +24,8 @@ extension ShopCluster {
                     if hasLog, !directory.instances(of: EventLog.service).contains(where: { $0.id == member.name }) {
                         return nil
                     }
-                    return directory.instances(of: part.rawValue).first { $0.id == member.name }.map {
+                    // One that is drained is still probed, or it would count as down.
+                    return directory.allInstances(of: part.rawValue).first { $0.id == member.name }.map {
                         "\($0.host):\($0.port)"
                     }
                 }
