@@ -12,6 +12,7 @@ import argparse
 import collections
 import contextlib
 import http.client
+import itertools
 import json
 import math
 import os
@@ -40,7 +41,7 @@ SIGNIFICANCE = 0.05
 # The standard drain, but for a budget and a time to keep that allow for a fault every half minute. The drain
 # outlasts the fault, as the standard five minutes would.
 PLAYBOOKS = """playbooks:
-- {name: drain, do: drain, budget: {times: 3, per: 20s, at_once: 2}, undo_after: 14s}
+- {name: drain, do: drain, budget: {times: 3, per: 20s, at_once: 2}, undo_after: 12s}
 """
 
 
@@ -67,7 +68,7 @@ class Cluster:
         self.apus, self.folder, self.data = os.path.join(programs, "apus"), folder, os.path.join(folder, "data")
         # The receiver writes down when it was told what.
         told = ["sh", "-c", f'printf "%s %s\\n" $(date +%s.%N) "$(tr -d "\\n")" >> {folder}/told']
-        receivers = {"route": {"receiver": "people", "group_by": ["alertname", "incident", "event"], "group_wait": "0s"},
+        receivers = {"route": {"receiver": "people", "group_by": ["alertname", "incident", "event", "text"], "group_wait": "0s"},
                      "receivers": [{"name": "people", "command_configs": [{"command": told, "send_resolved": False}]}]}
         environment = dict(os.environ, OTEL_TRACES_SAMPLER_ARG="0.05", OTEL_METRIC_EXPORT_INTERVAL="1000",
                            SHOP_RECEIVERS=self.file("receivers.yml", json.dumps(receivers)))
@@ -233,7 +234,8 @@ def series(arguments, level, plan):
     """An Outcome for each fault."""
     outcomes = []
     with cluster(arguments, level, playbooks=PLAYBOOKS) as shop, Load(lambda n: purchase(shop, n), arguments.rate) as load:
-        time.sleep(WARM_SECONDS)
+        # The detectors need the second half to learn.
+        time.sleep(WARM_SECONDS if level else WARM_SECONDS / 2)
         for fault, target in plan:
             start = inject(shop, fault, target)
             time.sleep(PATIENCE + 0.5)
@@ -280,8 +282,10 @@ def matrix(arguments):
         during = [event for event in on.story if event["time"] <= FAULT_SECONDS]
         named = [event for event in during if event["kind"] == "cause"]
         right = next((event["time"] for event in named if target in [cause["subject"] for cause in event["causes"][:2]]), None)
-        seen, helped = (next((event["time"] for event in during if event["kind"] in kinds), None)
-                        for kinds in (("seen", "cause"), ("helped",)))
+        seen = next((event["time"] for event in during if event["kind"] in ("seen", "cause")), None)
+        # What helps before anything was done belongs to the fault before.
+        trials = itertools.dropwhile(lambda event: event["kind"] != "acted", during)
+        helped = next((event["time"] for event in trials if event["kind"] == "helped"), None)
         actions = ", ".join(f"{event['text'].split(' (')[0]} at {event['time']:.1f} s" for event in on.story if event["kind"] == "acted")
         if fisher(on.last_visits, off.last_visits) < SIGNIFICANCE:
             worse.append(fault)
