@@ -196,6 +196,9 @@ house.platform(
     "Coordination", on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Storage"],
     using: [.configuration, .lifecycle, .logging])
 house.platform(
+    "Sharding", on: ["Primitives", "Channels", "Resilience", "Placement", "KV", "SQL", "Coordination"],
+    using: [.lifecycle, .logging])
+house.platform(
     "Node", on: ["Primitives", "Channels", "Raft", "Storage"],
     using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL])
 house.platform(
@@ -383,6 +386,14 @@ house.tests("SQL", on: ["Primitives", "SQL"], support: ["SQLConformance", "TestS
 house.tests(
     "Postgres", on: ["Primitives", "Resilience", "SQL", "Postgres"], support: ["SQLConformance", "TestSupport"],
     except: ["cut_commit.py"])
+house.program("ShardMover", product: "shard-mover", on: ["SQL", "Sharding", "Postgres"])
+house.program("ShardBenchmark", product: "shard-benchmark", on: ["SQL", "Sharding", "Postgres"])
+house.tests(
+    "Sharding",
+    on: [
+        "shard-mover", "Primitives", "Channels", "Resilience", "KV", "SQL", "Coordination", "Sharding", "Transactions",
+        "Postgres",
+    ], support: ["TestSupport"], using: [.logging])
 house.support("DiskSimulation", on: ["Primitives", "Storage"])
 house.support("CoordinationConformance", on: ["Primitives", "KV", "Coordination", "TestSupport"])
 house.tests(

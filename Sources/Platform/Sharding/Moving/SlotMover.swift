@@ -1,0 +1,183 @@
+import ApusSQL
+
+/// Carries out the steps of a `SlotMove`.
+struct SlotMover: Sendable {
+    private struct Refusal: Error {
+        let shard: String
+        let found: SlotRecord?
+    }
+
+    /// Far more than the longest grace takes to reach.
+    static let maxSteps = 1_000
+
+    let shards: ShardedDatabase
+    let rows: SlotRows
+    /// Whether old rows are removed without a comparison.
+    let skipsVerification: Bool
+
+    private var slot: Int { rows.slot }
+
+    func run(_ start: SlotMove, into progress: inout ShardMoveProgress) async throws {
+        var move = start
+        for _ in 0..<Self.maxSteps {
+            try Task.checkCancellation()
+            do {
+                switch move.step {
+                case .look: move.looked(await look())
+                case .swap(let shard, let old, let new): move.swapped(found: try await swap(at: shard, old, new))
+                case .copy(let transfer):
+                    progress.rows += try await copy(transfer)
+                    move.completed()
+                case .catchUp(let transfer, let rounds): move.completed(keys: try await catchUp(transfer, rounds))
+                case .verify(let transfer):
+                    if !skipsVerification { try await verify(transfer) }
+                    move.completed()
+                case .remove(let shard, let record):
+                    try await remove(at: shard, record, leaving: record.becoming(.gone))
+                    move.completed()
+                case .done:
+                    progress.repeatedSwitches += move.thaws
+                    return
+                case .fenced: throw SQLError(.fenced, "another mover has taken over slot \(slot)")
+                case .stuck: throw SQLError(.unavailable, "a shard that slot \(slot) needs is away or not believed")
+                }
+            } catch let refusal as Refusal {
+                move.refused(at: refusal.shard, found: refusal.found)
+            }
+        }
+        throw SQLError(.busy, "slot \(slot) was not moved in \(Self.maxSteps) steps")
+    }
+
+    private func look() async -> [String: SlotRecord] {
+        await shards.each(shards.shardNames) { shard in
+            try await shard.use { session in try await session.database.read { try session.record(of: slot, .none, $0) }
+            }
+        }.compactMapValues { try? $0.get() }
+    }
+
+    private func swap(at shard: String, _ old: SlotRecord?, _ new: SlotRecord) async throws -> SlotRecord? {
+        try await shards.shard(shard).use { session in
+            let found = try await session.swap(slot, from: old, to: new)
+            if found == old, new.state == .owned {
+                // Not in the swap, where it would conflict with each writer that the swap has waited for.
+                try await session.database.execute(forgetChanges(upTo: new.epoch))
+            }
+            return found
+        }
+    }
+
+    private func forgetChanges(upTo epoch: Int64) -> SQLQuery {
+        "DELETE FROM apus_shard_changes WHERE slot = \(slot) AND epoch <= \(epoch)"
+    }
+
+    private func copy(_ transfer: SlotMove.Transfer) async throws -> Int {
+        try await reading(transfer.source, under: transfer.epoch) { try rows.checkComplete($0) }
+        try await remove(at: transfer.target, transfer.arriving, leaving: nil)
+        var count = 0
+        try await eachPage(of: transfer) { keys, page in
+            try rows.checkKeys(page)
+            try await writing(transfer.target, transfer.arriving, .shared) { try rows.insert(page, $0) }
+            let copy = try await reading(transfer.target, under: transfer.epoch) { try rows.read(keys, $0) }
+            if let table = rows.difference(page, copy) {
+                throw SQLError(
+                    .corrupt, "rows of \(table) read differently on shard \(transfer.target); do its columns differ?")
+            }
+            count += page.joined().count
+        }
+        return count
+    }
+
+    private func catchUp(_ transfer: SlotMove.Transfer, _ rounds: Range<Int64>) async throws -> Int {
+        let changed = try await reading(transfer.source, under: transfer.epoch) {
+            try rows.changes(under: transfer.epoch, in: rounds, $0)
+        }
+        for start in stride(from: 0, to: changed.count, by: SlotRows.listLength) {
+            let keys = SlotRows.Keys.list(Array(changed[start...].prefix(SlotRows.listLength)))
+            let page = try await reading(transfer.source, under: transfer.epoch) { try rows.read(keys, $0) }
+            try await writing(transfer.target, transfer.arriving, .shared) { connection in
+                try rows.delete(keys, connection)
+                try rows.insert(page, connection)
+            }
+        }
+        return changed.count
+    }
+
+    private func verify(_ transfer: SlotMove.Transfer) async throws {
+        let arrived = transfer.arriving.becoming(.arrived)
+        try await eachPage(of: transfer) { keys, page in
+            // After the source: as long as the target is `arrived`, nobody has removed a row there.
+            let (copy, changed) = try await reading(transfer.target, if: { $0 == arrived }) {
+                (try rows.read(keys, $0), try rows.changes(under: transfer.epoch, in: 0..<1, $0))
+            }
+            if let table = rows.difference(page, copy, ignoring: Set(changed)) {
+                throw SQLError(
+                    .corrupt,
+                    "slot \(slot) of \(table) differs between \(transfer.source) and \(transfer.target), which serves it now: "
+                        + "something has written past the shard layer. The old rows are kept; compare them, and remove them "
+                        + "with `apus shards resume --unverified`")
+            }
+        }
+    }
+
+    private func eachPage(
+        of transfer: SlotMove.Transfer, _ body: (SlotRows.Keys, SlotRows.Page) async throws -> Void
+    ) async throws {
+        var start: ShardKey?
+        repeat {
+            let (end, page) = try await reading(transfer.source, under: transfer.epoch) { [start] connection in
+                let end = try rows.end(after: start, connection)
+                return (end, try rows.read(.range(after: start, upTo: end), connection))
+            }
+            try await body(.range(after: start, upTo: end), page)
+            start = end
+        } while start != nil
+    }
+
+    /// - Parameter last: is written with the last page.
+    private func remove(at shard: String, _ record: SlotRecord, leaving last: SlotRecord?) async throws {
+        var isEmpty = false
+        while !isEmpty {
+            isEmpty = try await writing(shard, record, .exclusive) { connection in
+                let end = try rows.end(after: nil, connection)
+                try rows.delete(.range(after: nil, upTo: end), connection)
+                if end == nil, let last {
+                    try ShardSession.write(last, of: slot, connection)
+                    try connection.execute(forgetChanges(upTo: .max))
+                }
+                return end == nil
+            }
+        }
+    }
+
+    private func reading<T: Sendable>(
+        _ shard: String, under epoch: Int64, _ body: @escaping @Sendable (any SQLConnection) throws -> T
+    ) async throws -> T {
+        try await reading(shard, if: { $0.epoch == epoch && $0.state != .gone }, body)
+    }
+
+    private func reading<T: Sendable>(
+        _ shard: String, if fits: @escaping @Sendable (SlotRecord) -> Bool,
+        _ body: @escaping @Sendable (any SQLConnection) throws -> T
+    ) async throws -> T {
+        try await shards.shard(shard).use { session in
+            try await session.database.read { connection in
+                let found = try session.record(of: slot, .none, connection)
+                guard found.map(fits) == true else { throw Refusal(shard: shard, found: found) }
+                return try body(connection)
+            }
+        }
+    }
+
+    private func writing<T: Sendable>(
+        _ shard: String, _ expected: SlotRecord, _ lock: ShardSession.Lock,
+        _ body: @escaping @Sendable (any SQLConnection) throws -> T
+    ) async throws -> T {
+        try await shards.shard(shard).use { session in
+            try await session.database.transaction { connection in
+                let found = try session.record(of: slot, lock, connection)
+                guard found == expected else { throw Refusal(shard: shard, found: found) }
+                return try body(connection)
+            }
+        }
+    }
+}

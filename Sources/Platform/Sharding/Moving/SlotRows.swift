@@ -1,0 +1,103 @@
+import ApusSQL
+
+/// The statements on the rows of one slot. All rows of a key are read from one snapshot and written in one transaction, so
+/// the constraints among them hold in every copy.
+struct SlotRows: Sendable {
+    enum Keys: Sendable {
+        /// Nil is no bound.
+        case range(after: ShardKey?, upTo: ShardKey?)
+        case list([ShardKey])
+    }
+
+    /// A list for each table.
+    typealias Page = [[SQLRow]]
+
+    /// The rows of a table in one transaction, plus the rest of the last key. On SQLite, all writers wait for it.
+    static let pageRows = 200
+    static let listLength = 32
+
+    let layout: ShardLayout
+    let slot: Int
+
+    /// The last key of the next page; nil if that is the last page.
+    func end(after start: ShardKey?, _ connection: any SQLConnection) throws -> ShardKey? {
+        try layout.tables.compactMap { table -> ShardKey? in
+            let key: SQLQuery = "\(raw: table.key)"
+            return try connection.queryValue(
+                """
+                SELECT \(key) FROM \(rows(.range(after: start, upTo: nil), of: table)) AND \(key) IS NOT NULL
+                ORDER BY \(key) LIMIT 1 OFFSET \(Self.pageRows - 1)
+                """)
+        }.min()
+    }
+
+    func read(_ keys: Keys, _ connection: any SQLConnection) throws -> Page {
+        try layout.tables.map { try connection.query("SELECT * FROM \(rows(keys, of: $0)) ORDER BY \(raw: $0.key)") }
+    }
+
+    func insert(_ page: Page, _ connection: any SQLConnection) throws {
+        for (table, rows) in zip(layout.tables, page) where !rows.isEmpty {
+            try connection.insert(rows.map(\.values), into: table.name, columns: rows[0].columns)
+        }
+    }
+
+    func delete(_ keys: Keys, _ connection: any SQLConnection) throws {
+        for table in layout.tables.reversed() { try connection.execute("DELETE FROM \(rows(keys, of: table))") }
+    }
+
+    func changes(under epoch: Int64, in rounds: Range<Int64>, _ connection: any SQLConnection) throws -> [ShardKey] {
+        try connection.query(
+            """
+            SELECT DISTINCT shard_key FROM apus_shard_changes WHERE slot = \(slot) AND epoch = \(epoch)
+                AND round_number >= \(rounds.lowerBound) AND round_number < \(rounds.upperBound)
+            """
+        ).compactMap { ShardKey(try $0.decode(at: 0), as: layout.keys) }
+    }
+
+    /// Refuses rows that a move would leave behind, or take away from their key.
+    func checkComplete(_ connection: any SQLConnection) throws {
+        for table in layout.tables {
+            let (name, key): (SQLQuery, SQLQuery) = ("\(raw: table.name)", "\(raw: table.key)")
+            for condition: SQLQuery in ["slot IS NULL", "slot = \(slot) AND \(key) IS NULL"]
+            where try !connection.query("SELECT 1 FROM \(name) WHERE \(condition) LIMIT 1").isEmpty {
+                throw SQLError(.misuse, "\(table.name) has rows without a slot or a key; see `apus shards check`")
+            }
+        }
+    }
+
+    func checkKeys(_ page: Page) throws {
+        for (table, rows) in zip(layout.tables, page) {
+            for row in rows where try layout.slot(of: row.decode(table.key, as: SQLValue.self)) != slot {
+                throw SQLError(.misuse, "\(table.name) has a row in slot \(slot) whose key belongs in another one")
+            }
+        }
+    }
+
+    /// - Returns: the name of a table in which the pages differ.
+    func difference(_ one: Page, _ other: Page, ignoring ignored: Set<ShardKey> = []) -> String? {
+        for (index, table) in layout.tables.enumerated() where one[index] != other[index] {
+            var counts: [SQLRow: Int] = [:]
+            for row in one[index] { counts[row, default: 0] += 1 }
+            for row in other[index] { counts[row, default: 0] -= 1 }
+            let differs = counts.contains { row, count in
+                count != 0 && row[table.key].flatMap(ShardKey.decode).map(ignored.contains) != true
+            }
+            if differs { return table.name }
+        }
+        return nil
+    }
+
+    private func rows(_ keys: Keys, of table: ShardLayout.Table) -> SQLQuery {
+        let key: SQLQuery = "\(raw: table.key)"
+        var query: SQLQuery = "\(raw: table.name) WHERE slot = \(slot)"
+        switch keys {
+        case .range(let start, let end):
+            if let start { query = "\(query) AND \(key) > \(start)" }
+            if let end { query = "\(query) AND \(key) <= \(end)" }
+        case .list(let keys):
+            // One length, and so one prepared statement.
+            query = "\(query) AND \(key) IN (\(list: (0..<Self.listLength).map { keys[min($0, keys.count - 1)] }))"
+        }
+        return query
+    }
+}

@@ -1,0 +1,111 @@
+import ApusPrimitives
+public import ApusSQL
+
+extension ShardedDatabase {
+    private enum Answer<T: Sendable>: Sendable {
+        case served(T)
+        /// Not an error, which would roll back all that share the commit.
+        case refused(SlotRecord?)
+    }
+
+    /// Redirections and swaps of one call. A chain is no longer than the number of shards, unless the records are damaged.
+    private static let maxSteps = 2 * maxShards
+    private static let frozenPoll = Duration.milliseconds(4)
+
+    /// A `SQLDatabase.transaction` on the shard of `key`. `body` gets the value for the column `slot`, and may write only rows
+    /// of `key` in the sharded tables: a move would miss the others.
+    ///
+    /// - Throws: what `body` throws; `SQLError` as the shard does, `overloaded` beyond `Settings.limits`, `cannotOpen` for
+    ///   a shard that is a restored copy, `invalidValue` for a key of another kind.
+    @discardableResult
+    public func transaction<T: Sendable>(
+        for key: some SQLBindable, _ body: @escaping @Sendable (any SQLConnection, _ slot: Int) throws -> T
+    ) async throws -> T {
+        let key = try layout.key(key)
+        let slot: Int = layout.slot(of: key)
+        return try await serving(slot) { session, epoch in
+            try await session.database.transaction { connection -> Answer<T> in
+                let found = try session.record(of: slot, .shared, connection)
+                guard let record = found, record.takesWrites, record.epoch >= epoch else { return .refused(found) }
+                if record.notesWrites { try ShardSession.note(key, in: slot, under: record, connection) }
+                return .served(try body(connection, slot))
+            }
+        }
+    }
+
+    /// A `SQLDatabase.read` on the shard of `key`. It sees all that was committed for `key` before, also during a move.
+    ///
+    /// - Throws: as `transaction(for:_:)`.
+    public func read<T: Sendable>(
+        for key: some SQLBindable, _ body: @escaping @Sendable (any SQLConnection) throws -> T
+    ) async throws -> T {
+        try await read(slot: layout.slot(of: key), body)
+    }
+
+    /// A `read` of one `SELECT` whose columns have different names. If it finds rows, the check of the shard has cost no
+    /// further statement.
+    public func query(_ query: SQLQuery, for key: some SQLBindable) async throws -> [SQLRow] {
+        let slot = try layout.slot(of: key)
+        if let route = state.withLock({ $0.routes[slot] }) {
+            let rows = try await shard(route.shard).use { session in
+                let proof = session.proof(of: slot, since: route.epoch)
+                return try await session.database.query("SELECT * FROM (\(query)\n) AS found WHERE EXISTS (\(proof))")
+            }
+            if !rows.isEmpty { return rows }
+        }
+        return try await read(slot: slot) { try $0.query(query) }
+    }
+
+    func read<T: Sendable>(slot: Int, _ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
+        try await serving(slot) { session, epoch in
+            try await session.database.read { connection -> Answer<T> in
+                try connection.query(session.proof(of: slot, since: epoch)).isEmpty
+                    ? .refused(session.record(of: slot, .none, connection)) : .served(body(connection))
+            }
+        }
+    }
+
+    private func serving<T: Sendable>(
+        _ slot: Int, _ attempt: (ShardSession, _ leastEpoch: Int64) async throws -> Answer<T>
+    ) async throws -> T {
+        let route = try await route(of: slot)
+        var (search, steps) = (SlotSearch(at: route.shard), 0)
+        var firstRefusal: ContinuousClock.Instant?
+        while steps < Self.maxSteps {
+            let shard = shard(search.shard)
+            let waited = firstRefusal?.duration(to: .now) ?? .zero
+            switch try await shard.use({ try await attempt($0, route.epoch) }) {
+            case .served(let value):
+                if waited > .zero { state.withLock { $0.longestWait = max($0.longestWait, waited) } }
+                return value
+            case .refused(let found):
+                guard let record = found, !record.serves || record.epoch >= route.epoch else {
+                    throw ShardSession.stale(shard.name)
+                }
+                let since = firstRefusal ?? .now
+                firstRefusal = since
+                learn(record, of: slot, at: shard.name)
+                switch search.refused(by: record, after: since.duration(to: .now)) {
+                case .wait:
+                    try await Task.sleep(for: Self.frozenPoll)
+                    continue
+                case .swap(let next): _ = try await shard.use { try await $0.swap(slot, from: record, to: next) }
+                case .ask: break
+                }
+                steps += 1
+            }
+        }
+        throw SQLError(.unavailable, "no shard serves slot \(slot); see `apus shards check`")
+    }
+
+    private func route(of slot: Int) async throws -> Route {
+        if let route = state.withLock({ $0.routes[slot] }) { return route }
+        await surveyIfDue()
+        guard let route = state.withLock({ $0.routes[slot] }) else { throw Self.unheard(of: slot) }
+        return route
+    }
+
+    static func unheard(of slot: Int) -> SQLError {
+        SQLError(.unavailable, "slot \(slot) is on a shard that has not answered yet")
+    }
+}

@@ -1,0 +1,127 @@
+import ApusPrimitives
+import ApusSQL
+import Foundation
+
+extension ShardedDatabase {
+    /// Makes shards of databases that have the tables of `layout`, and divides the slots among them. Repeating it, also after a
+    /// crash, is harmless; it must not run twice at once with different first shards.
+    ///
+    /// The tables must be empty, unless there is one shard: that adopts a database, whose rows `fillSlots` then completes.
+    ///
+    /// - Parameter pinned: the shard of some slots, in place of the one that the scheme would choose.
+    /// - Throws: `SQLError`: `misuse` for an invalid layout, or another one than the shards have.
+    public static func create(
+        _ layout: ShardLayout, on names: [String], pinning pinned: [Int: String] = [:], open: @escaping Open
+    ) async throws {
+        try check(names)
+        try layout.validate()
+        guard pinned.allSatisfy({ names.contains($1) && (0..<layout.slotCount).contains($0) }) else {
+            throw SQLError(.misuse, "a pinned slot, or its shard, does not exist")
+        }
+        var charter = ShardCharter(identity: UUID().uuidString, layout: layout, founders: names)
+        var databases: [String: any SQLDatabase] = [:]
+        for name in names {
+            let database = try await open(name)
+            databases[name] = database
+            if let found = try await ShardSession.charter(of: database, named: name) {
+                charter.identity = found.identity
+                guard found == charter else { throw taken(name) }
+            } else {
+                try await checkTables(of: layout, in: database, name, mayHaveRows: names.count == 1)
+            }
+        }
+        let placement = layout.placement(on: names)
+        for name in names {
+            guard let database = databases[name] else { continue }
+            let slots = placement.indices.filter { pinned[$0] ?? placement[$0] == name }
+            let found = try await enroll(database, as: name, in: charter, owning: slots, members: names)
+            // The first shard decides between processes that do this at once.
+            if name == names[0] { charter.identity = found.identity }
+            guard found == charter else { throw taken(name) }
+        }
+        try await ShardedDatabase(names) { [databases] name in
+            if let database = databases[name] { database } else { try await open(name) }
+        }.checkpoint()
+    }
+
+    /// Makes a shard without slots of a database that has the tables, all empty. Repeating it is harmless.
+    ///
+    /// It also replaces a shard that is lost without a copy, which `accept` then puts in use.
+    public func add(_ name: String) async throws {
+        let members = Set(shardNames + [name]).sorted()
+        try Self.check(members)
+        let database = try await open(name)
+        if try await ShardSession.charter(of: database, named: name) == nil {
+            try await Self.checkTables(of: layout, in: database, name, mayHaveRows: false)
+        }
+        guard try await Self.enroll(database, as: name, in: charter, owning: [], members: members) == charter else {
+            throw Self.taken(name)
+        }
+        _ = shard(name)
+        await checkpoint()
+    }
+
+    /// Sets the column `slot` wherever it is `NULL` in the first shard, in short transactions, while the database is in use.
+    ///
+    /// - Returns: the number of rows.
+    /// - Throws: `SQLError`: `invalidValue` for a key of another kind.
+    @discardableResult
+    public func fillSlots() async throws -> Int {
+        var count = 0
+        for table in layout.tables {
+            var filled = 0
+            repeat {
+                filled = try await shard(charter.founders[0]).transaction { [layout] connection in
+                    let (name, key): (SQLQuery, SQLQuery) = ("\(raw: table.name)", "\(raw: table.key)")
+                    let rows = try connection.query(
+                        "SELECT \(key) FROM \(name) WHERE slot IS NULL LIMIT \(SlotRows.pageRows)")
+                    return try rows.reduce(0) { sum, row in
+                        let slot = try layout.slot(of: row.values[0])
+                        return try sum
+                            + connection.execute(
+                                "UPDATE \(name) SET slot = \(slot) WHERE slot IS NULL AND \(key) = \(row.values[0])")
+                    }
+                }
+                count += filled
+            } while filled > 0
+        }
+        return count
+    }
+
+    private static func taken(_ name: String) -> SQLError {
+        SQLError(.misuse, "\(name) is a shard already, of another set or with another layout")
+    }
+
+    private static func checkTables(
+        of layout: ShardLayout, in database: any SQLDatabase, _ name: String, mayHaveRows: Bool
+    ) async throws {
+        for table in layout.tables {
+            let rows: [SQLRow]
+            do {
+                rows = try await database.query("SELECT slot, \(raw: table.key) FROM \(raw: table.name) LIMIT 1")
+            } catch let error as SQLError where error.code == .invalidStatement {
+                throw SQLError(.misuse, "\(name) needs the table \(table.name) with the columns slot and \(table.key)")
+            }
+            guard rows.isEmpty || mayHaveRows else {
+                throw SQLError(.misuse, "\(name) has rows in \(table.name); only a single first shard may")
+            }
+            for row in rows { _ = try layout.key(row.values[1]) }
+        }
+    }
+
+    /// - Returns: the charter that the database has afterwards.
+    private static func enroll(
+        _ database: any SQLDatabase, as name: String, in charter: ShardCharter, owning slots: [Int], members: [String]
+    ) async throws -> ShardCharter {
+        try await database.migrate(migrations)
+        let text = String(decoding: try JSONEncoder().encode(charter), as: UTF8.self)
+        try await database.transaction { connection in
+            guard try connection.query("SELECT 1 FROM apus_shard").isEmpty else { return }
+            try connection.execute("INSERT INTO apus_shard VALUES (\(name), \(ShardCharter.format), \(text), 0)")
+            for member in members { try ShardSession.witness(0, of: member, connection) }
+            for slot in slots { try ShardSession.write(SlotRecord(state: .owned, epoch: 1), of: slot, connection) }
+        }
+        guard let found = try await ShardSession.charter(of: database, named: name) else { throw taken(name) }
+        return found
+    }
+}

@@ -1,0 +1,169 @@
+import ApusPrimitives
+public import ApusResilience
+public import ApusSQL
+public import Logging
+
+/// Tables with one shard key, over many databases.
+///
+///     try await orders.transaction(for: customer) { connection, slot in
+///         try connection.execute("INSERT INTO orders (slot, customer, id) VALUES (\(slot), \(customer), \(id))")
+///     }
+///
+/// Who owns a slot is written in the shards themselves, and checked inside each transaction: what this value remembers is
+/// only a hint, and no clock or other server takes part. Run it as a `Service`, so that a restored shard is noticed.
+public final class ShardedDatabase: Sendable {
+    /// Gives the database of the shard with this name, also of one that is added later. It is asked again after a failure.
+    public typealias Open = @Sendable (_ name: String) async throws -> any SQLDatabase
+
+    public struct Settings: Sendable {
+        /// For each shard: the calls under way, and those that wait for them. More are `overloaded`.
+        public var limits = Bulkhead.Configuration(maxConcurrent: 256, maxWaiting: 1_024, maxWait: .seconds(5))
+        /// How long a call to all shards waits for one, before it counts as missing.
+        public var shardTimeout = Duration.seconds(5)
+        /// How often `run` advances the pulses. A copy that is younger than two of these may pass for the shard.
+        public var pulseInterval = Duration.seconds(1)
+
+        public init() {}
+    }
+
+    /// The shard that is believed to serve a slot, and the highest epoch that the slot is known to have had.
+    struct Route {
+        let shard: String
+        let epoch: Int64
+    }
+
+    struct State {
+        var shards: [String: Shard] = [:]
+        var routes: [Route?]
+        var nextSurvey = ContinuousClock.now
+        var longestWait = Duration.zero
+    }
+
+    public static let maxShards = 256
+    /// The tables of the bookkeeping, for tools that copy a database. `create` and `add` apply them.
+    public static let migrations = [ShardSession.migration]
+
+    let charter: ShardCharter
+    let settings: Settings
+    let logger: Logger
+    let open: Open
+    let state: Locked<State>
+
+    /// Opens shards that `create` has set up. Those that are away are tried again when they are needed.
+    ///
+    /// - Parameter names: some or all of the shards; the others are learned from them.
+    /// - Throws: `SQLError`: `misuse` for a name; the error of the first shard, if none can be read.
+    public convenience init(
+        _ names: [String], settings: Settings = Settings(), logger: Logger = Logger(label: "apus.shards"),
+        open: @escaping Open
+    ) async throws {
+        try Self.check(names)
+        let opened = Locked<[String: any SQLDatabase]>([:])
+        let once: Open = { name in
+            if let database = opened.withLock({ $0[name] }) { return database }
+            let database = try await open(name)
+            // One that is no shard may be replaced, and is then opened again.
+            if try await ShardSession.charter(of: database, named: name) != nil {
+                opened.withLock { $0[name] = database }
+            }
+            return database
+        }
+        let charter = try await Self.firstCharter(among: names, within: settings.shardTimeout, once)
+        self.init(charter, settings: settings, logger: logger, open: once)
+        for name in names { _ = shard(name) }
+        _ = await survey()
+    }
+
+    private init(_ charter: ShardCharter, settings: Settings, logger: Logger, open: @escaping Open) {
+        (self.charter, self.settings, self.logger, self.open) = (charter, settings, logger, open)
+        state = Locked(State(routes: Array(repeating: nil, count: charter.layout.slotCount)))
+    }
+
+    private static func firstCharter(among names: [String], within limit: Duration, _ open: Open) async throws
+        -> ShardCharter
+    {
+        var failure: (any Error)?
+        for name in names {
+            do {
+                let found = try await waiting(for: name, atMost: limit) {
+                    try await ShardSession.charter(of: open(name), named: name)
+                }
+                if let found { return found }
+            } catch {
+                failure = failure ?? error
+            }
+        }
+        throw failure ?? SQLError(.cannotOpen, "none of these databases is a shard: \(names.joined(separator: ", "))")
+    }
+
+    public var layout: ShardLayout { charter.layout }
+
+    /// Of all shards that it has heard of, sorted.
+    public var shardNames: [String] { state.withLock { $0.shards.keys.sorted() } }
+
+    /// The longest that a move has held up a call of this value.
+    public var longestWait: Duration { state.withLock { $0.longestWait } }
+
+    /// The shard that served `key` when it was last seen; nil if that shard has never answered.
+    ///
+    /// - Throws: `SQLError.Code.invalidValue` for a key of another kind.
+    public func shardName(for key: some SQLBindable) throws -> String? {
+        let slot = try layout.slot(of: key)
+        return state.withLock { $0.routes[slot]?.shard }
+    }
+
+    /// One shard as a whole, for tables that do not move, such as an outbox. It refuses when it is a restored copy.
+    ///
+    /// - Throws: `SQLError.Code.misuse` for an unknown name.
+    public func database(ofShard name: String) throws -> any SQLDatabase { try member(name) }
+
+    /// Applies `migrations` to each shard in turn. Not during a move.
+    public func migrate(_ migrations: [SQLMigration]) async throws {
+        for name in shardNames { try await shard(name).migrate(migrations) }
+    }
+
+    func member(_ name: String) throws -> Shard {
+        guard shardNames.contains(name) else {
+            throw SQLError(.misuse, "there is no shard \(name); there are: \(shardNames.joined(separator: ", "))")
+        }
+        return shard(name)
+    }
+
+    func shard(_ name: String) -> Shard {
+        state.withLock { state in
+            if let known = state.shards[name] { return known }
+            let new = Shard(name, of: charter.identity, limits: settings.limits, open: open)
+            state.shards[name] = new
+            return new
+        }
+    }
+
+    func learn(_ record: SlotRecord, of slot: Int, at shard: String) {
+        state.withLock { state in
+            guard state.routes.indices.contains(slot) else { return }
+            let known = state.routes[slot]?.epoch ?? 0
+            guard record.epoch > known || record.epoch == known && record.state != .arriving else { return }
+            state.routes[slot] = Route(shard: record.serves ? shard : record.peer, epoch: record.epoch)
+        }
+    }
+
+    static func check(_ names: [String]) throws {
+        guard (1...maxShards).contains(names.count) else { throw SQLError(.misuse, "name 1 to \(maxShards) shards") }
+        for (place, name) in names.enumerated() {
+            guard name.wholeMatch(of: /[a-z0-9][a-z0-9_\-]{0,62}/) != nil else {
+                throw SQLError(.misuse, "'\(name)' is not the name of a shard: use 1 to 63 of a-z, 0-9, _ and -")
+            }
+            if names[..<place].contains(name) { throw SQLError(.misuse, "shard \(name) is named twice") }
+        }
+    }
+
+    static func waiting<T: Sendable>(
+        for shard: String, atMost limit: Duration, _ body: @Sendable () async throws -> T
+    ) async throws -> T {
+        do {
+            return try await Deadline(after: limit, from: TimeSource.continuous.now()).run(body)
+        } catch let error as ResilienceError where error.code == .deadlineExceeded {
+            throw SQLError(.unavailable, "shard \(shard) did not answer in time", cause: error)
+        }
+    }
+}
