@@ -16,6 +16,7 @@ struct ApusCommand: AsyncParsableCommand {
             ConsoleCommand.self, TopCommand.self, TraceCommand.self, LogsCommand.self, BenchCommand.self,
             LearnCommand.self, RulesCommand.self, AnomalyCommand.self, UpCommand.self, PsCommand.self,
             ScaleCommand.self, RestartCommand.self, StopCommand.self, StartCommand.self, ChaosCommand.self,
+            ShardsCommand.self,
         ])
 
     static func main() async {

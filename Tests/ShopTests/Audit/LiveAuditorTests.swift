@@ -17,7 +17,7 @@ struct LiveAuditorTests {
         let stock = StockAuditor(database: database)
         self.database = database
         auditor = LiveAuditor(
-            store: OrderStore(database: database),
+            stores: [OrderStore(database: database)],
             peers: .init(
                 stock: { try await stock.findings(settledBefore: $0) },
                 reservations: { try await Books.reservations(of: $0, in: database) },

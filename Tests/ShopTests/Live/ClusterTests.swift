@@ -14,9 +14,11 @@ extension LiveTests {
     struct ClusterTests {
         static let customers = 6
 
-        @Test(.timeLimit(.minutes(5)))
-        func `every process is killed once during a sale, and the auditor sees no breach`() async throws {
-            let cluster = try await LiveCluster()
+        @Test(.timeLimit(.minutes(5)), arguments: LiveShop.provedVariants)
+        func `every process is killed once during a sale, and the auditor sees no breach`(variant: [String: String])
+            async throws
+        {
+            let cluster = try await LiveCluster(environment: variant)
             let nodes = cluster.nodes
             let page = try #require(cluster.url(of: "dashboard-2"))
             try await load(cluster, "cluster") { record in

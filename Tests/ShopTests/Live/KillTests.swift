@@ -8,16 +8,17 @@ import Testing
 extension LiveTests {
     /// `kill -9` at any moment, while many customers order, loses nothing and doubles nothing.
     struct KillTests {
-        @Test(.timeLimit(.minutes(5)))
-        func theBooksAreRightAfterManyKills() async throws {
-            try await run(LiveShop(), kills: Search.count(12, of: 36))
+        @Test(.timeLimit(.minutes(5)), arguments: LiveShop.variants)
+        func theBooksAreRightAfterManyKills(variant: [String: String]) async throws {
+            try await run(LiveShop(environment: variant), kills: Search.count(12, of: 36))
         }
 
-        @Test(.timeLimit(.minutes(10)))
-        func `the books are right on PostgreSQL, which is killed too`() async throws {
+        @Test(.timeLimit(.minutes(10)), arguments: LiveShop.provedVariants)
+        func `the books are right on PostgreSQL, which is killed too`(variant: [String: String]) async throws {
             let server = try await PostgresServer()
             try await run(
-                LiveShop(environment: ["SHOP_DATABASE": server.url()]), kills: Search.count(6, of: 72), server: server)
+                LiveShop(environment: variant.merging(["SHOP_DATABASE": server.url()]) { $1 }),
+                kills: Search.count(6, of: 72), server: server)
         }
 
         private func run(_ shop: LiveShop, kills: Int, server: PostgresServer? = nil) async throws {

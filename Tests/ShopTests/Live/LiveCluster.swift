@@ -12,14 +12,17 @@ final class LiveCluster: Sendable {
     private let folder: TemporaryDirectory
     private let process = Locked<Process?>(nil)
 
-    /// - Parameter arguments: further ones for `shop cluster`.
-    init(arguments: [String] = []) async throws {
+    /// - Parameters:
+    ///   - arguments: further ones for `shop cluster`.
+    ///   - environment: further variables.
+    init(arguments: [String] = [], environment: [String: String] = [:]) async throws {
         folder = try TemporaryDirectory()
         data = folder.file("data")
         for name in ["out", "log"] { try Data().write(to: URL(filePath: folder.file(name))) }
         let process = Process()
         process.executableURL = try BuiltProgram.url("shop")
         process.arguments = ["cluster", "--port", "0", "--data", data, "--log-level", "error"] + arguments
+        process.environment = ProcessInfo.processInfo.environment.merging(environment) { $1 }
         process.standardOutput = FileHandle(forWritingAtPath: folder.file("out"))
         process.standardError = FileHandle(forWritingAtPath: folder.file("log"))
         process.standardInput = FileHandle.nullDevice

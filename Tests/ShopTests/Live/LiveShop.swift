@@ -9,6 +9,11 @@ final class LiveShop: Sendable {
         let description: String
     }
 
+    /// The variables of each way to keep the data.
+    static let variants: [[String: String]] = [[:], ["SHOP_ORDER_SHARDS": "3"]]
+    /// For tests that try the others only in `make prove`.
+    static let provedVariants = Array(variants.prefix(Search.count(1, of: variants.count)))
+
     let data: String
     let port: Int
     private let folder: TemporaryDirectory

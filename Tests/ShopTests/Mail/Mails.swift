@@ -17,15 +17,17 @@ enum Mails {
     ///
     /// - Parameter database: the URL of PostgreSQL, if the orders are there.
     static func check(in data: String, database: String? = nil) async throws {
-        let site = try await DataSite(.order, at: DataLocation(database ?? data, from: ""), for: .maintenance)
-        defer { site.close() }
-        try await eventually(within: patience) {
-            try await OrderStore(database: site.database).openIDs(upTo: 1).isEmpty
-        }
+        let sites = try await ShopSites(startingAt: DataLocation(database ?? data, from: ""))
+        defer { sites.close() }
         var expected: Set<String> = []
-        for row in try await site.database.query("SELECT id, status FROM orders") {
-            let (id, status) = try (row.decode("id", as: String.self), row.decode("status", as: String.self))
-            expected.formUnion(["\(id).placed.eml", "\(id).\(status).eml"])
+        for site in sites.all where site.part == .order {
+            try await eventually(within: patience) {
+                try await OrderStore(database: site.database).openIDs(upTo: 1).isEmpty
+            }
+            for row in try await site.database.query("SELECT id, status FROM orders") {
+                let (id, status) = try (row.decode("id", as: String.self), row.decode("status", as: String.self))
+                expected.formUnion(["\(id).placed.eml", "\(id).\(status).eml"])
+            }
         }
         for name in expected {
             let path = "\(data)/mail/\(name)"

@@ -68,17 +68,27 @@ final class AuditCopy: Sendable {
     private static func open(_ data: URL, in folder: URL) async throws -> [DataSite] {
         var sites: [DataSite] = []
         for part in parts {
-            for name in [part.databaseFile, part.databaseFile + "-wal"] {
-                let source = data.appending(path: name)
-                guard FileManager.default.fileExists(atPath: source.path(percentEncoded: false)) else { continue }
-                try FileManager.default.copyItem(at: source, to: folder.appending(path: name))
-            }
-            do {
-                sites.append(try await DataSite(part, at: .folder(folder), for: .maintenance))
-            } catch let failure as DataFailure {
-                throw DataFailure("cannot open \(part.databaseFile): \(failure.cause ?? failure)")
+            let first = try await open(part, shard: 1, data, in: folder)
+            sites.append(first)
+            // What cannot be read is reported with the books.
+            for shard in stride(from: 2, through: (try? await first.shardPlan())?.count ?? 1, by: 1) {
+                sites.append(try await open(part, shard: shard, data, in: folder))
             }
         }
         return sites
+    }
+
+    private static func open(_ part: ShopPart, shard: Int, _ data: URL, in folder: URL) async throws -> DataSite {
+        let file = part.databaseFile(ofShard: shard)
+        for name in [file, file + "-wal"] {
+            let source = data.appending(path: name)
+            guard FileManager.default.fileExists(atPath: source.path(percentEncoded: false)) else { continue }
+            try FileManager.default.copyItem(at: source, to: folder.appending(path: name))
+        }
+        do {
+            return try await DataSite(part, shard: shard, at: .folder(folder), for: .maintenance)
+        } catch let failure as DataFailure {
+            throw DataFailure("cannot open \(file): \(failure.cause.map { "\($0)" } ?? "it is missing")")
+        }
     }
 }

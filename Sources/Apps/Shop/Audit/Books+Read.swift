@@ -26,7 +26,7 @@ extension Books {
                 }
                 try await read(site, site.database)
             } catch {
-                throw DataFailure("cannot read \(site.part.databaseFile): \(error)")
+                throw DataFailure("cannot read \(site.fileName): \(error)")
             }
         }
     }
@@ -34,7 +34,7 @@ extension Books {
     private mutating func read(_ site: DataSite, _ database: any SQLDatabase) async throws {
         for row in site.isOnServer ? [] : try await database.query("PRAGMA quick_check") {
             let verdict: String = try row.decode(at: 0)
-            if verdict != "ok" { damages.append(Discrepancy(subject: "file \(site.part.databaseFile)", text: verdict)) }
+            if verdict != "ok" { damages.append(Discrepancy(subject: "file \(site.fileName)", text: verdict)) }
         }
         switch site.part {
         case .auth, .mail, .dashboard, .gateway: break
@@ -90,7 +90,7 @@ extension Books {
     }
 
     private mutating func readOrders(_ database: any SQLDatabase) async throws {
-        (orders, sagas) = try await database.read { connection in
+        let shard = try await database.read { connection in
             let lines = try Self.lines("order_lines", in: connection)
             var totals: [String: Int64] = [:]
             for row in try connection.query("SELECT order_id, total FROM order_lines") {
@@ -109,6 +109,8 @@ extension Books {
             }
             return (orders, sagas)
         }
+        orders += shard.0
+        sagas += shard.1
     }
 
     static func products(in connection: any SQLConnection) throws -> [Product] {

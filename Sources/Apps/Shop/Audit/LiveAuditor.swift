@@ -39,23 +39,29 @@ final class LiveAuditor: Sendable {
         let ledger: @Sendable ([String]) async throws -> [Books.LedgerEntry]
     }
 
-    private struct State {
+    /// How far the orders of one shard have been checked.
+    private struct Cursor {
         /// The orders that ended up to this time, and at it up to this ID, have been checked.
         var ended: (time: Int64, id: String) = (0, "")
         var revisited = ""
+    }
+
+    private struct State {
+        var cursors: [Cursor]
         var findings: [Discrepancy] = []
         var suspects: [String] = []
         var status = Status()
     }
 
-    private let store: OrderStore
+    private let stores: [OrderStore]
     private let peers: Peers
     private let clock: WallClock
     private let logger: Logger
-    private let state = Locked(State())
+    private let state: Locked<State>
 
-    init(store: OrderStore, peers: Peers, clock: WallClock, logger: Logger) {
-        (self.store, self.peers, self.clock, self.logger) = (store, peers, clock, logger)
+    init(stores: [OrderStore], peers: Peers, clock: WallClock, logger: Logger) {
+        (self.stores, self.peers, self.clock, self.logger) = (stores, peers, clock, logger)
+        state = Locked(State(cursors: stores.map { _ in Cursor() }))
     }
 
     var status: Status { state.withLock { $0.status } }
@@ -63,37 +69,42 @@ final class LiveAuditor: Sendable {
     /// One at a time. A round that fails is repeated by the next.
     func round() async throws {
         var next = state.withLock { $0 }
-        // A crash may have come before the last ends were checked.
-        if next.status.rounds == 0 { next.ended.time = (try await store.lastEnd() ?? 0) - 5 * Self.commitLag }
         let settled = clock.milliseconds - Self.commitLag
-        let (oldestOpen, fresh, old) = try await store.database.read { [next] connection in
-            (
-                try OrderStore.oldestOpen(in: connection),
-                try OrderStore.ended(
-                    after: next.ended, upTo: settled, limit: Books.maxExcerpt - Self.revisits - Self.maxFindings,
-                    in: connection),
-                try OrderStore.ids(after: next.revisited, limit: Self.revisits, in: connection)
-            )
+        var (mark, batches, freshCount) = (Identifiers.first(at: settled), [[String]](), 0)
+        for (index, store) in stores.enumerated() {
+            var cursor = next.cursors[index]
+            // A crash may have come before the last ends were checked.
+            if next.status.rounds == 0 { cursor.ended.time = (try await store.lastEnd() ?? 0) - 5 * Self.commitLag }
+            let (oldestOpen, fresh, old) = try await store.database.read { [cursor] connection in
+                (
+                    try OrderStore.oldestOpen(in: connection),
+                    try OrderStore.ended(
+                        after: cursor.ended, upTo: settled, limit: Books.maxExcerpt - Self.revisits - Self.maxFindings,
+                        in: connection),
+                    try OrderStore.ids(after: cursor.revisited, limit: Self.revisits, in: connection)
+                )
+            }
+            (mark, freshCount) = (min(oldestOpen ?? mark, mark), freshCount + fresh.count)
+            batches.append(Set(fresh.map(\.id) + old + next.suspects).sorted())
+            next.cursors[index] = Cursor(
+                ended: fresh.last ?? cursor.ended, revisited: old.count < Self.revisits ? "" : old.last ?? "")
         }
-        let recent = Identifiers.first(at: settled)
-        var findings = try await peers.stock(min(oldestOpen ?? recent, recent))
-        let ids = Set(fresh.map(\.id) + old + next.suspects).sorted()
-        if !ids.isEmpty { findings += try await check(ids) }
+        var findings = try await peers.stock(mark)
+        for (ids, store) in zip(batches, stores) where !ids.isEmpty { findings += try await check(ids, in: store) }
         findings = Array(findings.prefix(Self.maxFindings))
 
         let before = Set(next.findings.map(\.subject))
         let breaches = findings.filter { before.contains($0.subject) }
         report(breaches, after: next.status.breaches)
-        next.suspects = ids.filter { id in findings.contains { $0.subject.hasSuffix(id) } }
-        (next.ended, next.findings) = (fresh.last ?? next.ended, findings)
-        next.revisited = old.count < Self.revisits ? "" : old.last ?? ""
+        next.suspects = Set(batches.joined()).sorted().filter { id in findings.contains { $0.subject.hasSuffix(id) } }
+        next.findings = findings
         next.status = Status(
-            rounds: next.status.rounds + 1, orders: next.status.orders + fresh.count, checkedAt: clock.milliseconds,
+            rounds: next.status.rounds + 1, orders: next.status.orders + freshCount, checkedAt: clock.milliseconds,
             breaches: breaches)
         state.withLock { $0 = next }
     }
 
-    private func check(_ ids: [String]) async throws -> [Discrepancy] {
+    private func check(_ ids: [String], in store: OrderStore) async throws -> [Discrepancy] {
         // The orders first: an order ends after all that the others do for it.
         let (orders, twins) = try await Books.endedOrders(of: ids, in: store.database)
         let ended = orders.map(\.id)

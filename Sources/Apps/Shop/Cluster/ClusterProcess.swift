@@ -26,10 +26,10 @@ enum ClusterProcess {
             consolePort = try await ShopConsole.choose(port, besides: [common.port, common.port + 1])
         }
         let plan = try await plan(settings, consolePort: consolePort)
-        if common.database != nil {
+        if common.database != nil || common.orderShards != nil {
             // A mistake is told here once, and not in twelve logs.
             let opened = try await ServiceData.open(common, logger: logger)
-            for data in opened.values { data.database.close() }
+            for data in opened.values { data.close() }
         }
         let store = try plan.controlPlane.openStore(logger: logger)
         let directory = ServiceDirectory(store: store, logger: logger)

@@ -14,20 +14,25 @@ final class DataSite: Sendable, CustomStringConvertible {
     private static let maxConnections = 4
 
     let part: ShopPart
+    /// From 1; only the orders may have more.
+    let shard: Int
     let location: DataLocation
     let purpose: Purpose
     let database: any SQLDatabase
     let close: @Sendable () -> Void
 
     /// - Parameter creates: whether a missing file is created.
-    init(_ part: ShopPart, at location: DataLocation, for purpose: Purpose, creates: Bool = false) async throws {
-        (self.part, self.purpose) = (part, purpose)
+    init(_ part: ShopPart, shard: Int = 1, at location: DataLocation, for purpose: Purpose, creates: Bool = false)
+        async throws
+    {
+        (self.part, self.shard, self.purpose) = (part, shard, purpose)
+        let (fileName, schema) = (part.databaseFile(ofShard: shard), part.schema(ofShard: shard))
         switch location {
         case .folder(let folder):
-            let path = folder.appending(path: part.databaseFile).path(percentEncoded: false)
+            let path = folder.appending(path: fileName).path(percentEncoded: false)
             guard creates || FileManager.default.fileExists(atPath: path) else {
                 throw DataFailure(
-                    "\(location) is not the data folder of a complete shop: it has no \(part.databaseFile)")
+                    "\(location) is not the data folder of a complete shop: it has no \(fileName)")
             }
             do {
                 var settings = SQLiteDatabase.Settings()
@@ -42,7 +47,7 @@ final class DataSite: Sendable, CustomStringConvertible {
             }
         case .server(let address, let replicas):
             var settings = PostgresDatabase.Settings()
-            settings.schema = part.schema
+            settings.schema = schema
             settings.maxConnections = Self.maxConnections
             // New orders meet on the last page of each index, and on the rows of popular products. A move also relies on it.
             settings.writesTakeTurns = true
@@ -50,7 +55,7 @@ final class DataSite: Sendable, CustomStringConvertible {
             case .serving:
                 settings.replicas = replicas
                 // A process that hangs while it has the turn stops the writes of all others.
-                settings.parameters = ["application_name": part.schema, "idle_in_transaction_session_timeout": "5s"]
+                settings.parameters = ["application_name": schema, "idle_in_transaction_session_timeout": "5s"]
                 // Its statements all go by an index, and planning them anew would take longer than running them.
                 settings.parameters["plan_cache_mode"] = "force_generic_plan"
                 settings.maxSilence = .seconds(20)
@@ -62,9 +67,11 @@ final class DataSite: Sendable, CustomStringConvertible {
         }
     }
 
+    var fileName: String { part.databaseFile(ofShard: shard) }
+    var schema: String { part.schema(ofShard: shard) }
     var isOnServer: Bool { if case .server = location { true } else { false } }
 
-    var description: String { isOnServer ? "\(location), schema \(part.schema)" : "\(location)\(part.databaseFile)" }
+    var description: String { isOnServer ? "\(location), schema \(schema)" : "\(location)\(fileName)" }
 
     /// For each connection by which the service works here, whether it comes from another host than this one.
     func clients() async throws -> [Bool] {
@@ -72,7 +79,7 @@ final class DataSite: Sendable, CustomStringConvertible {
         return try await database.query(
             """
             SELECT COALESCE(client_addr <> inet_client_addr() AND client_addr NOT IN ('127.0.0.1', '::1'), FALSE)
-            FROM pg_stat_activity WHERE datname = current_database() AND application_name = \(part.schema)
+            FROM pg_stat_activity WHERE datname = current_database() AND application_name = \(schema)
             """
         ).map { try $0.decode(at: 0) }
     }
@@ -80,7 +87,7 @@ final class DataSite: Sendable, CustomStringConvertible {
     func tables(_ connection: any SQLConnection) throws -> [String] {
         try connection.query(
             isOnServer
-                ? "SELECT tablename FROM pg_tables WHERE schemaname = \(part.schema)"
+                ? "SELECT tablename FROM pg_tables WHERE schemaname = \(schema)"
                 : "SELECT name FROM sqlite_master WHERE type = 'table' AND name NOT LIKE 'sqlite%'"
         ).map { try $0.decode(at: 0) }
     }

@@ -1,13 +1,14 @@
 import ArgumentParser
 import Foundation
 
-/// The flags that put the data on PostgreSQL.
+/// The flags that say where the data is.
 struct DatabaseOptions: ParsableArguments {
     /// The text of each as it came.
     struct Given: Sendable {
         var database: String?
         var replicas: [String] = []
         var keys: String?
+        var orderShards: String?
     }
 
     @Option(
@@ -31,7 +32,14 @@ struct DatabaseOptions: ParsableArguments {
             valueName: "folder"))
     var keys: String?
 
-    var given: Given { Given(database: database, replicas: replica, keys: keys) }
+    @Option(
+        help: ArgumentHelp(
+            "Keep the orders on so many databases, 1 to 16; the data remembers it, and it cannot be changed again.",
+            discussion: "Environment: SHOP_ORDER_SHARDS. Default: as the data says, and 1 for a new shop.",
+            valueName: "count"))
+    var orderShards: String?
+
+    var given: Given { Given(database: database, replicas: replica, keys: keys, orderShards: orderShards) }
 }
 
 /// The flags of a command that works on the data of a shop.
@@ -44,7 +52,11 @@ struct DataOptions: ParsableArguments {
     @OptionGroup var database: DatabaseOptions
 
     func settings() throws -> RunSettings {
-        try RunSettings(
+        guard database.orderShards == nil else {
+            throw ValidationError(
+                "--order-shards: only `shop run` and `shop cluster` set it; the data says how many it has")
+        }
+        return try RunSettings(
             flags: .init(data: data, database: database.given),
             environment: ProcessInfo.processInfo.environment.filter {
                 ["SHOP_DATA", "SHOP_DATABASE", "SHOP_KEYS"].contains($0.key)

@@ -93,11 +93,11 @@ extension DataSite {
 
     private func open(_ location: DataLocation) async throws -> DataSite {
         do {
-            return try await DataSite(part, at: location, for: purpose)
+            return try await DataSite(part, shard: shard, at: location, for: purpose)
         } catch let error as SQLError where error.code == .cannotOpen {
             // The password may have changed since the move, and be in the environment now.
             guard case .server(let address, _) = location,
-                let site = try? await DataSite(part, at: .server(address.withoutPassword), for: purpose)
+                let site = try? await DataSite(part, shard: shard, at: .server(address.withoutPassword), for: purpose)
             else { throw SQLError(.cannotOpen, "the data has moved to \(error.message), or give --database") }
             return site
         }

@@ -10,6 +10,7 @@ extension RunSettings {
     var databaseEnvironment: [String: String] {
         [
             "SHOP_DATABASE": database?.secretURL, "SHOP_KEYS": keys?.path(percentEncoded: false),
+            "SHOP_ORDER_SHARDS": orderShards.map(String.init),
             "SHOP_REPLICAS": replicas.isEmpty ? nil : replicas.map(\.secretURL).joined(separator: " "),
         ].compactMapValues { $0 }
     }
@@ -22,6 +23,13 @@ extension RunSettings {
         let (texts, name) = flags.replicas.isEmpty ? (listed, "SHOP_REPLICAS") : (flags.replicas, "--replica")
         guard texts.isEmpty || database != nil else { throw ValidationError("\(name): a replica needs --database") }
         replicas = try texts.map { try DataLocation.address($0, from: name) }
+        if let (text, name) = Self.pick(flags.orderShards, "--order-shards", environment, "SHOP_ORDER_SHARDS") {
+            guard let count = Int(text), OrderShards.counts.contains(count) else {
+                throw ValidationError(
+                    "\(name): '\(text)' is not a number of shards; use 1 to \(OrderShards.counts.upperBound)")
+            }
+            orderShards = count
+        }
         if let (text, name) = Self.pick(flags.keys, "--keys", environment, "SHOP_KEYS", exactly: true) {
             guard !text.isEmpty else { throw ValidationError("\(name): the path of a folder is missing") }
             keys = URL(filePath: text, directoryHint: .isDirectory)

@@ -7,6 +7,12 @@ struct ServiceData: Sendable {
     let database: ServiceDatabase
     /// Empty for a service that has none.
     let key: [UInt8]
+    /// Of the orders, if they have several databases; `database` is the first.
+    var shards: OrderShards?
+
+    func close() {
+        for database in [database] + (shards?.further ?? []) { database.close() }
+    }
 
     /// - Throws: `StartFailure`.
     static func open(_ settings: RunSettings, logger: Logger) async throws -> [ShopPart: ServiceData] {
@@ -14,11 +20,11 @@ struct ServiceData: Sendable {
         var opened: [ShopPart: ServiceData] = [:]
         do {
             for part in ShopPart.stored where settings.parts.contains(part) {
-                opened[part] = try await open(site(of: part, settings), keys: settings.keyFolder, logger: logger)
+                opened[part] = try await open(site(of: part, settings), settings, logger: logger)
             }
             return opened
         } catch {
-            for data in opened.values { data.database.close() }
+            for data in opened.values { data.close() }
             guard let error = error as? SQLError else { throw StartFailure(description: "\(error)") }
             let setting = if case .server = location { "--database" } else { "--data \(location)" }
             throw StartFailure(description: "\(setting): \(error.message)")
@@ -45,11 +51,15 @@ struct ServiceData: Sendable {
         return site
     }
 
-    private static func open(_ site: DataSite, keys: URL, logger: Logger) async throws -> ServiceData {
+    private static func open(_ site: DataSite, _ settings: RunSettings, logger: Logger) async throws -> ServiceData {
         do {
-            try await site.database.migrate(site.part.migrations)
-            let key = site.part.hasKey ? try await KeyFile(of: site.part, in: keys).key(for: site) : []
-            return ServiceData(database: ServiceDatabase(site, logger: logger), key: key)
+            try await site.migrate()
+            let key = site.part.hasKey ? try await KeyFile(of: site.part, in: settings.keyFolder).key(for: site) : []
+            var data = ServiceData(database: ServiceDatabase(site, logger: logger), key: key)
+            if site.part == .order {
+                data.shards = try await OrderShards(settings.orderShards, first: site, data.database, logger: logger)
+            }
+            return data
         } catch {
             site.close()
             guard let error = error as? SQLError else { throw error }

@@ -17,8 +17,11 @@ extension ShopPart {
         }
     }
 
-    var databaseFile: String { "\(rawValue).db" }
-    /// With a prefix, because `user` and `order` are keywords.
-    var schema: String { "shop_\(rawValue)" }
+    var databaseFile: String { databaseFile(ofShard: 1) }
     var hasKey: Bool { self == .payment || self == .order }
+
+    func databaseFile(ofShard shard: Int) -> String { rawValue + (shard == 1 ? ".db" : "-\(shard).db") }
+
+    /// With a prefix, because `user` and `order` are keywords.
+    func schema(ofShard shard: Int) -> String { "shop_\(rawValue)" + (shard == 1 ? "" : "_\(shard)") }
 }

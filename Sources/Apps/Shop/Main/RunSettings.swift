@@ -18,6 +18,8 @@ struct RunSettings: Sendable, Equatable {
     /// Nil keeps the rows in the data folder.
     var database: PostgresAddress?
     var replicas: [PostgresAddress] = []
+    /// Nil leaves the orders on as many databases as they have.
+    var orderShards: Int?
     /// Nil keeps the key files in the data folder.
     var keys: URL?
     /// The URL of RabbitMQ, with its password; nil gives each mail instance a log in the data folder.

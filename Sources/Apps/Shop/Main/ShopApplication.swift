@@ -90,7 +90,7 @@ struct ShopApplication: Sendable {
     /// Lets go of the data folder, after the end of all services.
     func close() async {
         if let store = store as? EmbeddedStore { await store.close() }
-        for data in data.values { data.database.close() }
+        for data in data.values { data.close() }
         for log in eventLogs { await log.broker.close() }
         tenancy?.end()
     }

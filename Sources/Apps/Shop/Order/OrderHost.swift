@@ -2,7 +2,9 @@ import ApusCoordination
 import ApusHosting
 import ApusMessaging
 import ApusResilience
+import ApusSQL
 import ApusSecurity
+import ApusSharding
 import ApusTransactions
 import Hummingbird
 import ServiceLifecycle
@@ -10,9 +12,49 @@ import ServiceLifecycle
 /// Builds an instance of the order service.
 enum OrderHost {
     static func make(_ platform: ShopPlatform) throws -> ServiceHost {
-        let database = platform.data.database
+        let (config, peers, shards) = (platform.config(), OrderPeers(calling: platform.client), platform.data.shards)
+        let databases = try shards?.databases ?? [platform.data.database]
+        let desk = OrderDesk(
+            services: databases.map { service(on: $0, of: databases.count, platform, peers, config) }, shards: shards)
+        let budget = ResiliencePolicy.Configuration(retryBudget: SagaCoordinator.Settings().retryBudget)
+        platform.controls.policies.add(ShopPolicies.orderSteps, builtIn: budget) {
+            for service in desk.services { service.coordinator.update(retryBudget: $0.retryBudget) }
+        }
+        let verifier = TokenVerifier.make(platform)
+        let routes = OrderRoutes(desk: desk, door: platform.waitingRoom()) {
+            try await verifier.caller(of: $0, needing: .orders).userID
+        }
+        let brokers = try platform.eventBrokers()
+        var services: [any Service] = [config, Pace(config: config, desk: desk), verifier.revocations, brokers]
+        if let shards { services.append(shards.set) }
+        for service in desk.services {
+            let rush = Rush(of: service.open, clock: platform.clock) { .seconds(service.settings().eventDelaySeconds) }
+            let relay = OutboxRelay(from: service.store.database, interval: relayInterval, logger: platform.logger) {
+                try await rush.wait(with: $0)
+                try await brokers.publish($0, to: $1)
+            }
+            services += [
+                relay, AfterPeers(peers: OrderSaga.peers, directory: platform.directory, work: service.coordinator),
+            ]
+        }
+        let auditor = LiveAuditor(
+            stores: desk.services.map(\.store), peers: .init(calling: platform.client), clock: platform.clock,
+            logger: platform.logger)
+        let rounds = PeriodicWork(
+            name: "the live audit", pause: { LiveAuditor.pause }, time: .continuous, logger: platform.logger
+        ) {
+            if OrderSettings(config).isAuditing { try await auditor.round() }
+        }
+        services.append(AfterPeers(peers: [.inventory, .payment], directory: platform.directory, work: rounds))
+        return platform.host(services: services, rpc: OrderRPC.serving(desk, auditor)) { routes.add(to: $0) }
+    }
+
+    /// Each shard has a coordinator and a queue of its own, so that one that is away holds up no other.
+    private static func service(
+        on database: any SQLDatabase, of count: Int, _ platform: ShopPlatform, _ peers: OrderPeers,
+        _ config: ConfigCenter
+    ) -> OrderService {
         let store = OrderStore(database: database)
-        let peers = OrderPeers(calling: platform.client)
         let saga = OrderSaga.definition(OrderSteps(peers: peers, store: store, clock: platform.clock))
         var settings = SagaCoordinator.Settings()
         settings.retention = sagaRetention
@@ -20,54 +62,28 @@ enum OrderHost {
             database: database, owner: platform.instance.id, settings: settings,
             wallClock: { [clock = platform.clock] in clock.milliseconds }, logger: platform.logger)
         coordinator.register(saga)
-        let budget = ResiliencePolicy.Configuration(retryBudget: settings.retryBudget)
-        platform.controls.policies.add(ShopPolicies.orderSteps, builtIn: budget) {
-            coordinator.update(retryBudget: $0.retryBudget)
-        }
-        let config = platform.config()
         let open = OpenOrders(store: store, concurrency: settings.maxConcurrent)
         coordinator.onEnd(open.ended)
-        let service = OrderService(
+        return OrderService(
             store: store, open: open, peers: peers, coordinator: coordinator, saga: saga,
             fingerprint: CardFingerprint(key: platform.data.key), clock: platform.clock,
-            settings: { OrderSettings(config) })
-        let verifier = TokenVerifier.make(platform)
-        let routes = OrderRoutes(service: service, door: platform.waitingRoom()) {
-            try await verifier.caller(of: $0, needing: .orders).userID
-        }
-        let sagas = AfterPeers(peers: OrderSaga.peers, directory: platform.directory, work: coordinator)
-        let brokers = try platform.eventBrokers()
-        let rush = Rush(of: open, clock: platform.clock) { .seconds(service.settings().eventDelaySeconds) }
-        let relay = OutboxRelay(from: database, interval: relayInterval, logger: platform.logger) {
-            try await rush.wait(with: $0)
-            try await brokers.publish($0, to: $1)
-        }
-        let auditor = LiveAuditor(
-            store: store, peers: .init(calling: platform.client), clock: platform.clock, logger: platform.logger)
-        let rounds = PeriodicWork(
-            name: "the live audit", pause: { LiveAuditor.pause }, time: .continuous, logger: platform.logger
-        ) {
-            if service.settings().isAuditing { try await auditor.round() }
-        }
-        let audit = AfterPeers(peers: [.inventory, .payment], directory: platform.directory, work: rounds)
-        let services: [any Service] = [
-            config, Pace(config: config, service: service), verifier.revocations, brokers, relay, sagas, audit,
-        ]
-        return platform.host(services: services, rpc: OrderRPC.serving(service, auditor)) { routes.add(to: $0) }
+            settings: { OrderSettings(config).shared(among: count) }, shards: platform.data.shards)
     }
 
     /// Follows the settings `max_running` and `overdue_seconds`.
     private struct Pace: Service {
         let config: ConfigCenter
-        let service: OrderService
+        let desk: OrderDesk
 
         func run() async {
             await cancelWhenGracefulShutdown {
                 for await _ in config.changes() {
-                    let count = service.settings().maxRunning
-                    service.open.update(concurrency: count)
-                    service.coordinator.update(maxConcurrent: count)
-                    service.coordinator.update(overdueAfter: .seconds(service.settings().overdueSeconds))
+                    for service in desk.services {
+                        let count = service.settings().maxRunning
+                        service.open.update(concurrency: count)
+                        service.coordinator.update(maxConcurrent: count)
+                        service.coordinator.update(overdueAfter: .seconds(service.settings().overdueSeconds))
+                    }
                 }
             }
         }

@@ -1,6 +1,4 @@
-import ApusMessaging
 import ApusRPC
-import ApusSecurity
 
 /// What the dashboard calls of the order service.
 enum OrderRPC {
@@ -13,19 +11,13 @@ enum OrderRPC {
     static let outboxLength = RPCMethod<NoContent, Int>("shop.Orders.OutboxLength", .safe)
     static let sale = RPCMethod<NoContent, SaleStatus.Orders>("shop.Orders.Sale", .safe)
 
-    static func serving(_ orders: OrderService, _ auditor: LiveAuditor) -> RPCService {
+    static func serving(_ orders: OrderDesk, _ auditor: LiveAuditor) -> RPCService {
         RPCService("shop.Orders") { service in
-            service.on(sale) { _ in
-                let queue = try await orders.open.queue()
-                return SaleStatus.Orders(
-                    open: queue.length, limit: orders.settings().maxPending, next: try await orders.nextPlace(),
-                    perSecond: try await orders.store.endedCount(before: orders.clock.milliseconds),
-                    audit: auditor.status)
-            }
+            service.on(sale) { _ in try await orders.sale(audit: auditor.status) }
             service.on(recent) { try await orders.recent(limit: min(max($0, 1), OrderRoutes.maxRecent)) }
             service.on(overdue) { try await orders.overdue(limit: min($0, OrderRoutes.maxRecent)) }
             service.on(intervene) { try await orders.intervene($0) }
-            service.on(outboxLength) { _ in try await Outbox.count(in: orders.store.database) }
+            service.on(outboxLength) { _ in try await orders.outboxLength() }
         }
     }
 }

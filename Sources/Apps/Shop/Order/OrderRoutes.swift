@@ -10,7 +10,7 @@ struct OrderRoutes: Sendable {
     /// The longest `wait_ms`: less than a request may take.
     static let maxWaitMilliseconds = 8_000
 
-    let service: OrderService
+    let desk: OrderDesk
     let door: WaitingRoom
     /// Who calls, by the bearer token.
     let authenticate: @Sendable (Request) async throws -> String
@@ -21,7 +21,7 @@ struct OrderRoutes: Sendable {
         router.get("/orders/:id") { request, context in try await show(request, context) }
         router.get("/internal/orders/recent") { request, _ in
             let limit = try request.queryNumber("limit", in: 1...Self.maxRecent) ?? 20
-            return try Response.json(try await service.recent(limit: limit))
+            return try Response.json(try await desk.recent(limit: limit))
         }
     }
 
@@ -32,7 +32,9 @@ struct OrderRoutes: Sendable {
         guard let card = CardNumber(body.cardNumber) else {
             throw FieldErrors.fail("card_number", "must be a card number with a valid check digit")
         }
-        let placement = try await door.admit { try await service.place(user: user, card: card, key: key) }
+        let placement = try await door.admit {
+            try await desk.service(of: user).place(user: user, card: card, key: key)
+        }
         var response = try Response.json(
             OrderReceipt(placement.order, queue: placement.place), status: placement.isNew ? .created : .ok)
         response.headers[.location] = "/orders/\(placement.order.id)"
@@ -41,6 +43,7 @@ struct OrderRoutes: Sendable {
 
     private func list(_ request: Request) async throws -> Response {
         let user = try await authenticate(request)
+        let service = try desk.service(of: user)
         let most = service.settings().maxPage
         let limit = try request.queryNumber("limit", in: 1...most) ?? min(OrderSettings.defaultPage, most)
         let page = try await service.orders(of: user, limit: limit, after: try request.queryValue("cursor"))
@@ -52,7 +55,8 @@ struct OrderRoutes: Sendable {
         let user = try await authenticate(request)
         let wait = try request.queryNumber("wait_ms", in: 0...Self.maxWaitMilliseconds) ?? 0
         return try Response.json(
-            try await service.order(try context.identifier("id"), of: user, waiting: .milliseconds(wait)))
+            try await desk.service(of: user).order(try context.identifier("id"), of: user, waiting: .milliseconds(wait))
+        )
     }
 
     private static func idempotencyKey(of request: Request) throws -> IdempotencyKey? {

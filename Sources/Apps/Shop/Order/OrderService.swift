@@ -4,7 +4,7 @@ import ApusSQL
 import ApusSecurity
 import ApusTransactions
 
-/// What can be done with orders, apart from HTTP.
+/// What can be done with the orders of one database, apart from HTTP.
 struct OrderService: Sendable {
     let store: OrderStore
     let open: OpenOrders
@@ -14,6 +14,8 @@ struct OrderService: Sendable {
     let fingerprint: CardFingerprint
     let clock: WallClock
     let settings: @Sendable () -> OrderSettings
+    /// Nil unless `store` is one of several.
+    let shards: OrderShards?
 
     struct Placement: Sendable {
         let order: Order
@@ -61,13 +63,15 @@ struct OrderService: Sendable {
             orderID: order.id, userID: user, cartVersion: cart.version,
             lines: cart.lines.map { .init(productID: $0.productID, quantity: $0.quantity) }, total: order.total,
             currency: order.currency, cardToken: cardToken)
+        let slot = try shards?.place(of: user).slot
         let obstacle = try await coordinator.start(saga, id: order.id, state: state) { connection -> Obstacle? in
             if let refusal = try limits.refusal(of: order, in: connection) {
                 // What is in the way may be this very order.
                 let found = try attempt.flatMap { try OrderStore.find(user: user, key: $0.key, in: connection) }
                 return found.map { .exists($0.order, fingerprint: $0.fingerprint) } ?? .refused(refusal)
             }
-            if case .exists(let found, let fingerprint) = try OrderStore.insert(order, attempt: attempt, in: connection)
+            if case .exists(let found, let fingerprint) = try OrderStore.insert(
+                order, attempt: attempt, slot: slot, in: connection)
             {
                 return .exists(found, fingerprint: fingerprint)
             }

@@ -33,6 +33,13 @@ struct OrderSettings: Sendable, Equatable {
         ]
     }
 
+    /// For one of so many shards, each with its own queue.
+    func shared(among shards: Int) -> OrderSettings {
+        var share = self
+        (share.maxPending, share.maxRunning) = ((maxPending + shards - 1) / shards, (maxRunning + shards - 1) / shards)
+        return share
+    }
+
     /// What is wrong with the text of a setting, beyond its type.
     static func flaw(ofKey key: String, _ text: String) -> String? {
         key == "purchase_limits" ? BuyerLimits.pieces(in: text).flaw : nil

@@ -57,13 +57,18 @@ struct OrderStore: Sendable {
     }
 
     /// Writes the order unless its key has one already. Part of the caller's transaction.
-    static func insert(_ order: Order, attempt: Attempt?, in connection: any SQLConnection) throws -> Insertion {
+    ///
+    /// - Parameter slot: nil in a shop without shards, which has no such column.
+    static func insert(_ order: Order, attempt: Attempt?, slot: Int? = nil, in connection: any SQLConnection) throws
+        -> Insertion
+    {
+        let (column, value): (SQLQuery, SQLQuery) = slot == nil ? ("", "") : (", slot", ", \(slot)")
         let inserted = try connection.execute(
             """
             INSERT INTO orders
-                (id, user_id, status, total, currency, idempotency_key, fingerprint, created_at)
+                (id, user_id, status, total, currency, idempotency_key, fingerprint, created_at\(column))
             VALUES (\(order.id), \(order.userID), \(order.status.rawValue), \(order.total), \(order.currency),
-                \(attempt?.key.text), \(attempt?.fingerprint), \(order.createdAt))
+                \(attempt?.key.text), \(attempt?.fingerprint), \(order.createdAt)\(value))
             ON CONFLICT (user_id, idempotency_key) DO NOTHING
             """)
         guard inserted == 1 else {

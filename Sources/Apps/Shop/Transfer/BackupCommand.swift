@@ -59,7 +59,8 @@ struct BackupCommand: AsyncParsableCommand {
         }
         var rows = 0
         try await sources.atOneMoment { source, snapshot in
-            let file = try await DataSite(source.part, at: .folder(draft), for: .maintenance, creates: true)
+            let file = try await DataSite(
+                source.part, shard: source.shard, at: .folder(draft), for: .maintenance, creates: true)
             defer { file.close() }
             let target = try await HeldTransaction.begin(at: file, writes: true)
             defer { target.rollBack() }

@@ -43,7 +43,7 @@ struct MoveCommand: AsyncParsableCommand {
         try await reportingFailure {
             let sources = try await ShopSites(startingAt: source)
             defer { sources.close() }
-            let targets = try await ShopSites(creatingAt: target)
+            let targets = try await ShopSites(creatingAt: target, orderShards: sources.orderShards)
             defer { targets.close() }
             var moves: [(ShopPart, ServiceMove)] = []
             for (source, target) in zip(sources.all, targets.all) {

@@ -25,7 +25,10 @@ struct RestoreCommand: AsyncParsableCommand {
             let unpacked = settings.data.appending(path: "restore-\(UUID().uuidString)", directoryHint: .isDirectory)
             defer { try? FileManager.default.removeItem(at: unpacked) }
             let backup = try BackupFolder(url: URL(filePath: from, directoryHint: .isDirectory)).unpack(into: unpacked)
-            let targets = try await ShopSites(creatingAt: settings.location)
+            let orders = try await DataSite(.order, at: .folder(unpacked), for: .maintenance)
+            defer { orders.close() }
+            let targets = try await ShopSites(
+                creatingAt: settings.location, orderShards: orders.shardPlan()?.count ?? 1)
             defer { targets.close() }
             let (residence, vacant) = try await plan(backup, for: targets)
             try restoreFiles(from: unpacked, settings)
@@ -66,9 +69,9 @@ struct RestoreCommand: AsyncParsableCommand {
     }
 
     private func fill(_ site: DataSite, from unpacked: URL, as residence: Residence) async throws -> Int {
-        let source = try await DataSite(site.part, at: .folder(unpacked), for: .maintenance)
+        let source = try await DataSite(site.part, shard: site.shard, at: .folder(unpacked), for: .maintenance)
         defer { source.close() }
-        try await source.database.migrate(site.part.migrations)
+        try await source.migrate()
         let copy = try await TableCopy(of: site.part, in: source.database)
         let key = try KeyFile(of: site.part, in: unpacked).read()
         let target = try await HeldTransaction.begin(at: site, writes: true)

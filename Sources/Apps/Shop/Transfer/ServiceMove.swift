@@ -30,7 +30,7 @@ struct ServiceMove {
                 "\(source.part) runs on another host, which cannot reach \(target.location); stop it there first")
         }
         // Otherwise a service that starts during the move would migrate the site that its data is leaving.
-        try await source.database.migrate(source.part.migrations)
+        try await source.migrate()
         (self.source, self.target) = (source, target)
         copy = try await TableCopy(of: source.part, in: source.database)
         try await copy.checkVersion(of: source.database)

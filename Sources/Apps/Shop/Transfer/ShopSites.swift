@@ -1,29 +1,38 @@
 import ApusSQL
 import Foundation
 
-/// The databases of all services, open for maintenance, in the order of `ShopPart.stored`.
+/// The databases of all services, open for maintenance, in the order of `ShopPart.stored`, and then the further shards of the orders.
 struct ShopSites: Sendable {
     private(set) var all: [DataSite] = []
 
     /// Those that are in use, wherever moves have taken them from `location`.
     init(startingAt location: DataLocation) async throws {
-        try await open { try await DataSite($0, at: location, for: .maintenance).orWhereverItWent() }
+        try await open(ShopPart.stored) { try await DataSite($0, at: location, for: .maintenance).orWhereverItWent() }
         for site in all where try await site.database.read({ try site.isVacant($0) }) {
             close()
             throw DataFailure("\(site.location) does not hold a complete shop: it has no data of \(site.part)")
         }
+        for site in all {
+            let count = try await site.shardPlan()?.count ?? 1
+            try await open(stride(from: 2, through: count, by: 1)) { try await site.shard($0) }
+        }
     }
 
     /// Those at `location`, to be written to.
-    init(creatingAt location: DataLocation) async throws {
+    init(creatingAt location: DataLocation, orderShards: Int) async throws {
         if case .folder(let folder) = location { try ShopFolder.prepare(folder, flag: "--to") }
-        try await open { try await DataSite($0, at: location, for: .maintenance, creates: true) }
+        try await open(ShopPart.stored) { try await DataSite($0, at: location, for: .maintenance, creates: true) }
+        try await open(stride(from: 2, through: orderShards, by: 1)) {
+            try await DataSite(.order, shard: $0, at: location, for: .maintenance, creates: true)
+        }
         for site in all { try await site.database.migrate([]) }
     }
 
-    private mutating func open(_ site: (ShopPart) async throws -> DataSite) async throws {
+    var orderShards: Int { all.count { $0.part == .order } }
+
+    private mutating func open<Key>(_ keys: some Sequence<Key>, _ site: (Key) async throws -> DataSite) async throws {
         do {
-            for part in ShopPart.stored { all.append(try await site(part)) }
+            for key in keys { all.append(try await site(key)) }
         } catch {
             close()
             throw error
@@ -41,7 +50,7 @@ struct ShopSites: Sendable {
         if all.allSatisfy({ $0.isOnServer && $0.location == all[0].location }) {
             held = [try await .begin(at: all[0], writes: false)]
             for site in all {
-                try await held[0].execute("SET LOCAL search_path = \(raw: site.part.schema)")
+                try await held[0].execute("SET LOCAL search_path = \(raw: site.schema)")
                 try await visit(site, held[0])
             }
             return

@@ -30,7 +30,9 @@ struct TableCopy: Sendable {
     /// - Parameter source: the copy gets the version of its schema, which may be an earlier one.
     init(of part: ShopPart, in source: any SQLDatabase) async throws {
         let applied = try await source.query(Self.versionQuery).map(\.values)
-        migrations = part.migrations.filter { applied.contains([.text($0.group), .text($0.name)]) }
+        migrations = (part.migrations + OrderShards.migrations).filter {
+            applied.contains([.text($0.group), .text($0.name)])
+        }
         let model = try SQLiteDatabase.inMemory()
         defer { model.close() }
         try await model.migrate(migrations)

@@ -27,7 +27,7 @@ struct CtlRoot: AsyncParsableCommand {
             CompactionCommand.self, LeaseCommand.self, LockCommand.self, ElectCommand.self, MemberCommand.self,
             EndpointCommand.self, MoveLeaderCommand.self, SnapshotCommand.self, AlarmCommand.self, DefragCommand.self,
             AuthCommand.self, UserCommand.self, RoleCommand.self, CheckCommand.self, VersionCommand.self,
-            TopicCommand.self, ConfigCommand.self, ExportCommand.self,
+            TopicCommand.self, ConfigCommand.self, ExportCommand.self, IDCommand.self,
         ])
 }
 

@@ -1,0 +1,63 @@
+import ApusMessaging
+import ApusRPC
+import ApusSQL
+import ApusSecurity
+import ApusSharding
+import ApusTransactions
+
+/// The order service of an instance: an `OrderService` for each shard, and what concerns them all.
+struct OrderDesk: Sendable {
+    /// At least one.
+    let services: [OrderService]
+    let shards: OrderShards?
+
+    func service(of user: String) throws -> OrderService { services[try shards?.place(of: user).index ?? 0] }
+
+    /// The latest orders of all users, without the users.
+    func recent(limit: Int) async throws -> RecentOrders {
+        guard let shards else { return try await services[0].recent(limit: limit) }
+        let latest = try await shards.set.queryAll(
+            "SELECT slot, id, user_id FROM orders", orderedBy: [.descending("id")], limit: limit)
+        var orders: [RecentOrder] = []
+        for row in try latest.complete() {
+            let service = try service(of: row.decode("user_id"))
+            guard let order = try await service.store.order(row.decode("id")) else { continue }
+            orders.append(RecentOrder(order, saga: try await service.coordinator.status(of: order.id)))
+        }
+        return RecentOrders(orders: orders)
+    }
+
+    /// Those that wait longest first.
+    func overdue(limit: Int) async throws -> RecentOrders {
+        var orders: [RecentOrder] = []
+        for service in services { orders += try await service.overdue(limit: limit).orders }
+        func since(_ order: RecentOrder) -> String { order.notes?.compactMap(\.overdueSince).min() ?? "" }
+        return RecentOrders(orders: Array(orders.sorted { since($0) < since($1) }.prefix(max(limit, 1))))
+    }
+
+    func intervene(_ asked: OrderService.Intervention) async throws -> RecentOrder {
+        for service in services.dropLast() where Identifiers.isRecordID(asked.orderID) {
+            if try await service.store.order(asked.orderID) != nil { return try await service.intervene(asked) }
+        }
+        return try await services[services.count - 1].intervene(asked)
+    }
+
+    /// - Returns: with the place of a new order in the longest queue.
+    func sale(audit: LiveAuditor.Status) async throws -> SaleStatus.Orders {
+        var (open, limit, ended, places) = (0, 0, 0, [OrderQueue.Place]())
+        for service in services {
+            open += try await service.open.queue().length
+            limit += service.settings().maxPending
+            ended += try await service.store.endedCount(before: service.clock.milliseconds)
+            if let place = try await service.nextPlace() { places.append(place) }
+        }
+        return SaleStatus.Orders(
+            open: open, limit: limit, next: places.max { $0.position < $1.position }, perSecond: ended, audit: audit)
+    }
+
+    func outboxLength() async throws -> Int {
+        var length = 0
+        for service in services { length += try await Outbox.count(in: service.store.database) }
+        return length
+    }
+}

@@ -1,0 +1,76 @@
+import ApusPrimitives
+import ApusSQL
+import AsyncHTTPClient
+import Foundation
+import Logging
+import NIOHTTP1
+import TestSupport
+import Testing
+
+@testable import shop
+
+extension LiveTests {
+    struct OrderShardsTests {
+        @Test(.timeLimit(.minutes(5)))
+        func `a shop of the first release turns to shards, keeps its orders, and is backed up and moved`() async throws
+        {
+            let (shop, folder) = (try await LiveShop(), try TemporaryDirectory())
+            try await LiveShop.unpackFirstRelease(to: shop.data)
+            var settings = RunSettings()
+            (settings.data, settings.orderShards) = (URL(filePath: shop.data, directoryHint: .isDirectory), 3)
+            try await Self.open(settings)
+            // As an instance would that still runs without shards.
+            let first = try await DataSite(.order, at: settings.location, for: .maintenance)
+            let stray = Order(
+                id: "1", userID: Identifiers.next(at: .system), status: .pending, reason: nil, total: 0,
+                currency: "EUR",
+                lines: [], createdAt: 0)
+            await #expect(throws: SQLError.self) {
+                try await first.database.transaction { try OrderStore.insert(stray, attempt: nil, in: $0) }
+            }
+            first.close()
+
+            // Without the flag.
+            try await shop.start()
+            let ada = try await Customer("ada", client: .shared, url: shop.url)
+            try await eventually { try await ada.orders().allSatisfy { $0.status != "pending" } }
+            #expect(try await ada.orders().dropFirst().map(\.status) == ["confirmed", "cancelled", "confirmed"])
+            let url = try await PostgresServer.shared.newDatabase()
+            try await shop.underLoad(of: 10, seed: Search.seed(0x33)) { record, _ in
+                try await record.waitForAnswers(60)
+                try await LiveShop.expect(0, "verified", "backup", "--data", shop.data, "--to", folder.file("backup"))
+                try await LiveShop.expect(0, "verified", "move", "--from", shop.data, "--to", url)
+                try await record.waitForAnswers(60)
+            }
+            let service = try #require(shop.instances.first { $0.id == "order-1" })
+            let recent = try await Customer.call(
+                .shared, .GET, "http://127.0.0.1:\(service.port)/internal/orders/recent?limit=15")
+            #expect(try await shop.stop() == 0, "\(shop.log)")
+            let books = try await Books(at: DataLocation(url, from: ""))
+            #expect(books.discrepancies() == [])
+            #expect(
+                try recent.decode(RecentOrders.self).orders.map(\.id)
+                    == books.orders.map(\.id).sorted(by: >).prefix(15).map { $0 })
+            let elsewhere = "SELECT id FROM shop_order_2.orders UNION SELECT id FROM shop_order_3.orders"
+            #expect(try await PostgresServer.shared.sql(elsewhere, at: url) != "")
+
+            let restored = folder.file("restored")
+            try await LiveShop.expect(0, "verified", "restore", "--from", folder.file("backup"), "--data", restored)
+            var copy = try await Books(at: DataLocation(restored, from: ""))
+            copy.leaveOutOpenOrders()
+            #expect(copy.discrepancies() == [])
+            settings.data = URL(filePath: restored, directoryHint: .isDirectory)
+            try await Self.open(settings)
+            try await LiveShop.expect(
+                1, "are on 3 shards", "run", "--port", "0", "--data", restored, "--order-shards", "1")
+            for (file, words) in [("order-3.db", "has no order-3.db"), ("order.db", "put it back")] {
+                try FileManager.default.removeItem(atPath: "\(restored)/\(file)")
+                try await LiveShop.expect(1, words, "run", "--port", "0", "--data", restored)
+            }
+        }
+
+        private static func open(_ settings: RunSettings) async throws {
+            for data in try await ServiceData.open(settings, logger: .init(label: "test")).values { data.close() }
+        }
+    }
+}
