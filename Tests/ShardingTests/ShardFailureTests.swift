@@ -66,6 +66,51 @@ struct ShardFailureTests {
         #expect(try await bank.balances(on: ["a"]) == [:])
     }
 
+    @Test(arguments: Engine.allCases, [false, true])
+    func `of a large key only the changed rows are copied again, unless they swap a unique value`(
+        engine: Engine, swaps: Bool
+    ) async throws {
+        let bank = try await Bank(engine, on: ["a", "b"], .range(bounds: [100]))
+        let (hook, writes) = (Locked(Bank.Hook()), Locked(0))
+        let (shards, mover) = (try await bank.open(), try await bank.open(hook: hook))
+        let (source, target) = (try await bank.database("a"), try await bank.database("b"))
+        try await shards.deposit(0, to: 7)
+        let entries: [[SQLValue]] = (0..<1_200).map { [.integer(7), .integer($0), .integer(0), .integer($0)] }
+        try await source.transaction {
+            try $0.insert(entries, into: "entries", columns: ["account", "number", "slot", "amount"])
+        }
+        try await target.execute("CREATE UNIQUE INDEX amounts ON entries (account, amount)")
+        try await target.execute(
+            "CREATE TABLE pins (account BIGINT, number BIGINT, FOREIGN KEY (account, number) REFERENCES entries)")
+        let (all, last) = ("SELECT * FROM entries ORDER BY number" as SQLQuery, Locked<[SQLRow]>([]))
+        let write: @Sendable (String) async throws -> Void = { _ in
+            guard try await source.query("SELECT 1 FROM apus_shard_slots WHERE state = 'leaving'").count == 1 else {
+                return
+            }
+            // An unchanged row that cannot be deleted.
+            if !swaps {
+                try await target.execute("INSERT INTO pins SELECT account, number FROM entries WHERE number = 0")
+            }
+            let count = writes.withLock { exchange(&$0, with: $0 + 1) }
+            let rows = try await shards.transaction(for: 7) { connection, slot in
+                try connection.execute("UPDATE accounts SET balance = balance + 1 WHERE id = 7")
+                try connection.execute("DELETE FROM entries WHERE number = \(100 + count)")
+                try connection.execute("INSERT INTO entries VALUES (7, \(2_000 + count), \(slot), \(2_000 + count))")
+                try connection.execute(
+                    "UPDATE entries SET amount = -amount, number = -number WHERE number = \(500 + count)")
+                if swaps {
+                    try connection.execute("UPDATE entries SET amount = amount % 50 + 1 WHERE number BETWEEN 1 AND 50")
+                }
+                return try connection.query(all)
+            }
+            last.withLock { $0 = rows }
+        }
+        hook.withLock { $0.run = write }
+        try await mover.move([0], to: "b")
+        #expect(try await target.query(all).elementsEqual(last.withLock { $0 }))
+        #expect(try await bank.balances(on: ["a", "b"]) == [7: writes.withLock { $0 }])
+    }
+
     @Test(arguments: Engine.allCases)
     func `two operators who move at once lose nothing`(engine: Engine) async throws {
         let bank = try await Bank(engine, on: ["a"])

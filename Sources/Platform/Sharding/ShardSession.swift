@@ -176,11 +176,24 @@ struct ShardSession: Sendable {
         }
     }
 
-    static func note(_ key: ShardKey, in slot: Int, under record: SlotRecord, _ connection: any SQLConnection) throws {
+    func note(_ key: ShardKey, in slot: Int, under record: SlotRecord, _ connection: any SQLConnection) throws {
         try connection.execute(
             """
             INSERT INTO apus_shard_changes (slot, epoch, round_number, shard_key)
             VALUES (\(slot), \(record.epoch), \(record.round), \(key.description)) ON CONFLICT DO NOTHING
             """)
+        if isPostgres, record.state == .leaving { _ = try connection.query(RowNotes.switchOn) }
+    }
+
+    /// Its columns; none if the table has no primary key.
+    func primaryKey(of table: String, _ connection: any SQLConnection) throws -> [String] {
+        try connection.query(
+            isPostgres
+                ? """
+                SELECT attname FROM pg_index JOIN pg_attribute ON attrelid = indrelid AND attnum = ANY(indkey)
+                WHERE indrelid = to_regclass(\(table)) AND indisprimary ORDER BY attnum
+                """
+                : "SELECT name FROM pragma_table_info(\(table)) WHERE pk > 0 ORDER BY cid"
+        ).map { try $0.decode(at: 0) }
     }
 }

@@ -27,7 +27,7 @@ extension ShardedDatabase {
             try await session.database.transaction { connection -> Answer<T> in
                 let found = try session.record(of: slot, .shared, connection)
                 guard let record = found, record.takesWrites, record.epoch >= epoch else { return .refused(found) }
-                if record.notesWrites { try ShardSession.note(key, in: slot, under: record, connection) }
+                if record.notesWrites { try session.note(key, in: slot, under: record, connection) }
                 return .served(try body(connection, slot))
             }
         }

@@ -1,5 +1,6 @@
 import ApusPrimitives
 import ApusSQL
+import ApusSecurity
 import AsyncHTTPClient
 import Foundation
 import Logging

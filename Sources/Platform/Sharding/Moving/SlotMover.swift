@@ -18,7 +18,7 @@ struct SlotMover: Sendable {
     private var slot: Int { rows.slot }
 
     func run(_ start: SlotMove, into progress: inout ShardMoveProgress) async throws {
-        var move = start
+        var (move, notes) = (start, RowNotes?.none)
         for _ in 0..<Self.maxSteps {
             try Task.checkCancellation()
             do {
@@ -26,9 +26,11 @@ struct SlotMover: Sendable {
                 case .look: move.looked(await look())
                 case .swap(let shard, let old, let new): move.swapped(found: try await swap(at: shard, old, new))
                 case .copy(let transfer):
+                    notes = try await shards.shard(transfer.source).use { try await RowNotes(rows, at: $0) }
                     progress.rows += try await copy(transfer)
                     move.completed()
-                case .catchUp(let transfer, let rounds): move.completed(keys: try await catchUp(transfer, rounds))
+                case .catchUp(let transfer, let rounds):
+                    move.completed(keys: try await catchUp(transfer, rounds, notes))
                 case .verify(let transfer):
                     if !skipsVerification { try await verify(transfer) }
                     move.completed()
@@ -60,14 +62,10 @@ struct SlotMover: Sendable {
             let found = try await session.swap(slot, from: old, to: new)
             if found == old, new.state == .owned {
                 // Not in the swap, where it would conflict with each writer that the swap has waited for.
-                try await session.database.execute(forgetChanges(upTo: new.epoch))
+                try await session.database.transaction { try RowNotes.forget(slot, upTo: new.epoch, session, $0) }
             }
             return found
         }
-    }
-
-    private func forgetChanges(upTo epoch: Int64) -> SQLQuery {
-        "DELETE FROM apus_shard_changes WHERE slot = \(slot) AND epoch <= \(epoch)"
     }
 
     private func copy(_ transfer: SlotMove.Transfer) async throws -> Int {
@@ -76,7 +74,9 @@ struct SlotMover: Sendable {
         var count = 0
         try await eachPage(of: transfer) { keys, page in
             try rows.checkKeys(page)
-            try await writing(transfer.target, transfer.arriving, .shared) { try rows.insert(page, $0) }
+            for part in rows.parts(of: page) {
+                try await writing(transfer.target, transfer.arriving, .shared) { try rows.insert(part, $1) }
+            }
             let copy = try await reading(transfer.target, under: transfer.epoch) { try rows.read(keys, $0) }
             if let table = rows.difference(page, copy) {
                 throw SQLError(
@@ -87,19 +87,37 @@ struct SlotMover: Sendable {
         return count
     }
 
-    private func catchUp(_ transfer: SlotMove.Transfer, _ rounds: Range<Int64>) async throws -> Int {
+    private func catchUp(_ transfer: SlotMove.Transfer, _ rounds: Range<Int64>, _ notes: RowNotes?) async throws -> Int
+    {
         let changed = try await reading(transfer.source, under: transfer.epoch) {
             try rows.changes(under: transfer.epoch, in: rounds, $0)
         }
         for start in stride(from: 0, to: changed.count, by: SlotRows.listLength) {
-            let keys = SlotRows.Keys.list(Array(changed[start...].prefix(SlotRows.listLength)))
+            let list = Array(changed[start...].prefix(SlotRows.listLength))
+            if let notes, try await apply(notes, to: list, of: transfer, since: rounds.lowerBound) { continue }
+            let keys = SlotRows.Keys.list(list)
             let page = try await reading(transfer.source, under: transfer.epoch) { try rows.read(keys, $0) }
-            try await writing(transfer.target, transfer.arriving, .shared) { connection in
+            try await writing(transfer.target, transfer.arriving, .shared) { _, connection in
                 try rows.delete(keys, connection)
                 try rows.insert(page, connection)
             }
         }
         return changed.count
+    }
+
+    /// - Returns: false if the keys must be copied as a whole.
+    private func apply(_ notes: RowNotes, to keys: [ShardKey], of transfer: SlotMove.Transfer, since round: Int64)
+        async throws -> Bool
+    {
+        let delta = try await reading(transfer.source, under: transfer.epoch) {
+            try notes.delta(of: keys, under: transfer.epoch, since: round, $0)
+        }
+        do {
+            try await writing(transfer.target, transfer.arriving, .shared) { try notes.apply(delta, to: keys, $1) }
+            return true
+        } catch let error as SQLError where RowNotes.obstacles.contains(error.code) {
+            return false
+        }
     }
 
     private func verify(_ transfer: SlotMove.Transfer) async throws {
@@ -137,12 +155,12 @@ struct SlotMover: Sendable {
     private func remove(at shard: String, _ record: SlotRecord, leaving last: SlotRecord?) async throws {
         var isEmpty = false
         while !isEmpty {
-            isEmpty = try await writing(shard, record, .exclusive) { connection in
+            isEmpty = try await writing(shard, record, .exclusive) { session, connection in
                 let end = try rows.end(after: nil, connection)
-                try rows.delete(.range(after: nil, upTo: end), connection)
+                guard try rows.deletePart(of: .range(after: nil, upTo: end), session, connection) else { return false }
                 if end == nil, let last {
                     try ShardSession.write(last, of: slot, connection)
-                    try connection.execute(forgetChanges(upTo: .max))
+                    try RowNotes.forget(slot, upTo: .max, session, connection)
                 }
                 return end == nil
             }
@@ -170,13 +188,13 @@ struct SlotMover: Sendable {
 
     private func writing<T: Sendable>(
         _ shard: String, _ expected: SlotRecord, _ lock: ShardSession.Lock,
-        _ body: @escaping @Sendable (any SQLConnection) throws -> T
+        _ body: @escaping @Sendable (ShardSession, any SQLConnection) throws -> T
     ) async throws -> T {
         try await shards.shard(shard).use { session in
             try await session.database.transaction { connection in
                 let found = try session.record(of: slot, lock, connection)
                 guard found == expected else { throw Refusal(shard: shard, found: found) }
-                return try body(connection)
+                return try body(session, connection)
             }
         }
     }

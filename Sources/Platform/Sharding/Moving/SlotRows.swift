@@ -1,7 +1,7 @@
 import ApusSQL
 
-/// The statements on the rows of one slot. All rows of a key are read from one snapshot and written in one transaction, so
-/// the constraints among them hold in every copy.
+/// The statements on the rows of one slot. All rows of a key are read from one snapshot, so the constraints among them hold in
+/// every copy.
 struct SlotRows: Sendable {
     enum Keys: Sendable {
         /// Nil is no bound.
@@ -12,8 +12,10 @@ struct SlotRows: Sendable {
     /// A list for each table.
     typealias Page = [[SQLRow]]
 
-    /// The rows of a table in one transaction, plus the rest of the last key. On SQLite, all writers wait for it.
+    /// The rows of a table in a page, plus the rest of the last key.
     static let pageRows = 200
+    /// The most that one transaction writes of a page. On SQLite, all writers wait for it.
+    static let partRows = 500
     static let listLength = 32
 
     let layout: ShardLayout
@@ -43,6 +45,42 @@ struct SlotRows: Sendable {
 
     func delete(_ keys: Keys, _ connection: any SQLConnection) throws {
         for table in layout.tables.reversed() { try connection.execute("DELETE FROM \(rows(keys, of: table))") }
+    }
+
+    /// In the order in which they can be inserted.
+    func parts(of page: Page) -> [Page] {
+        guard page.joined().count > Self.partRows else { return [page] }
+        return page.indices.flatMap { table in
+            stride(from: 0, to: page[table].count, by: Self.partRows).map { start in
+                page.indices.map { $0 == table ? Array(page[table][start...].prefix(Self.partRows)) : [] }
+            }
+        }
+    }
+
+    /// - Returns: whether no row is left.
+    func deletePart(of keys: Keys, _ session: ShardSession, _ connection: any SQLConnection) throws -> Bool {
+        for table in layout.tables.reversed() {
+            let found = rows(keys, of: table)
+            if try !connection.query("SELECT 1 FROM \(found) LIMIT 1 OFFSET \(Self.partRows)").isEmpty {
+                let columns = try session.primaryKey(of: table.name, connection)
+                let part: SQLQuery =
+                    "(\(names: columns)) IN (SELECT \(names: columns) FROM \(found) LIMIT \(Self.partRows))"
+                if !columns.isEmpty, try connection.execute("DELETE FROM \(raw: table.name) WHERE \(part)") > 0 {
+                    return false
+                }
+            }
+            try connection.execute("DELETE FROM \(found)")
+        }
+        return true
+    }
+
+    func count(_ keys: Keys, of table: ShardLayout.Table, _ connection: any SQLConnection) throws -> Int {
+        try connection.queryValue("SELECT COUNT(*) FROM \(rows(keys, of: table))") ?? 0
+    }
+
+    /// Always of one length, and so in one prepared statement.
+    static func list(_ keys: [ShardKey]) -> SQLQuery {
+        "\(list: (0..<listLength).map { keys[min($0, keys.count - 1)] })"
     }
 
     func changes(under epoch: Int64, in rounds: Range<Int64>, _ connection: any SQLConnection) throws -> [ShardKey] {
@@ -95,8 +133,7 @@ struct SlotRows: Sendable {
             if let start { query = "\(query) AND \(key) > \(start)" }
             if let end { query = "\(query) AND \(key) <= \(end)" }
         case .list(let keys):
-            // One length, and so one prepared statement.
-            query = "\(query) AND \(key) IN (\(list: (0..<Self.listLength).map { keys[min($0, keys.count - 1)] }))"
+            query = "\(query) AND \(key) IN (\(Self.list(keys)))"
         }
         return query
     }

@@ -1,0 +1,183 @@
+import ApusPlacement
+import ApusSQL
+
+/// Which rows of a written key have changed, noted by triggers while their slot is `leaving`. With them the catching up takes
+/// as long as the changes do; without, as long as copying all rows of the key again.
+struct RowNotes: Sendable {
+    /// What takes some keys from any state since a round began to that of one snapshot.
+    struct Delta: Sendable {
+        var rows: SlotRows.Page = []
+        /// The primary keys of deleted rows.
+        var deleted: SlotRows.Page = []
+        /// All rows of the keys, for each table.
+        var counts: [Int] = []
+    }
+
+    private struct Table: Sendable {
+        let table: ShardLayout.Table
+        let primaryKey: [String]
+
+        /// Of the notes, and of their triggers. It changes with the columns that those name.
+        var notes: String {
+            let columns = ([table.name, table.key] + primaryKey).joined(separator: ",")
+            return prefix + String(XXHash64.hash(Array(columns.utf8)), radix: 16)
+        }
+
+        var columns: [String] { primaryKey.indices.map { "k\($0)" } }
+    }
+
+    /// On PostgreSQL the triggers run only in transactions that have set this.
+    static let switchOn: SQLQuery = "SELECT set_config('apus.noting', 'on', true)"
+    /// What `apply` throws for changes that cannot be made one by one, as when two rows have swapped a unique value.
+    static let obstacles: Set<SQLError.Code> = [
+        .uniqueViolation, .foreignKeyViolation, .notNullViolation, .constraintViolation,
+    ]
+    private static let prefix = "apus_shard_rows_"
+
+    private let rows: SlotRows
+    private let tables: [Table]
+
+    /// Creates what is missing. Nil if a table has no primary key, or the user may not create triggers.
+    init?(_ rows: SlotRows, at session: ShardSession) async throws {
+        let (tables, missing) = try await session.database.read { connection in
+            let tables = try rows.layout.tables.map {
+                Table(table: $0, primaryKey: try session.primaryKey(of: $0.name, connection))
+            }
+            return (tables, try tables.filter { try !Self.isInstalled($0, session, connection) }.count)
+        }
+        guard tables.allSatisfy({ !$0.primaryKey.isEmpty }) else { return nil }
+        (self.rows, self.tables) = (rows, tables)
+        guard missing > 0 else { return }
+        do {
+            // One at a time: with the locks of two tables it could deadlock with a writer.
+            for table in tables {
+                try await session.database.transaction { try Self.install(table, session, $0) }
+            }
+        } catch let error as SQLError
+            where [.permissionDenied, .uniqueViolation, .invalidStatement].contains(error.code)
+        {
+            // The last two when another mover is at it.
+            return nil
+        }
+    }
+
+    private static func isInstalled(_ table: Table, _ session: ShardSession, _ connection: any SQLConnection) throws
+        -> Bool
+    {
+        try !connection.query(
+            session.isPostgres
+                ? "SELECT 1 FROM pg_trigger WHERE tgrelid = to_regclass(\(table.table.name)) AND tgname = \(table.notes)"
+                : "SELECT 1 FROM sqlite_master WHERE type = 'trigger' AND name = \(table.notes + "_update")"
+        ).isEmpty
+    }
+
+    private static func install(_ table: Table, _ session: ShardSession, _ connection: any SQLConnection) throws {
+        guard try !isInstalled(table, session, connection) else { return }
+        // They become a part of the text.
+        try ("\(names: [table.table.name, table.table.key] + table.primaryKey)" as SQLQuery).validate()
+        let (name, key, notes) = (table.table.name, table.table.key, table.notes)
+        let columns = zip(table.primaryKey, table.columns).map { "\($0) AS \($1)" }.joined(separator: ", ")
+        func note(_ row: String) -> String {
+            """
+            INSERT INTO \(notes) SELECT slot, epoch, round_number, \(row).\(key), \
+            \(table.primaryKey.map { "\(row).\($0)" }.joined(separator: ", "))
+            FROM apus_shard_slots WHERE slot = \(row).slot AND state = 'leaving' ON CONFLICT DO NOTHING;
+            """
+        }
+        var statements = [
+            """
+            CREATE TABLE IF NOT EXISTS \(notes) AS
+            SELECT slot, CAST(0 AS BIGINT) AS epoch, CAST(0 AS BIGINT) AS round_number, \(key) AS shard_key, \(columns) FROM \(name) WHERE 1 = 0
+            """,
+            """
+            CREATE UNIQUE INDEX IF NOT EXISTS \(notes)_key
+            ON \(notes) (slot, epoch, shard_key, round_number, \(table.columns.joined(separator: ", ")))
+            """,
+        ]
+        if session.isPostgres {
+            statements += [
+                """
+                CREATE OR REPLACE FUNCTION \(notes)() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+                    IF TG_OP <> 'INSERT' THEN \(note("OLD")) END IF;
+                    IF TG_OP <> 'DELETE' THEN \(note("NEW")) END IF;
+                    RETURN NULL;
+                END $$
+                """,
+                """
+                CREATE TRIGGER \(notes) AFTER INSERT OR UPDATE OR DELETE ON \(name) FOR EACH ROW
+                WHEN (current_setting('apus.noting', true) = 'on') EXECUTE FUNCTION \(notes)()
+                """,
+            ]
+        } else {
+            statements += [("insert", note("NEW")), ("delete", note("OLD")), ("update", note("OLD") + note("NEW"))].map
+            {
+                "CREATE TRIGGER IF NOT EXISTS \(notes)_\($0) AFTER \($0) ON \(name) BEGIN \($1) END"
+            }
+        }
+        for statement in statements { try connection.execute(SQLQuery(unchecked: statement)) }
+    }
+
+    static func forget(_ slot: Int, upTo epoch: Int64, _ session: ShardSession, _ connection: any SQLConnection) throws
+    {
+        let tables = try connection.query(
+            session.isPostgres
+                ? "SELECT tablename FROM pg_tables WHERE schemaname = current_schema() AND tablename LIKE \(prefix + "%")"
+                : "SELECT name FROM sqlite_master WHERE type = 'table' AND name LIKE \(prefix + "%")")
+        for name in try tables.map({ try $0.decode(at: 0, as: String.self) }) + ["apus_shard_changes"] {
+            try connection.execute("DELETE FROM \(raw: name) WHERE slot = \(slot) AND epoch <= \(epoch)")
+        }
+    }
+
+    /// Also with the notes of the round that is open, so that the rows fit together.
+    func delta(of keys: [ShardKey], under epoch: Int64, since round: Int64, _ connection: any SQLConnection) throws
+        -> Delta
+    {
+        var delta = Delta()
+        for table in tables {
+            let name: SQLQuery = "\(raw: table.table.name)"
+            let noted: SQLQuery = """
+                (SELECT DISTINCT \(names: table.columns) FROM \(raw: table.notes) WHERE slot = \(rows.slot) AND epoch = \(epoch)
+                    AND shard_key IN (\(SlotRows.list(keys))) AND round_number >= \(round)) AS noted
+                """
+            let isSame: SQLQuery = """
+                (\(names: table.primaryKey.map { "live.\($0)" })) = (\(names: table.columns.map { "noted.\($0)" })) \
+                AND live.slot + 0 = \(rows.slot)
+                """
+            delta.rows.append(
+                try connection.query("SELECT live.* FROM \(noted) CROSS JOIN \(name) AS live WHERE \(isSame)"))
+            delta.deleted.append(
+                try connection.query(
+                    "SELECT * FROM \(noted) WHERE NOT EXISTS (SELECT 1 FROM \(name) AS live WHERE \(isSame))"))
+            delta.counts.append(try rows.count(.list(keys), of: table.table, connection))
+        }
+        return delta
+    }
+
+    func apply(_ delta: Delta, to keys: [ShardKey], _ connection: any SQLConnection) throws {
+        for (table, changed) in zip(tables, delta.rows) {
+            guard let columns = changed.first?.columns else { continue }
+            let insert: SQLQuery = "INSERT INTO \(raw: table.table.name) (\(names: columns))"
+            let update: SQLQuery = """
+                ON CONFLICT (\(names: table.primaryKey))
+                DO UPDATE SET (\(names: columns)) = (\(names: columns.map { "excluded.\($0)" }))
+                WHERE \(raw: table.table.name).slot = excluded.slot AND \(raw: table.table.name).\(raw: table.table.key) = excluded.\(raw: table.table.key)
+                """
+            for row in changed where try connection.execute("\(insert) VALUES (\(list: row.values)) \(update)") != 1 {
+                throw SQLError(.uniqueViolation, "a row of another key has the same primary key in \(table.table.name)")
+            }
+        }
+        for (table, deleted) in zip(tables, delta.deleted).reversed() {
+            for row in deleted {
+                guard !row.values.contains(.null) else { throw SQLError(.notNullViolation, "a primary key is NULL") }
+                try connection.execute(
+                    """
+                    DELETE FROM \(raw: table.table.name)
+                    WHERE (\(names: table.primaryKey)) = (\(list: row.values)) AND slot + 0 = \(rows.slot)
+                    """)
+            }
+        }
+        guard try tables.map({ try rows.count(.list(keys), of: $0.table, connection) }) == delta.counts else {
+            throw SQLError(.constraintViolation, "a change was not noted")
+        }
+    }
+}
