@@ -62,9 +62,13 @@ final class Bank: Sendable {
     }
 
     deinit {
-        for database in databases.withLock({ $0.values }) {
-            (database as? PostgresDatabase)?.close()
-            (database as? SQLiteDatabase)?.close()
+        // The last reference may go on a thread of the database, which cannot close it.
+        Task { [databases = databases.withLock { Array($0.values) }, folder] in
+            for database in databases {
+                (database as? PostgresDatabase)?.close()
+                (database as? SQLiteDatabase)?.close()
+            }
+            withExtendedLifetime(folder) {}
         }
     }
 

@@ -23,8 +23,15 @@ struct ReshardingTests {
         var isOver = false
     }
 
-    @Test(.timeLimit(.minutes(60)), arguments: Engine.allCases)
-    func `rows go from two shards to five under load, while the mover is killed`(engine: Engine) async throws {
+    @Test(.timeLimit(.minutes(60)))
+    func `rows go from two files to five under load, while the mover is killed`() async throws {
+        try await run(.sqlite)
+    }
+
+    @Test(.timeLimit(.minutes(60)))
+    func `the same on PostgreSQL`() async throws { try await run(.postgres) }
+
+    private func run(_ engine: Engine) async throws {
         let (accounts, slots) = (Search.count(640, of: 100_000), Search.count(48, of: 256))
         let (names, start) = (["a", "b", "c", "d", "e"], ContinuousClock.now)
         let bank = try await Bank(engine, on: ["a", "b"], .hash(slots: slots))
@@ -123,7 +130,7 @@ struct ReshardingTests {
             if kill == Self.kills {
                 try await eventually(within: patience) { !mover.isRunning }
                 #expect(mover.output.contains("done"), "\(mover.output)")
-                print(mover.output.split(separator: "\n").last ?? "")
+                print(mover.output.replacing("moved\n", with: ""), terminator: "")
             } else {
                 let slots = Int.random(in: 1...Search.count(1, of: 12), using: &random)
                 try await eventually(within: patience) {

@@ -2,6 +2,7 @@ import ApusPrimitives
 import ApusSQL
 import ApusSharding
 import ApusTransactions
+import Logging
 import TestSupport
 import Testing
 
@@ -127,7 +128,8 @@ struct ShardedDatabaseTests {
             ])
         let log = try shards.database(ofShard: "a")
         try await log.migrate(SagaCoordinator.migrations)
-        let coordinator = SagaCoordinator(database: log, owner: "test")
+        let coordinator = SagaCoordinator(
+            database: log, owner: "test", logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         coordinator.register(saga)
         let running = Task { try await coordinator.run() }
         defer { running.cancel() }

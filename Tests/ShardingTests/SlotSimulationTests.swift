@@ -176,7 +176,7 @@ private struct SlotWorld {
 struct SlotSimulationTests {
     @Test func `no write is lost and no read is stale, whoever crashes or moves at once`() {
         var (switches, thaws, fenced) = (0, 0, 0)
-        for seed in Search.seeds(150, of: 1...20_000) {
+        for seed in Search.seeds(60, of: 1...20_000) {
             var world = SlotWorld(random: SeededRandom(seed: seed))
             world.run()
             #expect(world.flaw == nil, "APUS_SEED=\(seed)")

@@ -8,9 +8,9 @@ struct RowNotes: Sendable {
     struct Delta: Sendable {
         var rows: SlotRows.Page = []
         /// The primary keys of deleted rows.
-        var deleted: SlotRows.Page = []
-        /// All rows of the keys, for each table.
-        var counts: [Int] = []
+        var deleted: [[[SQLValue]]] = []
+        /// All rows of the keys, for each table with changes.
+        var counts: [Int?] = []
     }
 
     private struct Table: Sendable {
@@ -32,6 +32,8 @@ struct RowNotes: Sendable {
     static let obstacles: Set<SQLError.Code> = [
         .uniqueViolation, .foreignKeyViolation, .notNullViolation, .constraintViolation,
     ]
+    /// A round trip for each row would be no faster than the writers. SQLite binds 32,766 values, and has 2,000 columns at most.
+    private static let statementRows = 16
     private static let prefix = "apus_shard_rows_"
 
     private let rows: SlotRows
@@ -134,21 +136,21 @@ struct RowNotes: Sendable {
     {
         var delta = Delta()
         for table in tables {
-            let name: SQLQuery = "\(raw: table.table.name)"
-            let noted: SQLQuery = """
-                (SELECT DISTINCT \(names: table.columns) FROM \(raw: table.notes) WHERE slot = \(rows.slot) AND epoch = \(epoch)
-                    AND shard_key IN (\(SlotRows.list(keys))) AND round_number >= \(round)) AS noted
+            // One statement, since writers may be waiting. `+ 0` keeps the planner to the primary key.
+            let found = try connection.query(
                 """
-            let isSame: SQLQuery = """
-                (\(names: table.primaryKey.map { "live.\($0)" })) = (\(names: table.columns.map { "noted.\($0)" })) \
-                AND live.slot + 0 = \(rows.slot)
-                """
-            delta.rows.append(
-                try connection.query("SELECT live.* FROM \(noted) CROSS JOIN \(name) AS live WHERE \(isSame)"))
-            delta.deleted.append(
-                try connection.query(
-                    "SELECT * FROM \(noted) WHERE NOT EXISTS (SELECT 1 FROM \(name) AS live WHERE \(isSame))"))
-            delta.counts.append(try rows.count(.list(keys), of: table.table, connection))
+                SELECT (\(rows.count(.list(keys), of: table.table))), noted.*, live.* FROM (
+                    SELECT DISTINCT \(names: table.columns) FROM \(raw: table.notes)
+                    WHERE slot = \(rows.slot) AND epoch = \(epoch) AND shard_key IN (\(SlotRows.list(keys)))
+                        AND round_number >= \(round)) AS noted
+                LEFT JOIN \(raw: table.table.name) AS live ON live.slot + 0 = \(rows.slot)
+                    AND (\(names: table.primaryKey.map { "live.\($0)" })) = (\(names: table.columns.map { "noted.\($0)" }))
+                """)
+            let start = 1 + table.columns.count
+            let live = found.map { SQLRow(columns: Array($0.columns[start...]), values: Array($0.values[start...])) }
+            delta.rows.append(live.filter { $0["slot"] != .null })
+            delta.deleted.append(zip(found, live).filter { $1["slot"] == .null }.map { Array($0.0.values[1..<start]) })
+            delta.counts.append(try found.first?.decode(at: 0))
         }
         return delta
     }
@@ -156,28 +158,41 @@ struct RowNotes: Sendable {
     func apply(_ delta: Delta, to keys: [ShardKey], _ connection: any SQLConnection) throws {
         for (table, changed) in zip(tables, delta.rows) {
             guard let columns = changed.first?.columns else { continue }
-            let insert: SQLQuery = "INSERT INTO \(raw: table.table.name) (\(names: columns))"
-            let update: SQLQuery = """
-                ON CONFLICT (\(names: table.primaryKey))
-                DO UPDATE SET (\(names: columns)) = (\(names: columns.map { "excluded.\($0)" }))
-                WHERE \(raw: table.table.name).slot = excluded.slot AND \(raw: table.table.name).\(raw: table.table.key) = excluded.\(raw: table.table.key)
-                """
-            for row in changed where try connection.execute("\(insert) VALUES (\(list: row.values)) \(update)") != 1 {
-                throw SQLError(.uniqueViolation, "a row of another key has the same primary key in \(table.table.name)")
+            let (name, key): (SQLQuery, SQLQuery) = ("\(raw: table.table.name)", "\(raw: table.table.key)")
+            for (values, count) in Self.lists(of: changed) {
+                let written = try connection.execute(
+                    """
+                    INSERT INTO \(name) (\(names: columns)) VALUES \(values) ON CONFLICT (\(names: table.primaryKey))
+                    DO UPDATE SET (\(names: columns)) = (\(names: columns.map { "excluded.\($0)" }))
+                    WHERE \(name).\(key) = excluded.\(key)
+                    """)
+                guard written == count else { throw SQLError(.uniqueViolation, "another key has the same primary key") }
             }
         }
         for (table, deleted) in zip(tables, delta.deleted).reversed() {
-            for row in deleted {
-                guard !row.values.contains(.null) else { throw SQLError(.notNullViolation, "a primary key is NULL") }
+            if deleted.contains(where: { $0.contains(.null) }) {
+                throw SQLError(.notNullViolation, "a primary key is NULL")
+            }
+            for start in stride(from: 0, to: deleted.count, by: Self.statementRows) {
+                let isDeleted: SQLQuery = deleted[start...].prefix(Self.statementRows).reduce("1 = 0") {
+                    "\($0) OR (\(names: table.primaryKey)) = (\(list: $1))"
+                }
                 try connection.execute(
-                    """
-                    DELETE FROM \(raw: table.table.name)
-                    WHERE (\(names: table.primaryKey)) = (\(list: row.values)) AND slot + 0 = \(rows.slot)
-                    """)
+                    "DELETE FROM \(raw: table.table.name) WHERE (\(isDeleted)) AND slot + 0 = \(rows.slot)")
             }
         }
-        guard try tables.map({ try rows.count(.list(keys), of: $0.table, connection) }) == delta.counts else {
+        for case (let table, let count?) in zip(tables, delta.counts)
+        where try connection.queryValue(rows.count(.list(keys), of: table.table)) != count {
             throw SQLError(.constraintViolation, "a change was not noted")
+        }
+    }
+
+    private static func lists(of rows: [SQLRow]) -> [(values: SQLQuery, count: Int)] {
+        stride(from: 0, to: rows.count, by: statementRows).map { start in
+            let part = rows[start...].prefix(statementRows)
+            return (
+                part.dropFirst().reduce("(\(list: rows[start].values))") { "\($0), (\(list: $1.values))" }, part.count
+            )
         }
     }
 }

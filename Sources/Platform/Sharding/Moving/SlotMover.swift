@@ -89,35 +89,38 @@ struct SlotMover: Sendable {
 
     private func catchUp(_ transfer: SlotMove.Transfer, _ rounds: Range<Int64>, _ notes: RowNotes?) async throws -> Int
     {
-        let changed = try await reading(transfer.source, under: transfer.epoch) {
-            try rows.changes(under: transfer.epoch, in: rounds, $0)
+        let (epoch, round) = (transfer.epoch, rounds.lowerBound)
+        // Of a frozen slot, the first list is usually the only one.
+        let (changed, first) = try await reading(transfer.source, under: epoch) { connection in
+            let changed = try rows.changes(under: epoch, in: rounds, connection)
+            let list = Array(changed.prefix(SlotRows.listLength))
+            return (changed, list.isEmpty ? nil : try notes?.delta(of: list, under: epoch, since: round, connection))
         }
         for start in stride(from: 0, to: changed.count, by: SlotRows.listLength) {
             let list = Array(changed[start...].prefix(SlotRows.listLength))
-            if let notes, try await apply(notes, to: list, of: transfer, since: rounds.lowerBound) { continue }
-            let keys = SlotRows.Keys.list(list)
-            let page = try await reading(transfer.source, under: transfer.epoch) { try rows.read(keys, $0) }
+            let delta =
+                start == 0
+                ? first
+                : try await reading(transfer.source, under: epoch) {
+                    try notes?.delta(of: list, under: epoch, since: round, $0)
+                }
+            do {
+                if let notes, let delta {
+                    try await writing(transfer.target, transfer.arriving, .shared) {
+                        try notes.apply(delta, to: list, $1)
+                    }
+                    continue
+                }
+            } catch let error as SQLError where RowNotes.obstacles.contains(error.code) {
+                // The keys are copied as a whole.
+            }
+            let page = try await reading(transfer.source, under: epoch) { try rows.read(.list(list), $0) }
             try await writing(transfer.target, transfer.arriving, .shared) { _, connection in
-                try rows.delete(keys, connection)
+                try rows.delete(.list(list), connection)
                 try rows.insert(page, connection)
             }
         }
         return changed.count
-    }
-
-    /// - Returns: false if the keys must be copied as a whole.
-    private func apply(_ notes: RowNotes, to keys: [ShardKey], of transfer: SlotMove.Transfer, since round: Int64)
-        async throws -> Bool
-    {
-        let delta = try await reading(transfer.source, under: transfer.epoch) {
-            try notes.delta(of: keys, under: transfer.epoch, since: round, $0)
-        }
-        do {
-            try await writing(transfer.target, transfer.arriving, .shared) { try notes.apply(delta, to: keys, $1) }
-            return true
-        } catch let error as SQLError where RowNotes.obstacles.contains(error.code) {
-            return false
-        }
     }
 
     private func verify(_ transfer: SlotMove.Transfer) async throws {

@@ -13,7 +13,7 @@ struct SlotRows: Sendable {
     typealias Page = [[SQLRow]]
 
     /// The rows of a table in a page, plus the rest of the last key.
-    static let pageRows = 200
+    static let pageRows = 400
     /// The most that one transaction writes of a page. On SQLite, all writers wait for it.
     static let partRows = 500
     static let listLength = 32
@@ -74,8 +74,8 @@ struct SlotRows: Sendable {
         return true
     }
 
-    func count(_ keys: Keys, of table: ShardLayout.Table, _ connection: any SQLConnection) throws -> Int {
-        try connection.queryValue("SELECT COUNT(*) FROM \(rows(keys, of: table))") ?? 0
+    func count(_ keys: Keys, of table: ShardLayout.Table) -> SQLQuery {
+        "SELECT COUNT(*) FROM \(rows(keys, of: table))"
     }
 
     /// Always of one length, and so in one prepared statement.
