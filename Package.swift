@@ -170,6 +170,7 @@ house.core("PromQL", on: ["Primitives", "Patterns"])
 house.core("KV", on: ["Primitives"], using: [.deque])
 house.core("Raft", on: ["Primitives"], using: [.deque])
 house.core("Agreement", on: ["Primitives"])
+house.core("CRDT", on: ["Primitives"])
 house.core("Bcrypt", on: ["Primitives"])
 house.core("Anomaly", on: ["Primitives"])
 house.core("Healing", on: ["Primitives", "Anomaly"])
@@ -222,6 +223,9 @@ house.platform(
 house.platform(
     "Cache", on: ["Primitives", "Channels", "Resilience", "Placement", "KV", "Coordination"],
     using: [.deque, .lifecycle, .logging, .metrics])
+house.platform(
+    "Consistency", on: ["Primitives", "Channels", "Resilience", "KV", "CRDT", "SQL", "Coordination", "RPC", "Cache"],
+    using: [.lifecycle, .logging])
 house.platform(
     "Hosting",
     on: ["Primitives", "Channels", "Resilience", "Observability", "HTTP", "GRPC", "Coordination", "RPC", "OTLP"],
@@ -409,6 +413,7 @@ house.tests(
 house.tests(
     "Cache", on: ["Primitives", "Channels", "Resilience", "KV", "Coordination", "Messaging", "Cache", "Redis"],
     support: ["TestSupport"], using: [.lifecycle, .logging], except: ["Stores/peer.py"])
+house.support("ConsistencyConformance", on: ["Primitives", "Consistency", "TestSupport"])
 house.tests("Redis", on: ["Primitives", "Channels", "Redis"], support: ["TestSupport"], using: [.logging])
 house.tests(
     "Hosting",
