@@ -225,7 +225,7 @@ house.platform(
     using: [.deque, .lifecycle, .logging, .metrics])
 house.platform(
     "Consistency", on: ["Primitives", "Channels", "Resilience", "KV", "CRDT", "SQL", "Coordination", "RPC", "Cache"],
-    using: [.lifecycle, .logging])
+    using: [.lifecycle, .logging, .nioCore, .nioPosix])
 house.platform(
     "Hosting",
     on: ["Primitives", "Channels", "Resilience", "Observability", "HTTP", "GRPC", "Coordination", "RPC", "OTLP"],
@@ -314,6 +314,7 @@ house.app(
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
         "Gateway", "Transactions", "Storage", "Etcd", "Postgres", "Messaging", "RabbitMQ", "Security", "HTTP", "Cache",
         "Redis", "OTLP", "Config", "Alerting", "TelemetryStore", "Console", "Deployment", "Healing", "Healer",
+        "CRDT", "Consistency",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .configuration, .crypto, .cryptoExtras, .httpTypes, .hummingbird,
@@ -414,6 +415,14 @@ house.tests(
     "Cache", on: ["Primitives", "Channels", "Resilience", "KV", "Coordination", "Messaging", "Cache", "Redis"],
     support: ["TestSupport"], using: [.lifecycle, .logging], except: ["Stores/peer.py"])
 house.support("ConsistencyConformance", on: ["Primitives", "Consistency", "TestSupport"])
+house.tests("CRDT", on: ["Primitives", "CRDT"], support: ["TestSupport"])
+house.tests(
+    "Consistency",
+    on: [
+        "Primitives", "Resilience", "CRDT", "SQL", "Coordination", "RPC", "Cache", "Consistency", "Etcd", "Postgres",
+        "Redis",
+    ],
+    support: ["ConsistencyConformance", "TestSupport"], using: [.logging, .nioCore, .nioPosix])
 house.tests("Redis", on: ["Primitives", "Channels", "Redis"], support: ["TestSupport"], using: [.logging])
 house.tests(
     "Hosting",
@@ -448,6 +457,7 @@ house.tests(
     on: [
         "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
         "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Console", "Deployment",
+        "CRDT", "Consistency",
     ],
     support: ["TestSupport"],
     using: [

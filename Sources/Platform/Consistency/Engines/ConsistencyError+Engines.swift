@@ -1,0 +1,32 @@
+import ApusCoordination
+import ApusPrimitives
+import ApusResilience
+import ApusSQL
+
+extension ConsistencyError {
+    static func sessionLost(by engine: String) -> ConsistencyError {
+        ConsistencyError(
+            .tooStale, "\(engine) lacks writes of the session: it was restored, or the token is of another store")
+    }
+}
+
+/// Runs a call to an engine, and turns its ways of being away into `ConsistencyError.Code.unavailable`.
+func reaching<Value: Sendable>(
+    _ engine: String, within timeout: Duration, writing: Bool = false, _ call: @Sendable () async throws -> Value
+) async throws -> Value {
+    func away(_ cause: any Error, mayHaveHappened: Bool) -> ConsistencyError {
+        ConsistencyError(
+            .unavailable, "\(engine) does not answer", retry: .after(.seconds(1)),
+            mayHaveHappened: writing && mayHaveHappened, cause: cause)
+    }
+    do {
+        return try await Deadline(after: timeout, from: TimeSource.continuous.now()).run(call)
+    } catch let error as ResilienceError where error.code == .deadlineExceeded {
+        try Task.checkCancellation()
+        throw away(error, mayHaveHappened: true)
+    } catch let error as CoordinationError where [.unavailable, .timeout, .overloaded].contains(error.code) {
+        throw away(error, mayHaveHappened: error.mayHaveHappened)
+    } catch let error as SQLError where error.retry == .soon || error.code == .outcomeUnknown {
+        throw away(error, mayHaveHappened: error.code == .outcomeUnknown)
+    }
+}

@@ -1,0 +1,122 @@
+import ApusCRDT
+import ApusPrimitives
+public import ApusRPC
+import ApusResilience
+import ApusSQL
+import Logging
+public import ServiceLifecycle
+
+/// Anti-entropy: each place fetches what its peers have changed or merged, so changes also travel around a broken link.
+extension CRDTStore: Service {
+    private static var collectionInterval: Duration { .seconds(60) }
+
+    private var method: RPCMethod<[UInt8], [UInt8]> { RPCMethod("apus.crdt.\(name).Changes", .safe) }
+
+    /// What peers call. It changes nothing, and shows every value to whoever can reach it.
+    public var service: RPCService {
+        RPCService("apus.crdt.\(name)") { service in
+            service.on(method) { [self] in try await changes(after: $0) }
+        }
+    }
+
+    /// Follows the peers and collects what is dead, until graceful shutdown or cancellation.
+    public func run() async throws {
+        await cancelWhenGracefulShutdown { [self] in
+            await withDiscardingTaskGroup { group in
+                for peer in peers {
+                    group.addTask { [self] in
+                        await repeating("fetching from \(peer.name)", every: settings.interval) {
+                            try await catchUp(with: peer)
+                        }
+                    }
+                }
+                await repeating("collecting", every: Self.collectionInterval) { while try await collect() {} }
+            }
+        }
+    }
+
+    /// Answers the call of `service`.
+    package func changes(after request: [UInt8]) async throws -> [UInt8] {
+        let cursor: ChangeCursor
+        do { cursor = try ChangeCursor(decoding: request) } catch { throw Problem.badRequest("No cursor: \(error).") }
+        return try await database.read { [name, settings] in
+            try CRDTTables<Value>(store: name, connection: $0).page(after: cursor, settings)
+        }.encoded
+    }
+
+    /// Fetches and merges a peer's changes, a page at a time, to their end. `run` does this all the time.
+    ///
+    /// - Throws: what the call of the peer throws; `SQLError`.
+    public func catchUp(with peer: CRDTPeer) async throws {
+        while true {
+            let cursor = try await database.read { [name] in
+                try CRDTTables<Value>(store: name, connection: $0).cursor(in: peer.name)
+            }
+            let asked = identity.time.now()
+            let answer = try await Deadline(after: settings.timeout, from: TimeSource.continuous.now()).run {
+                [method] in
+                try await peer.call(method, cursor.encoded)
+            }
+            let page = try ChangePage(decoding: answer)
+            guard try await merge(page, from: peer.name, after: cursor), let seen = page.seen else { continue }
+            return contacts.withLock { $0[peer.name] = Contact(time: asked, seen: seen) }
+        }
+    }
+
+    /// - Returns: false if the cursor is another by now, so that the page's deltas may not fit.
+    private func merge(_ page: ChangePage, from peer: String, after cursor: ChangeCursor) async throws -> Bool {
+        if page.cursor == cursor {
+            // An idle pair of places must not write to their disks.
+            let news = try await database.read { [name] in
+                try CRDTTables<Value>(store: name, connection: $0).news(in: page.seen ?? [:]).count
+            }
+            if news == 0 { return true }
+        }
+        let changes = try page.changes.map { (key: $0.key, value: try Value(decoding: $0.value)) }
+        return try await writing { [self] tables, claim -> (Bool, Int64?) in
+            guard try tables.cursor(in: peer) == cursor else { return (false, nil) }
+            var last: Int64?
+            for (key, incoming) in changes {
+                let (_, number) = try change(key, in: tables, by: claim, limit: .max) {
+                    try merging(key, &$0, incoming, $1)
+                }
+                last = number ?? last
+            }
+            try tables.note(seen: page.seen ?? [:])
+            try tables.keep(page.cursor, in: peer)
+            return (true, last)
+        }.result
+    }
+
+    /// Forgets retired replicas in one page of the keys that every peer has and that have not changed for
+    /// `CRDTStoreSettings.grace`, and deletes those of which nothing is left. `run` does this every minute.
+    ///
+    /// - Returns: whether there may be more.
+    @discardableResult public func collect() async throws -> Bool {
+        let known = contacts.withLock { contacts in peers.compactMap { contacts[$0.name]?.seen } }
+        guard known.count == peers.count else { return false }
+        let horizon = identity.milliseconds() - settings.grace.nanoseconds / 1_000_000
+        return try await database.transaction { [name, settings] in
+            try CRDTTables<Value>(store: name, connection: $0)
+                .collect(unchangedSince: horizon, knownTo: known, limit: settings.pageKeys) == settings.pageKeys
+        }
+    }
+
+    private func repeating(_ what: String, every interval: Duration, _ work: () async throws -> Void) async {
+        var (pause, isFailing) = (interval, false)
+        while !Task.isCancelled {
+            do {
+                try await work()
+                if isFailing { logger.notice("\(what) works again", metadata: ["store": "\(name)"]) }
+                (pause, isFailing) = (interval, false)
+            } catch {
+                if Task.isCancelled { return }
+                logger.log(
+                    level: isFailing ? .debug : .warning, "\(what) failed; retrying",
+                    metadata: ["store": "\(name)", "error": "\(error)"])
+                (pause, isFailing) = (max(interval, min(pause * 2, settings.maxInterval)), true)
+            }
+            try? await identity.time.sleep(for: pause * Double.random(in: 0.75...1))
+        }
+    }
+}

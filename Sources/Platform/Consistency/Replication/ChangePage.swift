@@ -1,0 +1,83 @@
+import ApusCRDT
+import ApusPrimitives
+
+/// How far a place has read the changes of a peer, which are numbered in the order of their commits.
+struct ChangeCursor: Hashable, Sendable {
+    /// The number of the last change that was read.
+    var after: Int64 = 0
+    /// The peer's head when the reader last reached it: the reader has every key as it was then, so deltas since then suffice.
+    var complete: Int64 = 0
+    /// The peer's head at the last read, and who wrote it. A peer that does not have that write has been restored from a copy,
+    /// and gives its numbers to other changes.
+    var head: Int64 = 0
+    var headWriter: Int64 = 0
+}
+
+/// The answer to a cursor: the keys that changed after it.
+struct ChangePage: Sendable {
+    var cursor = ChangeCursor()
+    /// Each an encoded delta or whole value.
+    var changes: [(key: String, value: Bytes)] = []
+    /// On the last page: for each writer, the number up to which the peer has its changes.
+    var seen: [Int64: Int64]?
+}
+
+private let wireVersion: UInt8 = 1
+
+extension ChangeCursor {
+    init(decoding bytes: [UInt8]) throws(ByteReader.Malformed) {
+        var reader = ByteReader(bytes)
+        try self.init(from: &reader)
+    }
+
+    fileprivate init(from reader: inout ByteReader) throws(ByteReader.Malformed) {
+        let version = try reader.read(UInt8.self)
+        try reader.require(version == wireVersion, "version \(wireVersion) of the protocol, not \(version),")
+        self.init(
+            after: try reader.read(), complete: try reader.read(), head: try reader.read(),
+            headWriter: try reader.read())
+    }
+
+    var encoded: [UInt8] {
+        var writer = ByteWriter()
+        writer.write(wireVersion)
+        for number in [after, complete, head, headWriter] { writer.write(number) }
+        return writer.bytes
+    }
+}
+
+extension ChangePage {
+    init(decoding bytes: [UInt8]) throws(ByteReader.Malformed) {
+        var (reader, end) = (ByteReader(bytes.dropLast(4)), ByteReader(bytes.suffix(4)))
+        let checksum = try end.read(UInt32.self)
+        try reader.require(checksum == CRC32C.checksum(bytes.dropLast(4)), "a page with its checksum")
+        self.init(cursor: try ChangeCursor(from: &reader))
+        for _ in 0..<(try reader.readCount()) { changes.append((try reader.readString(), try reader.readBytes())) }
+        guard reader.remaining > 0 else { return }
+        var seen: [Int64: Int64] = [:]
+        for _ in 0..<(try reader.readCount()) {
+            let writer = try reader.read(Int64.self)
+            seen[writer] = try reader.readVariable(Int64.self)
+        }
+        self.seen = seen
+    }
+
+    var encoded: [UInt8] {
+        var writer = ByteWriter()
+        writer.write(raw: cursor.encoded)
+        writer.writeVariable(UInt64(changes.count))
+        for (key, value) in changes {
+            writer.write(key)
+            writer.write(value)
+        }
+        if let seen {
+            writer.writeVariable(UInt64(seen.count))
+            for (id, number) in seen.sorted(by: <) {
+                writer.write(id)
+                writer.writeVariable(number)
+            }
+        }
+        writer.write(CRC32C.checksum(writer.bytes))
+        return writer.bytes
+    }
+}
