@@ -36,10 +36,13 @@ enum CartAPI {
         var degraded: Bool?
         /// Since when they may be old (RFC 3339), in a degraded answer.
         var pricedAt: String?
+        /// True when changes that were made at another place may be missing. Absent otherwise.
+        var cutOff: Bool?
 
         enum CodingKeys: String, CodingKey {
             case lines, total, currency, version, degraded
             case pricedAt = "priced_at"
+            case cutOff = "cut_off"
         }
     }
 

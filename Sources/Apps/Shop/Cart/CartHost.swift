@@ -1,4 +1,5 @@
 import ApusCache
+import ApusConsistency
 import ApusHosting
 import ApusRPC
 import ServiceLifecycle
@@ -8,14 +9,21 @@ enum CartHost {
     static func make(_ platform: ShopPlatform) -> ServiceHost {
         let verifier = TokenVerifier.make(platform)
         let client = platform.client
+        let replica = platform.settings.carts.map {
+            CartReplica(
+                database: platform.data.database, peers: $0.peers.map(\.connection), clock: platform.clock,
+                logger: platform.logger)
+        }
         let service = CartService(
             database: platform.data.database, clock: platform.clock,
-            display: platform.policy(ShopPolicies.cartPrices, ShopPolicies.display), caches: platform.caches
+            display: platform.policy(ShopPolicies.cartPrices, ShopPolicies.display), caches: platform.caches,
+            replica: replica
         ) { ids in
             try await client.call(InventoryRPC.products, ids, of: .inventory).products
         }
         let routes = CartRoutes(service: service, verifier: verifier, door: platform.waitingRoom())
-        let services = ([verifier.revocations, service.cache] as [(any Service)?]).compactMap { $0 }
+        var services = ([verifier.revocations, service.cache] as [(any Service)?]).compactMap { $0 }
+        services += replica?.services(listeningAt: platform.settings.cartAddress(of: platform.instance)) ?? []
         return platform.host(services: services, rpc: CartRPC.serving(service)) { routes.add(to: $0) }
     }
 }

@@ -21,10 +21,10 @@ struct CartService: Sendable {
     init(
         database: any SQLDatabase, clock: WallClock = .system,
         display: ResiliencePolicy = ResiliencePolicy(ShopPolicies.cartPrices, ShopPolicies.display),
-        caches: ShopCaches = ShopCaches(),
+        caches: ShopCaches = ShopCaches(), replica: CartReplica? = nil,
         lookUp: @escaping @Sendable ([String]) async throws -> [Product]
     ) {
-        store = CartStore(database: database)
+        store = CartStore(database: database, replica: replica)
         cache = caches.carts(in: store)
         self.clock = clock
         self.display = display
@@ -35,13 +35,17 @@ struct CartService: Sendable {
     ///
     /// - Throws: `Problem`: the inventory's, when it is unavailable and a product in the cart is not known here.
     func cart(of userID: String) async throws -> CartAPI.CartResponse {
-        if let cart = try await cache?.shown(userID) { return try await shown(cart) }
-        return try await shown(try await store.cart(of: userID))
+        // What arrives from other places does not invalidate the cache.
+        if store.replica == nil, let cart = try await cache?.shown(userID) { return try await shown(cart) }
+        let (cart, isCutOff) = try await store.reading(of: userID)
+        var response = try await shown(cart)
+        if isCutOff { response.cutOff = true }
+        return response
     }
 
     /// The cart for an order: at the current prices, or an error.
     func cartToOrder(of userID: String) async throws -> CartAPI.CartResponse {
-        let cart = try await store.cart(of: userID)
+        let cart = try await store.reading(of: userID).cart
         return try priced(cart, by: cart.lines.isEmpty ? [] : try await products(cart.lines.map(\.productID)))
     }
 

@@ -19,7 +19,7 @@ extension CartStore {
     func checkout(
         orderID: String, userID: String, version: Int64, now: Int64
     ) async throws -> CheckoutOutcome {
-        try await database.transaction { connection in
+        try await change(of: userID) { connection in
             if let found = try Self.find(orderID, connection) {
                 guard found.userID == userID else { return .foreign }
                 return found.isRestored ? .restored : .taken(try Self.lines(of: orderID, connection))
@@ -51,7 +51,7 @@ extension CartStore {
     ///
     /// What its owner has put into the cart meanwhile stays; what exceeds the limits of a cart is left out.
     func restore(orderID: String, userID: String, now: Int64) async throws -> RestoreOutcome {
-        try await database.transaction { connection in
+        try await change(of: userID) { connection in
             let book = CartBook(connection: connection, userID: userID)
             guard let found = try Self.find(orderID, connection) else {
                 try Self.insert(orderID, userID: userID, state: "restored", now: now, connection)

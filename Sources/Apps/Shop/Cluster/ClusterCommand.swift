@@ -79,6 +79,9 @@ struct ClusterCommand: AsyncParsableCommand {
     @OptionGroup(title: "Caches")
     var caches: CacheOptions
 
+    @OptionGroup(title: "Carts")
+    var carts: CartOptions
+
     @OptionGroup(title: "Control plane")
     var controlPlane: ControlPlaneOptions
 
@@ -106,6 +109,7 @@ struct ClusterCommand: AsyncParsableCommand {
             flags: .init(
                 host: host, port: port, publicURL: publicURL, data: data, logLevel: logLevel, corsOrigins: corsOrigins,
                 controlPlane: controlPlane.given, database: database.given, broker: events.broker, cache: caches.cache,
+                carts: carts.given,
                 console: console, heal: healing.heal, playbooks: healing.playbooks),
             apus: apus, environment: ProcessInfo.processInfo.environment)
     }

@@ -58,6 +58,7 @@ struct ShopCluster: Sendable, Equatable {
             settings.publicURL ?? gatewayPorts.first.map { OpeningMessage.url(host: settings.host, port: $0) }
         inherited["SHOP_BROKER"] = settings.broker
         inherited["SHOP_CACHE"] = settings.cache
+        inherited.merge(settings.carts?.environment ?? [:]) { $1 }
         inherited["SHOP_FAULTS"] = settings.allowsFaults ? "1" : "0"
         let shared = ["run", "--data", data, "--log-level", settings.logLevel.rawValue]
         let run = ProcessCommand(programs.shop, shared, environment: inherited)

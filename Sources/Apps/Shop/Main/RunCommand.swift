@@ -129,6 +129,9 @@ struct RunCommand: AsyncParsableCommand {
     @OptionGroup(title: "Caches")
     var caches: CacheOptions
 
+    @OptionGroup(title: "Carts")
+    var carts: CartOptions
+
     @OptionGroup(title: "Control plane")
     var controlPlane: ControlPlaneOptions
 
@@ -162,7 +165,8 @@ struct RunCommand: AsyncParsableCommand {
                 host: host, port: port, publicURL: publicURL, data: data, only: only, instances: instances,
                 number: number,
                 logLevel: logLevel, corsOrigins: corsOrigins, controlPlane: controlPlane.given,
-                database: database.given, broker: events.broker, cache: caches.cache, internalHost: internalHost,
+                database: database.given, broker: events.broker, cache: caches.cache,
+                carts: carts.given, internalHost: internalHost,
                 internalPort: internalPort,
                 name: name, console: console, heal: healing.heal, playbooks: healing.playbooks),
             environment: ProcessInfo.processInfo.environment)

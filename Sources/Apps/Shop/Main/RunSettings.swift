@@ -24,6 +24,8 @@ struct RunSettings: Sendable, Equatable {
     var broker: String?
     /// The URL of Redis, with its password, or `cacheInMemory`; nil caches nothing.
     var cache: String?
+    /// Nil keeps the carts as plain rows.
+    var carts: CartReplication?
     /// Where the services listen, and what they register.
     var internalHost = "127.0.0.1"
     /// The first of `internalPorts`; 0 takes any free ones.
@@ -61,6 +63,7 @@ struct RunSettings: Sendable, Equatable {
         var database = DatabaseOptions.Given()
         var broker: String?
         var cache: String?
+        var carts = CartOptions.Given()
         var internalHost: String?
         var internalPort: String?
         var name: String?
@@ -96,6 +99,7 @@ struct RunSettings: Sendable, Equatable {
         try read(flags.database, environment)
         try readBroker(flags.broker, environment)
         try readCache(flags.cache, environment)
+        carts = try CartReplication(flags.carts, environment)
         if let (text, name) = Self.pick(flags.only, "--only", environment, "SHOP_ONLY") {
             parts = try Self.parts(text, from: name)
         }

@@ -1,0 +1,113 @@
+import ApusConsistency
+import ArgumentParser
+import Foundation
+
+/// The flags that make the carts CRDTs, and name the other places that have them.
+struct CartOptions: ParsableArguments {
+    /// The text of each as it came.
+    struct Given: Sendable {
+        var kind: String?
+        var listen: String?
+        var peers: String?
+    }
+
+    @Option(
+        help: ArgumentHelp(
+            "How carts are kept: rows, or crdt, which merges them with those of other places.",
+            discussion: "A change keeps the carts. Environment: SHOP_CARTS. Default: rows.", valueName: "kind"))
+    var carts: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Where other places fetch the changes of carts.",
+            discussion: """
+                cart-2 uses the next port, and so on. Whoever reaches it can read all carts: use a private network. \
+                Environment: SHOP_CART_LISTEN. Default: nowhere.
+                """, valueName: "host:port"))
+    var cartListen: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "The --cart-listen of every other place.",
+            discussion: "Join the instances of one place with +. Environment: SHOP_CART_PEERS. Default: none.",
+            valueName: "host:port,…"))
+    var cartPeers: String?
+
+    var given: Given { Given(kind: carts, listen: cartListen, peers: cartPeers) }
+}
+
+/// The settings of carts that are CRDTs.
+struct CartReplication: Sendable, Equatable {
+    struct Address: Sendable, Hashable, CustomStringConvertible {
+        let host: String
+        var port: Int
+
+        var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+    }
+
+    struct Peer: Sendable, Equatable, CustomStringConvertible {
+        let addresses: [Address]
+
+        var description: String { addresses.map(\.description).joined(separator: "+") }
+        var connection: CRDTPeer { CRDTPeer(description, addresses: addresses.map { ($0.host, $0.port) }) }
+    }
+
+    static let maxPeers = 16
+
+    var listen: Address?
+    var peers: [Peer] = []
+
+    /// For the processes of a cluster.
+    var environment: [String: String] {
+        [
+            "SHOP_CARTS": "crdt", "SHOP_CART_LISTEN": listen?.description ?? "",
+            "SHOP_CART_PEERS": peers.map(\.description).joined(separator: ","),
+        ]
+    }
+
+    /// Nil for carts that are rows.
+    ///
+    /// - Throws: `ValidationError`.
+    init?(_ flags: CartOptions.Given, _ environment: [String: String]) throws {
+        let kind = RunSettings.pick(flags.kind, "--carts", environment, "SHOP_CARTS")
+        let listen = RunSettings.pick(flags.listen, "--cart-listen", environment, "SHOP_CART_LISTEN")
+        let peers = RunSettings.pick(flags.peers, "--cart-peers", environment, "SHOP_CART_PEERS")
+        if let (text, name) = kind, !["rows", "crdt"].contains(text.lowercased()) {
+            throw ValidationError("\(name): '\(text)' is no way to keep carts; use rows or crdt")
+        }
+        guard kind?.text.lowercased() == "crdt" else {
+            guard let name = (listen ?? peers)?.name else { return nil }
+            throw ValidationError("\(name): only CRDTs are shared between places; set --carts crdt")
+        }
+        self.listen = try listen.map { try Self.address($0.text[...], from: $0.name) }
+        guard let (text, name) = peers else { return }
+        self.peers = try text.split(separator: ",", omittingEmptySubsequences: false).map { place in
+            Peer(
+                addresses: try place.split(separator: "+", omittingEmptySubsequences: false).map {
+                    try Self.address($0, from: name)
+                })
+        }
+        let all = self.peers.flatMap(\.addresses)
+        guard self.peers.count <= Self.maxPeers, Set(all).count == all.count else {
+            throw ValidationError("\(name): name at most \(Self.maxPeers) places, and each address once")
+        }
+    }
+
+    private static func address(_ text: Substring, from name: String) throws -> Address {
+        let pattern = /(?:([A-Za-z0-9_.\-]{1,253})|\[([0-9A-Fa-f:.]+)\]):([0-9]{1,5})/
+        guard let match = text.trimmingCharacters(in: .whitespaces).wholeMatch(of: pattern),
+            let host = match.1 ?? match.2,
+            let port = Int(match.3), (1...65535).contains(port)
+        else { throw ValidationError("\(name): '\(text)' is not an address with a port, such as 10.0.0.5:7400") }
+        return Address(host: String(host), port: port)
+    }
+}
+
+extension RunSettings {
+    /// Where an instance of the cart service answers other places.
+    func cartAddress(of instance: ShopInstance) -> CartReplication.Address? {
+        var address = carts?.listen
+        address?.port += firstNumber - 1 + (names(of: .cart).firstIndex(of: instance.id) ?? 0)
+        return address
+    }
+}

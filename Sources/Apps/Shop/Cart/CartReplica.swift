@@ -1,0 +1,152 @@
+import ApusCRDT
+import ApusConsistency
+import ApusRPC
+import ApusResilience
+import ApusSQL
+import ApusSecurity
+import Logging
+import NIOCore
+import NIOPosix
+import ServiceLifecycle
+
+/// The carts as CRDTs, which merge with those of other places.
+///
+/// Each cart is a map from product to a counter of pieces. Its rows in `cart_lines` show that value, and are written in the same
+/// transaction; so the setting can be turned off at any time, and what then happens to the rows is taken over when it is back.
+struct CartReplica: Sendable {
+    typealias Pieces = ORMap<String, ORCounter>
+
+    static let migrations =
+        CRDTStore<Pieces>.migrations + [
+            SQLMigration(
+                "shared", group: "cart-crdt",
+                statements: ["CREATE TABLE shared_carts (user_id TEXT PRIMARY KEY, version BIGINT NOT NULL)"])
+        ]
+
+    /// A place that has not heard from another for longer tells its customers so.
+    static let maxStaleness = Duration.seconds(5)
+    private static let adoptedAtOnce = 64
+    /// For the changes of an instance that still runs without the setting.
+    private static let adoptionInterval = Duration.seconds(600)
+
+    let store: CRDTStore<Pieces>
+    private let database: any SQLDatabase
+    private let logger: Logger
+
+    init(database: any SQLDatabase, peers: [CRDTPeer], clock: WallClock, time: TimeSource = .continuous, logger: Logger)
+    {
+        (self.database, self.logger) = (database, logger)
+        store = CRDTStore(
+            "carts", database: database, peers: peers, time: time, milliseconds: { clock.milliseconds }, logger: logger,
+            merging: { userID, pieces, incoming, change in
+                let book = CartBook(connection: change.connection, userID: userID)
+                try pieces.adopt(book.load(), at: change.replica)
+                pieces.merge(incoming)
+                try book.show(pieces)
+            })
+    }
+
+    func cart(of userID: String) async throws -> Answer<Cart> {
+        try await store.view(userID, .boundedStaleness(Self.maxStaleness), otherwise: .degrade) {
+            try CartBook(connection: $1, userID: userID).load()
+        }
+    }
+
+    /// Runs a transaction on the rows of a cart, and makes what it did a change of the CRDT.
+    func change<Outcome: Sendable>(
+        of userID: String, _ body: @escaping @Sendable (any SQLConnection) throws -> Outcome
+    ) async throws -> Outcome {
+        try await store.update(userID, .eventual) { pieces, change in
+            let book = CartBook(connection: change.connection, userID: userID)
+            try pieces.adopt(book.load(), at: change.replica)
+            let outcome = try body(change.connection)
+            try pieces.adopt(book.load(), at: change.replica)
+            try book.show(pieces)
+            return outcome
+        }.value
+    }
+
+    /// Takes over the carts that were changed without the setting.
+    func adoptAll() async throws {
+        var last = ""
+        while true {
+            let users: [String] = try await database.query(
+                """
+                SELECT user_id FROM carts LEFT JOIN shared_carts USING (user_id)
+                WHERE user_id > \(last) AND carts.version <> COALESCE(shared_carts.version, 0)
+                ORDER BY user_id LIMIT \(Self.adoptedAtOnce)
+                """
+            ).map { try $0.decode(at: 0) }
+            guard let end = users.last else { return }
+            try await withThrowingDiscardingTaskGroup { group in
+                for user in users { group.addTask { try await change(of: user) { _ in } } }
+            }
+            last = end
+        }
+    }
+
+    /// What runs as long as the instance does.
+    func services(listeningAt address: CartReplication.Address?) -> [any Service] {
+        let adoption = PeriodicWork(
+            name: "taking over carts", pause: { Self.adoptionInterval }, time: .continuous, logger: logger
+        ) { try await adoptAll() }
+        guard let address else { return [store, adoption] }
+        return [store, adoption, Door(server: FrameServer([store.service], logger: logger), address: address)]
+    }
+
+    private struct Door: Service {
+        let server: FrameServer
+        let address: CartReplication.Address
+
+        func run() async throws {
+            do {
+                try await cancelWhenGracefulShutdown { try await server.run(host: address.host, port: address.port) }
+            } catch  where !(error is CancellationError) {
+                throw StartFailure(description: "--cart-listen: cannot listen on \(address): \(error)")
+            }
+        }
+    }
+}
+
+extension ORMap<String, ORCounter> {
+    /// The quantities that the cart shows, by product. A merge can pass the limits of a cart: further products wait for room.
+    fileprivate var shown: [String: Int64] {
+        let lines = values.mapValues { Swift.min($0.value, Cart.maxQuantity) }.filter { $0.value > 0 }
+        return Dictionary(
+            uniqueKeysWithValues: lines.sorted { $0.key < $1.key }.prefix(Cart.maxLines).map { ($0.key, $0.value) })
+    }
+
+    /// Makes the changes that lead from what it shows to `cart`.
+    fileprivate mutating func adopt(_ cart: Cart, at replica: ReplicaID) {
+        var before = shown
+        for line in cart.lines {
+            let had = before.removeValue(forKey: line.productID) ?? 0
+            guard line.quantity != had else { continue }
+            update(line.productID) { pieces in
+                if line.quantity < had { pieces.clear() }
+                pieces.add(line.quantity < had ? line.quantity : line.quantity - had, at: replica)
+            }
+        }
+        for product in before.keys { remove(product) }
+    }
+}
+
+extension CartBook {
+    /// Makes the rows show `pieces`. Lines that stay keep their order.
+    fileprivate func show(_ pieces: CartReplica.Pieces) throws {
+        let (cart, wanted) = (try load(), pieces.shown)
+        let present = Dictionary(uniqueKeysWithValues: cart.lines.map { ($0.productID, $0.quantity) })
+        if present != wanted {
+            for line in cart.lines where wanted[line.productID] == nil { _ = try remove(line.productID) }
+            for (product, quantity) in wanted.sorted(by: <) where present[product] != quantity {
+                try put(product, quantity: quantity)
+            }
+            try advance()
+        }
+        try connection.execute(
+            """
+            INSERT INTO shared_carts SELECT user_id, version FROM carts WHERE user_id = \(userID)
+            ON CONFLICT (user_id) DO UPDATE SET version = excluded.version
+            """)
+    }
+}

@@ -1,0 +1,162 @@
+import ApusConsistency
+import ApusPrimitives
+import ApusRPC
+import ApusSQL
+import ApusSecurity
+import ArgumentParser
+import Logging
+import TestSupport
+import Testing
+
+@testable import shop
+
+struct CartReplicaTests {
+    /// Two cart services with a database each, which hear of each other only in `meet`.
+    private struct Pair {
+        let time = ManualTime()
+        var services: [CartService] = []
+        var plain: [CartService] = []
+        private var replicas: [CartReplica] = []
+        private var links: [CRDTPeer] = []
+
+        init() async throws {
+            let known = Locked<[CartReplica]>([])
+            let lookUp: @Sendable ([String]) -> [Product] = { ids in
+                #expect(ids.count <= Cart.maxLines)
+                return ids.map {
+                    Product(id: $0, name: $0, description: "", price: Money(1), currency: "EUR", available: 1)
+                }
+            }
+            for index in 0..<2 {
+                let database = try await Fixtures.database(CartService.migrations)
+                let link = CRDTPeer("other") { try await known.withLock { $0[1 - index] }.store.changes(after: $1) }
+                let clock = MovableClock(milliseconds: 1_700_000_000_000 + Int64(index) * 3_600_000).clock
+                let replica = CartReplica(
+                    database: database, peers: [link], clock: clock, time: time.source, logger: Logger(label: "test"))
+                known.withLock { $0.append(replica) }
+                replicas.append(replica)
+                links.append(link)
+                services.append(CartService(database: database, replica: replica, lookUp: lookUp))
+                plain.append(CartService(database: database, lookUp: lookUp))
+            }
+        }
+
+        func meet() async throws {
+            for replica in replicas { try await replica.adoptAll() }
+            for index in [0, 1, 0] { try await replicas[index].store.catchUp(with: links[index]) }
+        }
+
+        func expectBoth(_ lines: [String: Int64], sourceLocation: SourceLocation = #_sourceLocation) async throws {
+            try await meet()
+            for service in services { #expect(try await service.pieces() == lines, sourceLocation: sourceLocation) }
+        }
+    }
+
+    @Test func `two places change a cart while cut off from each other, and nothing is lost`() async throws {
+        let pair = try await Pair()
+        let (here, there) = (pair.services[0], pair.services[1])
+        try await here.put(["mug": 2, "pen": 1, "ink": 1])
+        try await pair.meet()
+        #expect(try await there.cart(of: "u").cutOff == nil)
+        pair.time.advance(by: CartReplica.maxStaleness + .seconds(1))
+        try await here.put(["mug": 1, "lamp": 1])
+        try await here.remove("pen", from: "u")
+        try await there.put(["mug": 4, "pen": 2])
+        try await there.remove("ink", from: "u")
+        #expect(try await there.cart(of: "u").cutOff == true)
+        try await pair.expectBoth(["mug": 7, "pen": 2, "lamp": 1])
+        #expect(try await there.cart(of: "u").cutOff == nil)
+    }
+
+    @Test func `a checkout takes what it saw, an addition elsewhere stays, and a cancelled order gives it back`()
+        async throws
+    {
+        let pair = try await Pair()
+        let (here, there) = (pair.services[0], pair.services[1])
+        try await here.put(["mug": 3, "pen": 1])
+        try await pair.meet()
+        let seenThere = try await there.cartToOrder(of: "u").version
+        #expect(try await here.order("o1") == ["mug": 3, "pen": 1])
+        try await pair.meet()
+        let late = try await CartServiceTests.problem {
+            _ = try await there.checkout(.init(orderID: "o2", version: seenThere), userID: "u")
+        }
+        #expect(late.slug == "cart-changed")
+        _ = try await here.restore(.init(orderID: "o1"), userID: "u")
+        try await pair.expectBoth(["mug": 3, "pen": 1])
+
+        try await there.put(["mug": 2])
+        #expect(try await here.order("o3") == ["mug": 3, "pen": 1])
+        try await pair.expectBoth(["mug": 2])
+    }
+
+    @Test func `places that have not heard of each other's order can both order a cart`() async throws {
+        let pair = try await Pair()
+        try await pair.services[0].put(["mug": 1])
+        try await pair.meet()
+        for service in pair.services { #expect(try await service.order("o1") == ["mug": 1]) }
+        try await pair.expectBoth([:])
+    }
+
+    @Test func `carts are kept when the setting is turned on, off and on again`() async throws {
+        let pair = try await Pair()
+        try await pair.plain[0].put(["mug": 5, "pen": 1])
+        let before = try await pair.plain[0].cart(of: "u")
+        try await pair.expectBoth(["mug": 5, "pen": 1])
+        #expect(try await pair.services[0].cart(of: "u") == before)
+        #expect(try await pair.plain[1].order("o1") == ["mug": 5, "pen": 1])
+        try await pair.plain[1].put(["mug": 2])
+        try await pair.services[0].put(["lamp": 1])
+        try await pair.expectBoth(["mug": 2, "lamp": 1])
+    }
+
+    @Test func `a merge beyond the limits of a cart shows the limits, and further products wait for room`() async throws
+    {
+        let pair = try await Pair()
+        for (service, letter) in zip(pair.services, ["x", "y"]) {
+            try await service.put(["a": 600])
+            for number in 0..<50 { try await service.put(["\(letter)\(number)": 1]) }
+        }
+        try await pair.meet()
+        let ordered = try await pair.services[1].order("o1")
+        #expect(ordered.count == Cart.maxLines && ordered["a"] == Cart.maxQuantity)
+        try await pair.expectBoth(["y9": 1])
+    }
+
+    @Test(arguments: [
+        (["SHOP_CARTS": "merge"], "SHOP_CARTS: 'merge'"), (["SHOP_CART_PEERS": "a:1"], "set --carts crdt"),
+        (["SHOP_CARTS": "crdt", "SHOP_CART_LISTEN": "7400"], "SHOP_CART_LISTEN: '7400'"),
+        (["SHOP_CARTS": "crdt", "SHOP_CART_PEERS": "a:1,b:70000"], "'b:70000'"),
+        (["SHOP_CARTS": "crdt", "SHOP_CART_PEERS": "a:1,a:1"], "each address once"),
+    ])
+    func `a wrong setting is named`(environment: [String: String], message: String) {
+        let error = #expect(throws: ValidationError.self) { try RunSettings(flags: .init(), environment: environment) }
+        #expect(error?.message.contains(message) == true)
+    }
+
+    @Test func `a cluster passes the settings on, and each instance has a port`() throws {
+        let flags = CartOptions.Given(kind: "crdt", listen: "[::1]:7400", peers: "a:1+a:2, b:1")
+        let settings = try RunSettings(flags: .init(instances: "2", carts: flags), environment: [:])
+        let cluster = ShopCluster(
+            settings, programs: .init(shop: "shop", apus: "apus"), nodePorts: nil, gatewayPorts: [], environment: [:])
+        #expect(try CartReplication(.init(), cluster.member(.cart, 1).environment) == settings.carts)
+        #expect(settings.carts?.peers.map(\.addresses.count) == [2, 1])
+        #expect(settings.cartAddress(of: ShopInstance(part: .cart, id: "cart-2"))?.description == "[::1]:7401")
+        #expect(try RunSettings(flags: .init(), environment: [:]).carts == nil)
+    }
+}
+
+extension CartService {
+    fileprivate func put(_ lines: KeyValuePairs<String, Int64>) async throws {
+        for (product, quantity) in lines { _ = try await add(.init(productID: product, quantity: quantity), to: "u") }
+    }
+
+    fileprivate func pieces() async throws -> [String: Int64] {
+        Dictionary(uniqueKeysWithValues: try await cart(of: "u").lines.map { ($0.productID, $0.quantity) })
+    }
+
+    fileprivate func order(_ id: String) async throws -> [String: Int64] {
+        let taken = try await checkout(.init(orderID: id, version: try await cartToOrder(of: "u").version), userID: "u")
+        return Dictionary(uniqueKeysWithValues: taken.lines.map { ($0.productID, $0.quantity) })
+    }
+}

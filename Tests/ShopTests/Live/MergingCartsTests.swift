@@ -1,0 +1,62 @@
+import ApusSQL
+import AsyncHTTPClient
+import Foundation
+import NIOHTTP1
+import TestSupport
+import Testing
+
+@testable import shop
+
+extension LiveTests {
+    struct MergingCartsTests {
+        @Test(.timeLimit(.minutes(5)))
+        func `two shops share carts through a kill, a move to PostgreSQL, an order and a restore`() async throws {
+            let (ports, folder) = (try await freePorts(2).map { "127.0.0.1:\($0)" }, try TemporaryDirectory())
+            let first = ["--carts", "crdt", "--cart-listen", ports[0], "--cart-peers", ports[1]]
+            let here = try await LiveShop(arguments: first)
+            let there = try await LiveShop(environment: [
+                "SHOP_CARTS": "crdt", "SHOP_CART_LISTEN": ports[1], "SHOP_CART_PEERS": ports[0],
+            ])
+            try await here.start()
+            try await LiveShop.expect(
+                1, "--cart-listen: cannot listen", "--port", "0", "--data", folder.file("other"), "--only", "cart",
+                "--carts",
+                "crdt", "--cart-listen", ports[0])
+            let ada = try await Customer("ada", client: .shared, url: here.url)
+            let users = try SQLiteDatabase(path: "\(here.data)/user.db")
+            let user: String = try await users.query("SELECT id FROM users")[0].decode(at: 0)
+            users.close()
+            func arrives(_ quantities: [Int64], at shop: LiveShop) async throws {
+                let port = try #require(shop.instances.first { $0.id == "cart-1" }).port
+                try await eventually {
+                    let answer = try await Customer.call(
+                        .shared, .GET, "http://127.0.0.1:\(port)/internal/carts/\(user)")
+                    return (try? answer.decode(CartAPI.CartResponse.self))?.lines.map(\.quantity) == quantities
+                }
+            }
+            #expect(try await ada.add("nest-box", quantity: 2).status == 200)
+            #expect(try await ada.get("/cart").decode(CartAPI.CartResponse.self).cutOff == true)
+            try await LiveShop.expect(0, "verified", "backup", "--data", here.data, "--to", folder.file("backup"))
+            try await there.start()
+            try await arrives([2], at: there)
+            try await eventually { try await ada.get("/cart").decode(CartAPI.CartResponse.self).cutOff == nil }
+
+            try await there.kill()
+            let url = try await PostgresServer.shared.newDatabase()
+            try await LiveShop.expect(0, "verified", "move", "--from", here.data, "--to", url)
+            #expect(try await ada.order(card: "4242424242424242", key: nil).status == 201)
+            try await eventually { try await ada.orders().map(\.status) == ["confirmed"] }
+            #expect(try await ada.add("nest-box", quantity: 5).status == 200)
+            try await there.start()
+            try await arrives([5], at: there)
+            #expect(try await here.stop() == 0, "\(here.log)")
+            try await LiveShop.expect(0, "is consistent", "audit", "--database", url)
+
+            let restored = try await LiveShop(arguments: first)
+            try await LiveShop.expect(
+                0, "verified", "restore", "--from", folder.file("backup"), "--data", restored.data)
+            try await restored.start()
+            try await arrives([5], at: restored)
+        }
+    }
+}
