@@ -170,6 +170,7 @@ house.core("PromQL", on: ["Primitives", "Patterns"])
 house.core("KV", on: ["Primitives"], using: [.deque])
 house.core("Raft", on: ["Primitives"], using: [.deque])
 house.core("Agreement", on: ["Primitives"])
+house.core("CRDT", on: ["Primitives"])
 house.core("Bcrypt", on: ["Primitives"])
 house.core("Anomaly", on: ["Primitives"])
 house.core("Healing", on: ["Primitives", "Anomaly"])
@@ -225,6 +226,9 @@ house.platform(
 house.platform(
     "Cache", on: ["Primitives", "Channels", "Resilience", "Placement", "KV", "Coordination"],
     using: [.deque, .lifecycle, .logging, .metrics])
+house.platform(
+    "Consistency", on: ["Primitives", "Channels", "Resilience", "KV", "CRDT", "SQL", "Coordination", "RPC", "Cache"],
+    using: [.lifecycle, .logging, .nioCore, .nioPosix])
 house.platform(
     "Hosting",
     on: ["Primitives", "Channels", "Resilience", "Observability", "HTTP", "GRPC", "Coordination", "RPC", "OTLP"],
@@ -314,6 +318,7 @@ house.app(
         "Gateway", "Transactions", "Storage", "Etcd", "Postgres", "Messaging", "RabbitMQ", "Security", "HTTP", "Cache",
         "Redis", "OTLP", "Config", "Alerting", "TelemetryStore", "Console", "Deployment", "Healing", "Healer",
         "Sharding",
+        "CRDT", "Consistency",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .configuration, .crypto, .cryptoExtras, .httpTypes, .hummingbird,
@@ -421,6 +426,15 @@ house.tests(
 house.tests(
     "Cache", on: ["Primitives", "Channels", "Resilience", "KV", "Coordination", "Messaging", "Cache", "Redis"],
     support: ["TestSupport"], using: [.lifecycle, .logging], except: ["Stores/peer.py"])
+house.support("ConsistencyConformance", on: ["Primitives", "Consistency", "TestSupport"])
+house.tests("CRDT", on: ["Primitives", "CRDT"], support: ["TestSupport"])
+house.tests(
+    "Consistency",
+    on: [
+        "Primitives", "Resilience", "CRDT", "SQL", "Coordination", "RPC", "Cache", "Consistency", "Etcd", "Postgres",
+        "Redis",
+    ],
+    support: ["ConsistencyConformance", "TestSupport"], using: [.logging, .nioCore, .nioPosix])
 house.tests("Redis", on: ["Primitives", "Channels", "Redis"], support: ["TestSupport"], using: [.logging])
 house.tests(
     "Hosting",
@@ -455,6 +469,7 @@ house.tests(
     on: [
         "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
         "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Console", "Deployment",
+        "CRDT", "Consistency",
     ],
     support: ["TestSupport"],
     using: [

@@ -10,7 +10,7 @@ final class LiveShop: Sendable {
     }
 
     /// The variables of each way to keep the data.
-    static let variants: [[String: String]] = [[:], ["SHOP_ORDER_SHARDS": "3"]]
+    static let variants: [[String: String]] = [[:], ["SHOP_ORDER_SHARDS": "3", "SHOP_CARTS": "crdt"]]
     /// For tests that try the others only in `make prove`.
     static let provedVariants = Array(variants.prefix(Search.count(1, of: variants.count)))
 
