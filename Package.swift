@@ -171,6 +171,7 @@ house.core("PromQL", on: ["Primitives", "Patterns"])
 house.core("KV", on: ["Primitives"], using: [.deque])
 house.core("Raft", on: ["Primitives"], using: [.deque])
 house.core("Agreement", on: ["Primitives"])
+house.core("CRDT", on: ["Primitives"])
 house.core("Bcrypt", on: ["Primitives"])
 house.core("Anomaly", on: ["Primitives"])
 house.core("Healing", on: ["Primitives", "Anomaly"])
@@ -200,6 +201,9 @@ house.platform(
     "Identity", on: ["Primitives", "Channels", "Resilience", "KV", "Security", "GRPC", "Coordination"],
     using: [.crypto, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL, .swiftASN1, .x509])
 house.platform(
+    "Sharding", on: ["Primitives", "Channels", "Resilience", "Placement", "KV", "SQL", "Coordination"],
+    using: [.lifecycle, .logging])
+house.platform(
     "Node", on: ["Primitives", "Channels", "Raft", "Storage"],
     using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL])
 house.platform(
@@ -226,6 +230,9 @@ house.platform(
 house.platform(
     "Cache", on: ["Primitives", "Channels", "Resilience", "Placement", "KV", "Coordination"],
     using: [.deque, .lifecycle, .logging, .metrics])
+house.platform(
+    "Consistency", on: ["Primitives", "Channels", "Resilience", "KV", "CRDT", "SQL", "Coordination", "RPC", "Cache"],
+    using: [.lifecycle, .logging, .nioCore, .nioPosix])
 house.platform(
     "Hosting",
     on: ["Primitives", "Channels", "Resilience", "Observability", "HTTP", "GRPC", "Coordination", "RPC", "OTLP"],
@@ -328,7 +335,7 @@ house.app(
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
         "Gateway", "Transactions", "Storage", "Etcd", "Postgres", "Messaging", "RabbitMQ", "Security", "HTTP", "Cache",
         "Redis", "OTLP", "Config", "Alerting", "TelemetryStore", "Console", "Deployment", "Healing", "Healer",
-        "Authorization", "Identity", "Mesh",
+        "Authorization", "Identity", "Mesh", "Sharding", "CRDT", "Consistency",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .configuration, .crypto, .cryptoExtras, .httpTypes, .hummingbird,
@@ -341,8 +348,7 @@ house.app(
         "Primitives", "Channels", "GRPC", "EtcdAPI", "Text", "Observability", "ControlPlane", "Etcd", "Resilience",
         "KV", "Coordination", "Messaging", "Hosting", "Config", "Dialects", "Console", "RabbitMQ", "ConfigBus", "HTTP",
         "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement", "Patterns", "Alerting", "OTLP", "TelemetryStore",
-        "Anomaly", "Deployment", "Kubernetes", "Healing", "Healer", "Security", "Identity", "Authorization", "Mesh",
-        "Sidecar",
+        "Anomaly", "Deployment", "Kubernetes", "Healing", "Healer", "Security", "Identity", "Authorization", "Mesh", "Sidecar", "SQL", "Postgres", "Sharding",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,
@@ -406,6 +412,14 @@ house.tests("SQL", on: ["Primitives", "SQL"], support: ["SQLConformance", "TestS
 house.tests(
     "Postgres", on: ["Primitives", "Resilience", "SQL", "Postgres"], support: ["SQLConformance", "TestSupport"],
     except: ["cut_commit.py"])
+house.program("ShardMover", product: "shard-mover", on: ["SQL", "Sharding", "Postgres"])
+house.program("ShardBenchmark", product: "shard-benchmark", on: ["SQL", "Sharding", "Postgres"])
+house.tests(
+    "Sharding",
+    on: [
+        "shard-mover", "Primitives", "Channels", "Resilience", "KV", "SQL", "Coordination", "Sharding", "Transactions",
+        "Postgres",
+    ], support: ["TestSupport"], using: [.logging])
 house.support("DiskSimulation", on: ["Primitives", "Storage"])
 house.support("CoordinationConformance", on: ["Primitives", "KV", "Coordination", "TestSupport"])
 house.tests(
@@ -432,6 +446,15 @@ house.tests(
 house.tests(
     "Cache", on: ["Primitives", "Channels", "Resilience", "KV", "Coordination", "Messaging", "Cache", "Redis"],
     support: ["TestSupport"], using: [.lifecycle, .logging], except: ["Stores/peer.py"])
+house.support("ConsistencyConformance", on: ["Primitives", "Consistency", "TestSupport"])
+house.tests("CRDT", on: ["Primitives", "CRDT"], support: ["TestSupport"])
+house.tests(
+    "Consistency",
+    on: [
+        "Primitives", "Resilience", "CRDT", "SQL", "Coordination", "RPC", "Cache", "Consistency", "Etcd", "Postgres",
+        "Redis",
+    ],
+    support: ["ConsistencyConformance", "TestSupport"], using: [.logging, .nioCore, .nioPosix])
 house.tests("Redis", on: ["Primitives", "Channels", "Redis"], support: ["TestSupport"], using: [.logging])
 house.tests(
     "Hosting",
@@ -466,6 +489,7 @@ house.tests(
     on: [
         "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
         "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Console", "Deployment",
+        "CRDT", "Consistency",
     ],
     support: ["TestSupport"],
     using: [

@@ -18,12 +18,16 @@ struct RunSettings: Sendable, Equatable {
     /// Nil keeps the rows in the data folder.
     var database: PostgresAddress?
     var replicas: [PostgresAddress] = []
+    /// Nil leaves the orders on as many databases as they have.
+    var orderShards: Int?
     /// Nil keeps the key files in the data folder.
     var keys: URL?
     /// The URL of RabbitMQ, with its password; nil gives each mail instance a log in the data folder.
     var broker: String?
     /// The URL of Redis, with its password, or `cacheInMemory`; nil caches nothing.
     var cache: String?
+    /// Nil keeps the carts as plain rows.
+    var carts: CartReplication?
     /// Where the services listen, and what they register.
     var internalHost = "127.0.0.1"
     /// The first of `internalPorts`; 0 takes any free ones.
@@ -62,6 +66,7 @@ struct RunSettings: Sendable, Equatable {
         var database = DatabaseOptions.Given()
         var broker: String?
         var cache: String?
+        var carts = CartOptions.Given()
         var internalHost: String?
         var internalPort: String?
         var name: String?
@@ -99,6 +104,7 @@ struct RunSettings: Sendable, Equatable {
         try read(flags.database, environment)
         try readBroker(flags.broker, environment)
         try readCache(flags.cache, environment)
+        carts = try CartReplication(flags.carts, environment)
         if let (text, name) = Self.pick(flags.only, "--only", environment, "SHOP_ONLY") {
             parts = try Self.parts(text, from: name)
         }
