@@ -299,6 +299,9 @@ house.adapter(
     "Redis", on: ["Primitives", "Channels", "Resilience", "Coordination", "Cache"],
     using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
 house.adapter(
+    "Cassandra", on: ["Primitives", "Resilience", "Coordination", "Consistency"],
+    using: [.lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
+house.adapter(
     "RabbitMQ", on: ["Primitives", "Channels", "Resilience", "Messaging"],
     using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
 house.adapter(
@@ -340,6 +343,7 @@ house.example(
     using: [.argumentParser, .hummingbird, .logging])
 house.example("Greeter", product: "greeter", on: ["GRPC"], using: [.protobuf])
 house.example("Messages", product: "messages", on: ["Messaging", "RabbitMQ"], using: [.lifecycle, .logging])
+house.example("Notes", product: "notes", on: ["Primitives", "Consistency", "Cassandra"])
 house.example("Channels", product: "channels", on: ["Primitives", "Channels"])
 
 house.support("TestSupport", on: ["Primitives", "Channels"], using: [.nioCore, .nioPosix, .nioSSL])
@@ -414,6 +418,9 @@ house.tests(
     "Cache", on: ["Primitives", "Channels", "Resilience", "KV", "Coordination", "Messaging", "Cache", "Redis"],
     support: ["TestSupport"], using: [.lifecycle, .logging], except: ["Stores/peer.py"])
 house.support("ConsistencyConformance", on: ["Primitives", "Consistency", "TestSupport"])
+house.tests(
+    "Cassandra", on: ["notes", "Primitives", "Resilience", "Consistency", "Cassandra"],
+    support: ["ConsistencyConformance", "TestSupport"], using: [.logging, .nioCore])
 house.tests("Redis", on: ["Primitives", "Channels", "Redis"], support: ["TestSupport"], using: [.logging])
 house.tests(
     "Hosting",

@@ -1,0 +1,83 @@
+import ApusCoordination
+import ApusPrimitives
+import ApusResilience
+import Foundation
+public import Logging
+public import NIOCore
+public import NIOPosix
+public import ServiceLifecycle
+import Synchronization
+
+/// A client of an Apache Cassandra cluster, by version 4 of its native protocol.
+///
+/// ```swift
+/// let cassandra = try CassandraClient(url: "cassandra://localhost/shop")      // run it as a Service
+/// try await cassandra.execute("INSERT INTO users (id, name) VALUES (?, ?)", 7, "Ada")
+/// for try await row in cassandra.rows(CQLStatement("SELECT name FROM users")) { print(try row.value("name") as String) }
+/// ```
+///
+/// It connects when it is first used, and again whenever it must. A statement that was certainly not carried out goes to the
+/// next node; one whose outcome is unknown only if it `isIdempotent`. Every function throws `CassandraError`, or
+/// `CancellationError`, after which the statement may still happen.
+public final class CassandraClient: Service, Sendable {
+    public let settings: CassandraSettings
+    let topology: CassandraTopology
+    let hedge: Locked<Hedge>?
+    /// For second tries after a node was too slow or too busy, which add to the load that was the cause.
+    let budget = Locked(RetryBudget("cassandra"))
+    let pendingCalls = Atomic(0)
+
+    /// - Parameter url: nil for the variable `CASSANDRA_URL`, or else `cassandra://127.0.0.1:9042`.
+    /// - Throws: `.invalid` for the URL, or for a file that it names.
+    public init(
+        url: String? = nil, settings: CassandraSettings = CassandraSettings(),
+        eventLoopGroup: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
+        logger: Logger = Logger(label: "apus.cassandra")
+    ) throws(CassandraError) {
+        let variable = ProcessInfo.processInfo.environment["CASSANDRA_URL"].flatMap { $0.isEmpty ? nil : $0 }
+        let address = try CassandraAddress(url ?? variable ?? "cassandra://127.0.0.1:9042")
+        self.settings = settings
+        hedge = settings.speculation.map { Locked(Hedge("cassandra", configuration: $0)) }
+        topology = CassandraTopology(
+            dialer: try CassandraDialer(address, settings: settings, group: eventLoopGroup), logger: logger)
+    }
+
+    /// With the default options.
+    @discardableResult
+    public func execute(_ text: String, _ values: any CQLConvertible...) async throws -> CQLResult {
+        try await execute(CQLStatement(text, values: values.map(\.cqlValue)))
+    }
+
+    /// Of a query this gives one page; `rows` gives all. A change of the schema returns when the nodes that are up have it.
+    @discardableResult
+    public func execute(_ statement: CQLStatement, options: CQLOptions = CQLOptions()) async throws -> CQLResult {
+        try await perform([statement], batch: nil, options: options)
+    }
+
+    /// Sends 1 to 65,535 writes as one, with one timestamp, to a replica of the first. It is idempotent if all of them are.
+    @discardableResult
+    public func execute(batch: [CQLStatement], kind: CQLBatchKind = .logged, options: CQLOptions = CQLOptions())
+        async throws -> CQLResult
+    {
+        try await perform(batch, batch: kind, options: options)
+    }
+
+    /// The rows of all pages of a query.
+    public func rows(_ statement: CQLStatement, options: CQLOptions = CQLOptions()) -> CQLRows {
+        CQLRows(client: self, statement: statement, options: options)
+    }
+
+    /// Keeps the ring current while no calls come, and closes the client at graceful shutdown or cancellation.
+    public func run() async throws {
+        defer { close() }
+        try await ending { [topology] in
+            while true {
+                topology.maintain()
+                try await TimeSource.continuous.sleep(for: .seconds(1))
+            }
+        }
+    }
+
+    /// Ends all connections; calls fail with `.closed` from now on.
+    public func close() { topology.close() }
+}

@@ -1,0 +1,28 @@
+public import ApusResilience
+
+/// The bounds of a `CassandraClient`. A count below 1 counts as 1.
+public struct CassandraSettings: Hashable, Sendable {
+    /// For a call with all its tries, unless `Deadline.current` is earlier. Longer than the server's own timeouts, whose
+    /// errors say more.
+    public var timeout = Duration.seconds(12)
+    /// A node that does not accept a connection, or answers not even a heartbeat, for this long counts as down.
+    public var maxSilence = Duration.seconds(3)
+    /// To how many nodes a statement is sent; those that cannot be reached do not count.
+    public var maxTries = 3
+    /// When an idempotent statement is also sent to the next node, and how many may be; nil for never.
+    public var speculation: Hedge.Configuration? = Hedge.Configuration(minimumDelay: .milliseconds(10))
+    /// How many requests may be unanswered on the connection to one node, at most 32,767; one more goes to the next node.
+    public var maxStreams = 4_096
+    /// How many bytes these may have; a single request may have more.
+    public var maxPendingBytes = 64 << 20
+    /// How many calls may be under way; one more is `.overloaded`.
+    public var maxPendingCalls = 50_000
+    /// A larger request is `.invalid`. The server closes a connection at more than its own limit, by default the same.
+    public var maxRequestBytes = 16 << 20
+    /// A larger reply closes its connection.
+    public var maxReplyBytes = 256 << 20
+    /// How many prepared statements are remembered; with one more, all are forgotten and prepared again when used.
+    public var maxPreparedStatements = 4_096
+
+    public init() {}
+}

@@ -1,0 +1,102 @@
+import ApusPrimitives
+import ApusResilience
+import NIOCore
+
+/// The requests of one connection that have no answer yet, by their stream ids, and whether the node still lives.
+///
+/// An id is free again only when its answer has come, also if the caller has gone: a late answer must not reach another.
+struct CQLStreams {
+    struct Request {
+        let waiter: Waiter<CQLFrame>
+        let bytes: Int
+        let sent: MonotonicTime
+    }
+
+    enum Health {
+        case fine
+        /// A heartbeat is in the outbox.
+        case asking
+        case silent
+        /// Half of the ids are held by requests that will not be answered any more.
+        case clogged
+    }
+
+    /// Heartbeats have an id to themselves.
+    private static let heartbeat: Int16 = 0
+    /// So that firewalls keep an idle connection.
+    private static let maxIdle = Duration.seconds(30)
+
+    private(set) var failure: CassandraError?
+    private let settings: CassandraSettings
+    private let maxStreams: Int
+    private var requests: [Int16: Request] = [:]
+    private var free: [Int16] = []
+    private var bytes = 0
+    private var outbox = ByteBuffer()
+    /// When the node last sent anything, or began to owe something.
+    private var heard: MonotonicTime
+    private var asked: MonotonicTime?
+
+    init(_ settings: CassandraSettings, at now: MonotonicTime) {
+        (self.settings, heard) = (settings, now)
+        maxStreams = min(max(settings.maxStreams, 1), Int(Int16.max))
+    }
+
+    /// - Returns: whether the outbox was empty, so that the caller must see to its being written.
+    mutating func append(_ frame: CQLFrame, for waiter: Waiter<CQLFrame>, at now: MonotonicTime) throws(CassandraError)
+        -> Bool
+    {
+        if let failure { throw failure }
+        let size = frame.body.readableBytes
+        guard requests.count < maxStreams, requests.isEmpty || bytes + size <= settings.maxPendingBytes else {
+            throw CassandraError(
+                .overloaded, "\(requests.count) requests of \(bytes) bytes wait for a node", retry: .after(.seconds(1)))
+        }
+        if requests.isEmpty { heard = now }
+        let (stream, wasEmpty) = (free.popLast() ?? Int16(requests.count + 1), outbox.readableBytes == 0)
+        requests[stream] = Request(waiter: waiter, bytes: size, sent: now)
+        bytes += size
+        frame.write(stream: stream, to: &outbox)
+        return wasEmpty
+    }
+
+    mutating func takeOutbox() -> ByteBuffer { exchange(&outbox, with: ByteBuffer()) }
+
+    /// Bytes have come.
+    mutating func hear(at now: MonotonicTime) {
+        heard = now
+        if asked != nil { asked = now }
+    }
+
+    /// Who waits for the answer on `stream`; nil for a heartbeat's.
+    mutating func finish(_ stream: Int16) throws(CassandraError) -> Waiter<CQLFrame>? {
+        if stream == Self.heartbeat, asked.take() != nil { return nil }
+        guard let request = requests.removeValue(forKey: stream) else {
+            throw .unexpected("nothing was asked on stream \(stream)")
+        }
+        free.append(stream)
+        bytes -= request.bytes
+        return request.waiter
+    }
+
+    /// A node answers a heartbeat at once however slow its queries are, which tells a slow node from one that is gone.
+    mutating func check(at now: MonotonicTime) -> Health {
+        if requests.count > maxStreams / 2,
+            requests.values.count(where: { now - $0.sent > settings.timeout }) > maxStreams / 2
+        {
+            return .clogged
+        }
+        if let asked { return now - asked >= settings.maxSilence * 2 / 3 ? .silent : .fine }
+        guard now - heard >= (requests.isEmpty ? Self.maxIdle : settings.maxSilence / 3) else { return .fine }
+        asked = now
+        CQLFrame(opcode: .options).write(stream: Self.heartbeat, to: &outbox)
+        return .asking
+    }
+
+    /// - Returns: those that waited; nil if it had failed before.
+    mutating func fail(_ error: CassandraError) -> [Waiter<CQLFrame>]? {
+        guard failure == nil else { return nil }
+        (failure, outbox) = (error.with(mayHaveHappened: false), ByteBuffer())
+        return exchange(&requests, with: [:]).values.map(\.waiter)
+    }
+}

@@ -1,0 +1,114 @@
+import ApusPrimitives
+import ApusResilience
+import NIOCore
+import NIOPosix
+import NIOSSL
+
+/// Makes connections that are ready for statements: encrypted, signed in, in their keyspace.
+final class CassandraDialer: Sendable {
+    let address: CassandraAddress
+    let settings: CassandraSettings
+    private let group: any EventLoopGroup
+    private let tls: NIOSSLContext?
+    /// What the names among the seeds last stood for. The ring knows addresses only, and certificates often names only.
+    private let resolved = Locked<[CassandraEndpoint: CassandraEndpoint]>([:])
+
+    init(_ address: CassandraAddress, settings: CassandraSettings, group: any EventLoopGroup) throws(CassandraError) {
+        (self.address, self.settings, self.group) = (address, settings, group)
+        do {
+            var configuration = TLSConfiguration.makeClientConfiguration()
+            if let path = address.tls["ssl_ca_certs"] {
+                configuration.trustRoots = .certificates(try NIOSSLCertificate.fromPEMFile(path))
+            }
+            if let path = address.tls["ssl_certfile"] {
+                configuration.certificateChain = try NIOSSLCertificate.fromPEMFile(path).map { .certificate($0) }
+                configuration.privateKey = .privateKey(
+                    try NIOSSLPrivateKey(file: address.tls["ssl_keyfile"] ?? path, format: .pem))
+            }
+            tls = address.isSecure ? try NIOSSLContext(configuration: configuration) : nil
+        } catch {
+            let files = address.tls.filter { $0.key != "ssl_server_name" }.values.sorted()
+            throw CassandraError(.invalid, "cannot load \(files.joined(separator: ", ")): \(error)")
+        }
+    }
+
+    /// - Throws: `CassandraError`, `CancellationError`.
+    func connect(to endpoint: CassandraEndpoint, listener: CassandraConnection.Listener? = nil) async throws
+        -> CassandraConnection
+    {
+        let connection = try await open(endpoint, listener: listener)
+        do {
+            try await limited { try await self.greet(connection) }
+            return connection
+        } catch {
+            connection.close()
+            throw (error as? CassandraError)?.with(mayHaveHappened: false) ?? error
+        }
+    }
+
+    /// Gives what the client does on its own behalf the timeout of a call, whichever call it was begun for.
+    func limited<Value: Sendable>(_ body: @Sendable () async throws -> Value) async throws -> Value {
+        do {
+            return try await Deadline.$current.withValue(nil) {
+                try await Deadline(after: settings.timeout, from: TimeSource.continuous.now()).run(body)
+            }
+        } catch is ResilienceError {
+            throw CassandraError.unreachable("a node did not answer within \(settings.timeout)")
+        }
+    }
+
+    private func open(_ endpoint: CassandraEndpoint, listener: CassandraConnection.Listener?) async throws
+        -> CassandraConnection
+    {
+        let socket = ClientBootstrap(group: group)
+            .connectTimeout(.nanoseconds(max(settings.maxSilence.nanoseconds, 1_000_000)))
+            .connect(host: endpoint.host, port: endpoint.port)
+        let opening = socket.flatMapThrowing { [self] socket in
+            let reached = CassandraEndpoint(host: socket.remoteAddress?.ipAddress ?? endpoint.host, port: endpoint.port)
+            if let tls {
+                try socket.pipeline.syncOperations.addHandler(
+                    NIOSSLClientHandler(context: tls, serverHostname: serverName(of: endpoint, at: reached)))
+            }
+            let connection = CassandraConnection(socket, to: reached, settings: settings, listener: listener)
+            try socket.pipeline.syncOperations.addHandler(
+                CQLFrameHandler(connection, maxReplyBytes: settings.maxReplyBytes))
+            return connection
+        }
+        do {
+            return try await Waiter.wait { waiter in opening.whenComplete { waiter.answer($0) } }
+        } catch {
+            socket.whenSuccess { $0.close(promise: nil) }
+            try Task.checkCancellation()
+            let reason =
+                (error as? NIOConnectionError).flatMap { $0.connectionErrors.first?.error ?? $0.dnsAError } ?? error
+            throw CassandraError.unreachable("cannot connect to \(endpoint): \(reason)")
+        }
+    }
+
+    /// What the certificate must have; nil for the address.
+    private func serverName(of endpoint: CassandraEndpoint, at reached: CassandraEndpoint) -> String? {
+        if let name = address.tls["ssl_server_name"] { return name }
+        return resolved.withLock { resolved in
+            guard (try? SocketAddress(ipAddress: endpoint.host, port: 0)) == nil else {
+                return address.seeds.first { resolved[$0] == reached }?.host
+            }
+            resolved[endpoint] = reached
+            return endpoint.host
+        }
+    }
+
+    private func greet(_ connection: CassandraConnection) async throws {
+        var response = try await connection.send(.startup)
+        if case .wantsLogin = response {
+            guard let (user, password) = address.login else {
+                throw CassandraError(.denied, "\(connection.endpoint) asks for a user and a password")
+            }
+            response = try await connection.send(.login(user: user, password: password))
+        }
+        guard case .ready = response else {
+            throw CassandraError(.denied, "\(connection.endpoint) asks for another login than by password")
+        }
+        if let keyspace = address.keyspace { _ = try await connection.rows("USE \"\(keyspace)\"") }
+        if connection.listener != nil { _ = try await connection.send(.register) }
+    }
+}

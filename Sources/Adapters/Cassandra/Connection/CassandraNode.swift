@@ -1,0 +1,77 @@
+import ApusPrimitives
+import ApusResilience
+
+/// The connection to one node, made again whenever it must be.
+final class CassandraNode: Sendable {
+    private struct State {
+        var connection: CassandraConnection?
+        var dial: Signal<CassandraConnection>?
+        var refusal: (error: any Error, at: MonotonicTime)?
+        var end: CassandraError?
+    }
+
+    /// Between two dials for calls that have no other node, and between two that only look whether it is back.
+    private static let (shortPause, longPause) = (Duration.milliseconds(50), Duration.seconds(1))
+
+    let endpoint: CassandraEndpoint
+    private let dialer: CassandraDialer
+    private let state = Locked(State())
+
+    init(_ endpoint: CassandraEndpoint, dialer: CassandraDialer) { (self.endpoint, self.dialer) = (endpoint, dialer) }
+
+    deinit { close(because: .closed) }
+
+    /// Whether it has a connection. If not, one is made in the background, so that no call has to find out.
+    func probe() -> Bool {
+        if state.withLock({ $0.connection })?.isOpen == true { return true }
+        _ = try? dial(after: Self.longPause)
+        return false
+    }
+
+    /// A connection that is open.
+    func connection() async throws -> CassandraConnection {
+        if let known = state.withLock({ $0.connection }), known.isOpen { return known }
+        return try await dial(after: Self.shortPause).value
+    }
+
+    func close(because error: CassandraError) {
+        let connection = state.withLock { state in
+            state.end = state.end ?? error
+            return state.connection.take()
+        }
+        connection?.fail(error)
+    }
+
+    private func dial(after pause: Duration) throws -> Signal<CassandraConnection> {
+        let (dial, isNew) = try state.withLock { state in
+            if let end = state.end { throw end }
+            if let dial = state.dial { return (dial, false) }
+            if let refusal = state.refusal, TimeSource.continuous.now() < refusal.at + pause { throw refusal.error }
+            let dial = Signal<CassandraConnection>()
+            if let made = state.connection, made.isOpen {
+                dial.send(made)
+                return (dial, false)
+            }
+            state.dial = dial
+            return (dial, true)
+        }
+        // It ends within the timeout, and outlives an impatient caller, or none of them would ever get a connection.
+        if isNew { Task { dial.settle(await self.connect()) } }
+        return dial
+    }
+
+    private func connect() async -> Result<CassandraConnection, any Error> {
+        do {
+            let connection = try await dialer.connect(to: endpoint)
+            let end = state.withLock { state in
+                (state.connection, state.dial, state.refusal) = (connection, nil, nil)
+                return state.end
+            }
+            if let end { connection.fail(end) }
+            return .success(connection)
+        } catch {
+            state.withLock { ($0.dial, $0.refusal) = (nil, (error, TimeSource.continuous.now())) }
+            return .failure(error)
+        }
+    }
+}

@@ -1,0 +1,61 @@
+import NIOCore
+
+/// What a node says of a statement that it has parsed. Every node gives the same id.
+struct PreparedStatement: Hashable, Sendable {
+    let id: ByteBuffer
+    let keyspace: String
+    let markers: [CQLColumn]
+    /// Which markers make the partition key, in its order; none unless all of it is bound.
+    let partitionKey: [Int]
+}
+
+/// A statement with its values as they go on the wire.
+struct BoundStatement: Sendable {
+    let statement: CQLStatement
+    /// Nil for one without values, which is sent as text.
+    let prepared: PreparedStatement?
+    /// Their count, and each with its length.
+    private(set) var values = ByteBuffer()
+    /// Of the partition; nil if that is not known.
+    private(set) var token: Int64?
+
+    /// - Throws: `.invalid`, which names the marker.
+    init(_ statement: CQLStatement, prepared: PreparedStatement?) throws(CassandraError) {
+        (self.statement, self.prepared) = (statement, prepared)
+        let markers = prepared?.markers ?? []
+        guard markers.count == statement.values.count else {
+            throw CassandraError(
+                .invalid, "the statement has \(markers.count) markers and \(statement.values.count) values")
+        }
+        values.writeInteger(UInt16(clamping: markers.count))
+        var starts: [Int] = []
+        for (value, marker) in zip(statement.values, markers) {
+            starts.append(values.writerIndex)
+            do {
+                if case .unset = value {
+                    values.writeInteger(Int32(-2))
+                } else {
+                    try value.write(as: marker.type, to: &values)
+                }
+            } catch {
+                throw CassandraError(.invalid, "value \(starts.count), for \(marker.name): \(error.message)")
+            }
+        }
+        guard let key = prepared?.partitionKey, !key.isEmpty else { return }
+        let parts = key.compactMap { index in
+            values.getInteger(at: starts[index], as: Int32.self).flatMap {
+                values.getBytes(at: starts[index] + 4, length: Int($0))
+            }
+        }
+        if parts.count == key.count { token = Murmur3.token(ofPartitionKey: parts) }
+    }
+
+    /// Its id, or its text.
+    func writeName(to buffer: inout ByteBuffer) {
+        if let prepared {
+            buffer.writeShort(prepared.id.readableBytesView)
+        } else {
+            buffer.writeLong(statement.text.utf8)
+        }
+    }
+}
