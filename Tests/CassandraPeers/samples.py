@@ -19,7 +19,7 @@ from cassandra.query import SimpleStatement
 from cluster import Cluster, Node
 from cql import NATIVE, Type
 
-dice = random.Random(int(sys.argv[2]))
+dice, cluster = random.Random(int(sys.argv[2])), Cluster([])
 
 
 def signed(bits):
@@ -107,14 +107,16 @@ def rings():
     keys = [(dice.randbytes(4),) for _ in range(10)]
     # A key whose token is a node's own.
     nodes[0].tokens.append(Murmur3Token.from_key(keys[0][0]).value)
-    cluster, copies = Cluster(nodes), [str(dice.randint(1, 5)) for _ in range(2)]
+    cluster.nodes, cluster.places, copies = nodes, {}, [str(dice.randint(1, 5)) for _ in range(2)]
     replication = cluster.keyspaces["shop"] = dice.choice([
         {"class": "SimpleStrategy", "replication_factor": copies[0]},
         {"class": "org.apache.cassandra.locator.NetworkTopologyStrategy", "a": copies[0], "b": copies[1]}])
+    found = {key[0].hex(): cluster.replicas(Record(path=("shop", "t")), key) for key in keys}
+    found = {key: [node.index for node in replicas if node.datacenter == "a"] for key, replicas in found.items()}
+    # With more copies than racks and several tokens a node, the driver can name a node twice, which Cassandra never does.
     return dict(
         nodes=[dict(dataCenter=node.datacenter, rack=node.rack, tokens=node.tokens) for node in nodes], replication=replication,
-        keys={key[0].hex(): [node.index for node in cluster.replicas(Record(path=("shop", "t")), key) if node.datacenter == "a"]
-              for key in keys})
+        keys={key: replicas for key, replicas in found.items() if len(set(replicas)) == len(replicas)})
 
 
 sample = dict(values=values, tokens=tokens, rings=rings)[sys.argv[1]]

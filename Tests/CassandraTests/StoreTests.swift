@@ -79,7 +79,8 @@ import Testing
             try await one.write("k", "x", .readYourWrites(SessionToken(["quorum": .max])))
         }
         try await cluster.cause("clock -3600 0")
-        await expectRefusal { try await one.write("k", "hidden", .linearizable) }
+        try await one.write("new", "plain", .readYourWrites(token))
+        await expectRefusal { try await one.write("new", "hidden", .linearizable) }
     }
 
     @Test func `the example writes notes that cqlsh reads, and degrades when it must`() async throws {
