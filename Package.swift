@@ -320,6 +320,9 @@ house.adapter(
     "Redis", on: ["Primitives", "Channels", "Resilience", "Coordination", "Cache"],
     using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
 house.adapter(
+    "Cassandra", on: ["Primitives", "Resilience", "Coordination", "Consistency"],
+    using: [.lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
+house.adapter(
     "RabbitMQ", on: ["Primitives", "Channels", "Resilience", "Messaging"],
     using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
 house.adapter(
@@ -365,6 +368,7 @@ house.example(
     using: [.argumentParser, .hummingbird, .logging])
 house.example("Greeter", product: "greeter", on: ["GRPC"], using: [.protobuf])
 house.example("Messages", product: "messages", on: ["Messaging", "RabbitMQ"], using: [.lifecycle, .logging])
+house.example("Notes", product: "notes", on: ["Primitives", "Consistency", "Cassandra"])
 house.example("Channels", product: "channels", on: ["Primitives", "Channels"])
 
 house.support("TestSupport", on: ["Primitives", "Channels"], using: [.nioCore, .nioPosix, .nioSSL])
@@ -455,6 +459,9 @@ house.tests(
         "Redis",
     ],
     support: ["ConsistencyConformance", "TestSupport"], using: [.logging, .nioCore, .nioPosix])
+house.tests(
+    "Cassandra", on: ["notes", "Primitives", "Resilience", "Consistency", "Cassandra"],
+    support: ["ConsistencyConformance", "TestSupport"], using: [.logging, .nioCore])
 house.tests("Redis", on: ["Primitives", "Channels", "Redis"], support: ["TestSupport"], using: [.logging])
 house.tests(
     "Hosting",
