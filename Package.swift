@@ -351,7 +351,8 @@ house.app(
         "Primitives", "Channels", "GRPC", "EtcdAPI", "Text", "Observability", "ControlPlane", "Etcd", "Resilience",
         "KV", "Coordination", "Messaging", "Hosting", "Config", "Dialects", "Console", "RabbitMQ", "ConfigBus", "HTTP",
         "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement", "Patterns", "Alerting", "OTLP", "TelemetryStore",
-        "Anomaly", "Deployment", "Kubernetes", "Healing", "Healer", "Security", "Identity", "Authorization", "Mesh", "Sidecar", "SQL", "Postgres", "Sharding",
+        "Anomaly", "Deployment", "Kubernetes", "Healing", "Healer", "Security", "Identity", "Authorization", "Mesh",
+        "Sidecar", "SQL", "Postgres", "Sharding",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,
