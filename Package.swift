@@ -166,10 +166,12 @@ house.core("Resilience", on: ["Primitives", "Channels"])
 house.core("Placement", on: ["Primitives", "Resilience"])
 house.core("Patterns")
 house.core("Traffic", on: ["Primitives", "Resilience", "Placement", "Patterns"])
+house.core("Authorization")
 house.core("PromQL", on: ["Primitives", "Patterns"])
 house.core("KV", on: ["Primitives"], using: [.deque])
 house.core("Raft", on: ["Primitives"], using: [.deque])
 house.core("Agreement", on: ["Primitives"])
+house.core("CRDT", on: ["Primitives"])
 house.core("Bcrypt", on: ["Primitives"])
 house.core("Anomaly", on: ["Primitives"])
 house.core("Healing", on: ["Primitives", "Anomaly"])
@@ -199,6 +201,9 @@ house.platform(
     "Identity", on: ["Primitives", "Channels", "Resilience", "KV", "Security", "GRPC", "Coordination"],
     using: [.crypto, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL, .swiftASN1, .x509])
 house.platform(
+    "Sharding", on: ["Primitives", "Channels", "Resilience", "Placement", "KV", "SQL", "Coordination"],
+    using: [.lifecycle, .logging])
+house.platform(
     "Node", on: ["Primitives", "Channels", "Raft", "Storage"],
     using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL])
 house.platform(
@@ -225,6 +230,9 @@ house.platform(
 house.platform(
     "Cache", on: ["Primitives", "Channels", "Resilience", "Placement", "KV", "Coordination"],
     using: [.deque, .lifecycle, .logging, .metrics])
+house.platform(
+    "Consistency", on: ["Primitives", "Channels", "Resilience", "KV", "CRDT", "SQL", "Coordination", "RPC", "Cache"],
+    using: [.lifecycle, .logging, .nioCore, .nioPosix])
 house.platform(
     "Hosting",
     on: ["Primitives", "Channels", "Resilience", "Observability", "HTTP", "GRPC", "Coordination", "RPC", "OTLP"],
@@ -256,6 +264,13 @@ house.platform(
     ],
     using: [.lifecycle, .logging, .metrics, .nioCore, .nioPosix])
 house.platform(
+    "Mesh",
+    on: [
+        "Primitives", "Resilience", "KV", "Patterns", "Authorization", "Security", "Coordination", "Config", "HTTP",
+        "RPC", "Hosting", "Identity",
+    ],
+    using: [.lifecycle, .logging, .metrics, .nioCore, .nioPosix])
+house.platform(
     "Dialects",
     on: [
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "GRPC", "Coordination", "RPC", "Hosting",
@@ -270,6 +285,13 @@ house.preloaded("ApusFaults", in: "Sources/Platform")
 house.platform(
     "Deployment", on: ["Primitives", "Channels", "Text", "Config", "CSpawn"],
     using: [.asyncHTTPClient, .lifecycle, .nioCore, .nioHTTP1, .nioPosix])
+house.platform(
+    "Sidecar",
+    on: [
+        "Primitives", "Channels", "Placement", "Traffic", "Authorization", "Observability", "HTTP", "Coordination",
+        "RPC",
+        "Gateway", "GatewayConfig", "Identity", "Mesh", "Deployment",
+    ], using: [.lifecycle, .logging, .nioCore, .nioPosix])
 house.platform(
     "Alerting",
     on: ["Primitives", "Channels", "Resilience", "Patterns", "PromQL", "Storage", "Coordination", "Config"],
@@ -298,6 +320,9 @@ house.adapter(
     "Redis", on: ["Primitives", "Channels", "Resilience", "Coordination", "Cache"],
     using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
 house.adapter(
+    "Cassandra", on: ["Primitives", "Resilience", "Coordination", "Consistency"],
+    using: [.lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
+house.adapter(
     "RabbitMQ", on: ["Primitives", "Channels", "Resilience", "Messaging"],
     using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
 house.adapter(
@@ -313,6 +338,7 @@ house.app(
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
         "Gateway", "Transactions", "Storage", "Etcd", "Postgres", "Messaging", "RabbitMQ", "Security", "HTTP", "Cache",
         "Redis", "OTLP", "Config", "Alerting", "TelemetryStore", "Console", "Deployment", "Healing", "Healer",
+        "Authorization", "Identity", "Mesh", "Sharding", "CRDT", "Consistency",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .configuration, .crypto, .cryptoExtras, .httpTypes, .hummingbird,
@@ -325,7 +351,8 @@ house.app(
         "Primitives", "Channels", "GRPC", "EtcdAPI", "Text", "Observability", "ControlPlane", "Etcd", "Resilience",
         "KV", "Coordination", "Messaging", "Hosting", "Config", "Dialects", "Console", "RabbitMQ", "ConfigBus", "HTTP",
         "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement", "Patterns", "Alerting", "OTLP", "TelemetryStore",
-        "Anomaly", "Deployment", "Kubernetes", "Healing", "Healer", "Security", "Identity",
+        "Anomaly", "Deployment", "Kubernetes", "Healing", "Healer", "Security", "Identity", "Authorization", "Mesh",
+        "Sidecar", "SQL", "Postgres", "Sharding",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,
@@ -333,12 +360,16 @@ house.app(
     ])
 
 house.example("Hello", product: "hello", on: ["Hosting"], using: [.hummingbird])
+house.example(
+    "Meshed", product: "meshed", on: ["Coordination", "RPC", "Hosting", "Mesh", "Etcd"],
+    using: [.hummingbird, .logging])
 house.example("Arith", product: "arith", on: ["RPC", "Hosting"])
 house.example(
     "Counter", product: "counter", on: ["Primitives", "Raft", "Node", "RPC", "Hosting"],
     using: [.argumentParser, .hummingbird, .logging])
 house.example("Greeter", product: "greeter", on: ["GRPC"], using: [.protobuf])
 house.example("Messages", product: "messages", on: ["Messaging", "RabbitMQ"], using: [.lifecycle, .logging])
+house.example("Notes", product: "notes", on: ["Primitives", "Consistency", "Cassandra"])
 house.example("Channels", product: "channels", on: ["Primitives", "Channels"])
 
 house.support("TestSupport", on: ["Primitives", "Channels"], using: [.nioCore, .nioPosix, .nioSSL])
@@ -386,6 +417,14 @@ house.tests("SQL", on: ["Primitives", "SQL"], support: ["SQLConformance", "TestS
 house.tests(
     "Postgres", on: ["Primitives", "Resilience", "SQL", "Postgres"], support: ["SQLConformance", "TestSupport"],
     except: ["cut_commit.py"])
+house.program("ShardMover", product: "shard-mover", on: ["SQL", "Sharding", "Postgres"])
+house.program("ShardBenchmark", product: "shard-benchmark", on: ["SQL", "Sharding", "Postgres"])
+house.tests(
+    "Sharding",
+    on: [
+        "shard-mover", "Primitives", "Channels", "Resilience", "KV", "SQL", "Coordination", "Sharding", "Transactions",
+        "Postgres",
+    ], support: ["TestSupport"], using: [.logging])
 house.support("DiskSimulation", on: ["Primitives", "Storage"])
 house.support("CoordinationConformance", on: ["Primitives", "KV", "Coordination", "TestSupport"])
 house.tests(
@@ -412,6 +451,18 @@ house.tests(
 house.tests(
     "Cache", on: ["Primitives", "Channels", "Resilience", "KV", "Coordination", "Messaging", "Cache", "Redis"],
     support: ["TestSupport"], using: [.lifecycle, .logging], except: ["Stores/peer.py"])
+house.support("ConsistencyConformance", on: ["Primitives", "Consistency", "TestSupport"])
+house.tests("CRDT", on: ["Primitives", "CRDT"], support: ["TestSupport"])
+house.tests(
+    "Consistency",
+    on: [
+        "Primitives", "Resilience", "CRDT", "SQL", "Coordination", "RPC", "Cache", "Consistency", "Etcd", "Postgres",
+        "Redis",
+    ],
+    support: ["ConsistencyConformance", "TestSupport"], using: [.logging, .nioCore, .nioPosix])
+house.tests(
+    "Cassandra", on: ["notes", "Primitives", "Resilience", "Consistency", "Cassandra"],
+    support: ["ConsistencyConformance", "TestSupport"], using: [.logging, .nioCore])
 house.tests("Redis", on: ["Primitives", "Channels", "Redis"], support: ["TestSupport"], using: [.logging])
 house.tests(
     "Hosting",
@@ -446,6 +497,7 @@ house.tests(
     on: [
         "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
         "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Console", "Deployment",
+        "CRDT", "Consistency",
     ],
     support: ["TestSupport"],
     using: [
@@ -504,6 +556,16 @@ house.tests(
         "Security",
     ],
     support: ["TestSupport"], using: [.crypto, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL])
+house.tests(
+    "Mesh",
+    on: [
+        "Primitives", "Resilience", "KV", "Authorization", "Security", "Coordination", "Config", "Mesh", "Etcd",
+        "Observability", "RPC", "Hosting", "Identity",
+    ],
+    support: ["TestSupport"], using: [.crypto, .hummingbird, .lifecycle, .logging], except: ["Examples.txt"])
+house.tests(
+    "Sidecar", on: ["Authorization", "Observability", "Coordination", "Identity", "Mesh", "Sidecar"],
+    support: ["TestSupport"], using: [.lifecycle, .logging, .nioCore])
 house.preloaded("AttackClock")
 house.program(
     "Attack", product: "attack", on: ["Primitives", "Resilience", "KV", "GRPC", "EtcdAPI"],
@@ -513,6 +575,7 @@ house.tests(
     "Apus",
     on: [
         "apus", "Primitives", "Resilience", "Text", "GRPC", "EtcdAPI", "ControlPlane", "Messaging", "HTTP", "Identity",
+        "Authorization", "Mesh", "Etcd",
     ],
     support: ["TestSupport"],
     using: [.logging, .nioCore, .nioSSL, .protobuf])

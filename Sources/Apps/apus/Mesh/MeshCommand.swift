@@ -5,6 +5,6 @@ struct MeshCommand: ParsableCommand {
         commandName: "mesh", abstract: "Identity and policy of the services in a mesh.",
         subcommands: [
             Init.self, Authority.self, Token.self, AllowUser.self, DenyUser.self, Revoke.self, Roots.self, Rotate.self,
-            Destroy.self,
+            Destroy.self, Apply.self, Get.self, Delete.self, Strict.self, Permissive.self, Check.self,
         ])
 }
