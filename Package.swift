@@ -513,7 +513,7 @@ house.tests(
 house.tests(
     "Mesh",
     on: ["Primitives", "Resilience", "KV", "Authorization", "Security", "Coordination", "Config", "Mesh", "Etcd"],
-    support: ["TestSupport"], using: [.crypto, .logging], except: ["Examples.txt"])
+    support: ["TestSupport"], using: [.crypto, .lifecycle, .logging], except: ["Examples.txt"])
 house.preloaded("AttackClock")
 house.program(
     "Attack", product: "attack", on: ["Primitives", "Resilience", "KV", "GRPC", "EtcdAPI"],

@@ -5,6 +5,8 @@ import ApusPrimitives
 import ApusResilience
 import ApusSecurity
 import Foundation
+import Logging
+import ServiceLifecycle
 import TestSupport
 import Testing
 
@@ -67,6 +69,21 @@ struct MeshSurveyTests {
         _ = running.policy.check(.get(from: nil))
         try await eventually { try await MeshSurvey(store: store).findings(.clear, within: minutes).count == 1 }
         withExtendedLifetime(running) {}
+    }
+
+    @Test func `an instance that stops leaves its clear callers behind, and no longer counts as running`() async throws
+    {
+        let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+        let policy = PolicyGuard(workload: .httpbin, source: .store(store), time: time.source, logger: logger)
+        let group = ServiceGroup(services: [policy], logger: logger)
+        async let running: Void = group.run()
+        try await policy.waitUntilLoaded()
+        _ = policy.check(.get(from: nil))
+        await group.triggerGracefulShutdown()
+        try await running
+        let survey = try await survey(of: 1)
+        #expect(survey.runningCount == 0 && survey.findings(.clear, within: minutes).count == 1)
+        #expect(policy.check(.get()) == .allow(.init()))
     }
 
     @Test func `a rule has never matched if it has in no instance`() async throws {

@@ -116,7 +116,7 @@ struct TokenGateTests {
             #expect(await running.status(bearer(try issuer.token(#"{"iss":"\#(name)"}"#))) == 401)
         }
         try await running.waitForLine("cannot fetch the keys for RequestAuthentication foo/jwt")
-        _ = try await server.end()
+        try await server.end(SIGKILL)
         #expect(await running.status(bearer(try issuer.token(plain))) == 200)
     }
 }
