@@ -57,9 +57,10 @@ struct AuthorizerModelTests {
 
     private static func allows(_ policies: [Policy], _ request: [String: [String]]) -> Bool {
         let isTCP = request["paths"] == nil
-        func holds(_ field: Field) -> Bool {
+        func holds(_ field: Field, in policy: Policy) -> Bool {
             if isTCP, ofHTTP.contains(field.name) { return true }
-            let given = request[field.name] ?? []
+            var given = request[field.name] ?? []
+            if given == ["/a/"], (policy.action == "ALLOW") == field.isNegated { given.append("/a") }
             return field.values.contains { value in given.contains { matches(value, $0, field.name) } }
                 != field.isNegated
         }
@@ -70,7 +71,7 @@ struct AuthorizerModelTests {
                     return false
                 }
                 return [rule.from, rule.to, [rule.when]].allSatisfy {
-                    $0.isEmpty || $0.contains { $0.allSatisfy(holds) }
+                    $0.isEmpty || $0.contains { $0.allSatisfy { holds($0, in: policy) } }
                 }
             }
         }

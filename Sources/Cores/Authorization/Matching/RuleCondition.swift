@@ -38,9 +38,17 @@ package struct RuleCondition: Hashable, Sendable {
     }
 
     private func matches(path: RequestPath, inFavour: Bool) -> Bool {
-        func other(_ reading: [UInt8]) -> Bool { reading.withUnsafeBufferPointer { matches(bytes: $0) } }
-        guard inFavour else { return matches(path.normalized) || path.otherReadings.contains(where: other) }
-        return matches(path.normalized) && (!path.mayClimb || path.otherReadings.allSatisfy(other))
+        func reading(_ bytes: UnsafeBufferPointer<UInt8>) -> Bool {
+            if matches(bytes: bytes) { return true }
+            // Many routers, Hummingbird's too, take `/admin/` for `/admin`.
+            return !inFavour && bytes.count > 1 && bytes.last == .slash
+                && matches(bytes: .init(rebasing: bytes.dropLast()))
+        }
+        func other(_ bytes: [UInt8]) -> Bool { bytes.withUnsafeBufferPointer { reading($0) } }
+        var normalized = path.normalized
+        let isMatch = normalized.withUTF8 { reading($0) }
+        guard inFavour else { return isMatch || path.otherReadings.contains(where: other) }
+        return isMatch && (!path.mayClimb || path.otherReadings.allSatisfy(other))
     }
 
     private func matches(claim: TokenClaims.Value?) -> Bool {
