@@ -18,12 +18,16 @@ struct RunSettings: Sendable, Equatable {
     /// Nil keeps the rows in the data folder.
     var database: PostgresAddress?
     var replicas: [PostgresAddress] = []
+    /// Nil leaves the orders on as many databases as they have.
+    var orderShards: Int?
     /// Nil keeps the key files in the data folder.
     var keys: URL?
     /// The URL of RabbitMQ, with its password; nil gives each mail instance a log in the data folder.
     var broker: String?
     /// The URL of Redis, with its password, or `cacheInMemory`; nil caches nothing.
     var cache: String?
+    /// Nil keeps the carts as plain rows.
+    var carts: CartReplication?
     /// Where the services listen, and what they register.
     var internalHost = "127.0.0.1"
     /// The first of `internalPorts`; 0 takes any free ones.
@@ -41,6 +45,7 @@ struct RunSettings: Sendable, Equatable {
     var corsOrigins: [String] = []
     /// Whether faults can be switched on, for tests of what the shop bears.
     var allowsFaults = false
+    var isInMesh = false
     var console: ShopConsole.Port?
     var healing: HealingLevel?
     /// The path of their file.
@@ -61,12 +66,14 @@ struct RunSettings: Sendable, Equatable {
         var database = DatabaseOptions.Given()
         var broker: String?
         var cache: String?
+        var carts = CartOptions.Given()
         var internalHost: String?
         var internalPort: String?
         var name: String?
         var console: String?
         var heal: String?
         var playbooks: String?
+        var mesh = false
     }
 
     init() {}
@@ -89,6 +96,7 @@ struct RunSettings: Sendable, Equatable {
         publicURL = try Self.pick(flags.publicURL, "--public-url", environment, "SHOP_PUBLIC_URL").map(PublicURL.origin)
         console = try Self.pick(flags.console, "--console", environment, "SHOP_CONSOLE").map(ShopConsole.Port.init)
         try readHealing(flags, environment)
+        try readMesh(flags.mesh, environment)
         if let (text, name) = Self.pick(flags.data, "--data", environment, "SHOP_DATA", exactly: true) {
             guard !text.isEmpty else { throw ValidationError("\(name): the path of a folder is missing") }
             data = URL(filePath: text, directoryHint: .isDirectory)
@@ -96,6 +104,7 @@ struct RunSettings: Sendable, Equatable {
         try read(flags.database, environment)
         try readBroker(flags.broker, environment)
         try readCache(flags.cache, environment)
+        carts = try CartReplication(flags.carts, environment)
         if let (text, name) = Self.pick(flags.only, "--only", environment, "SHOP_ONLY") {
             parts = try Self.parts(text, from: name)
         }
