@@ -19,6 +19,7 @@ import os
 import queue
 import random
 import re
+import signal
 import subprocess
 import sys
 import tempfile
@@ -329,6 +330,8 @@ def main():
     parser.add_argument("--rate", type=float, default=6, help="purchases a second")
     parser.add_argument("--width", type=int, default=160, help="of a line of a story")
     arguments = parser.parse_args()
+    # Otherwise the cluster would outlive it.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))
     if arguments.case == "matrix":
         print(f"seed {arguments.seed}", flush=True)
     sys.exit(0 if {"matrix": matrix, "connections": connections}[arguments.case](arguments) else 1)
