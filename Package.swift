@@ -225,7 +225,7 @@ house.platform(
     using: [.deque, .lifecycle, .logging, .metrics])
 house.platform(
     "Consistency", on: ["Primitives", "Channels", "Resilience", "KV", "CRDT", "SQL", "Coordination", "RPC", "Cache"],
-    using: [.lifecycle, .logging])
+    using: [.lifecycle, .logging, .nioCore, .nioPosix])
 house.platform(
     "Hosting",
     on: ["Primitives", "Channels", "Resilience", "Observability", "HTTP", "GRPC", "Coordination", "RPC", "OTLP"],
@@ -317,6 +317,7 @@ house.app(
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
         "Gateway", "Transactions", "Storage", "Etcd", "Postgres", "Messaging", "RabbitMQ", "Security", "HTTP", "Cache",
         "Redis", "OTLP", "Config", "Alerting", "TelemetryStore", "Console", "Deployment", "Healing", "Healer",
+        "CRDT", "Consistency",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .configuration, .crypto, .cryptoExtras, .httpTypes, .hummingbird,
@@ -421,6 +422,14 @@ house.support("ConsistencyConformance", on: ["Primitives", "Consistency", "TestS
 house.tests(
     "Cassandra", on: ["notes", "Primitives", "Resilience", "Consistency", "Cassandra"],
     support: ["ConsistencyConformance", "TestSupport"], using: [.logging, .nioCore])
+house.tests("CRDT", on: ["Primitives", "CRDT"], support: ["TestSupport"])
+house.tests(
+    "Consistency",
+    on: [
+        "Primitives", "Resilience", "CRDT", "SQL", "Coordination", "RPC", "Cache", "Consistency", "Etcd", "Postgres",
+        "Redis",
+    ],
+    support: ["ConsistencyConformance", "TestSupport"], using: [.logging, .nioCore, .nioPosix])
 house.tests("Redis", on: ["Primitives", "Channels", "Redis"], support: ["TestSupport"], using: [.logging])
 house.tests(
     "Hosting",
@@ -455,6 +464,7 @@ house.tests(
     on: [
         "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
         "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Console", "Deployment",
+        "CRDT", "Consistency",
     ],
     support: ["TestSupport"],
     using: [
