@@ -66,7 +66,7 @@ struct SidecarTests {
             let response = try await RawConnection.exchange(
                 "POST / HTTP/1.1\r\nHost: stock\r\nContent-Length: \(3 << 20)\r\n\r\n\(body)",
                 port: order.ports["proxy"] ?? 0, within: .seconds(60))
-            #expect(response.bodyText == "\(3 << 20)")
+            #expect(response.bodyText == "\(3 << 20)" && response.reason == "OK")
         }
     }
 

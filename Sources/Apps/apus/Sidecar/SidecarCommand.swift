@@ -141,7 +141,7 @@ struct SidecarCommand: AsyncParsableCommand {
 
     /// Connecting a UDP socket chooses a route, and sends nothing.
     private func addressToControlPlane() async throws -> String {
-        for case .host(let host, let port)? in connection.endpointList.map({ GRPCEndpoint($0) }) {
+        for case .host(let host, let port)? in connection.endpointList.map({ EtcdEndpoint($0)?.address }) {
             let bootstrap = DatagramBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             guard let channel = try? await bootstrap.connect(host: host, port: port).get() else { continue }
             defer { channel.close(promise: nil) }

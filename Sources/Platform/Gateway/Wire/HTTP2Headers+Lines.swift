@@ -1,5 +1,6 @@
 import ApusHTTP
 import NIOCore
+import NIOHTTP1
 
 // Inside the gateway every head has the form of HTTP/1.1. So what arrives over HTTP/2 passes the same strict parser, and
 // cannot mean something else to a service than to the gateway. The codec has refused CR, LF and NUL before.
@@ -34,8 +35,11 @@ extension HTTP2Headers {
     func responseLines(isEmpty: Bool) -> ByteBuffer {
         var out = ByteBufferAllocator().buffer(capacity: listBytes)
         out.writeStaticString("HTTP/1.1 ")
-        withValue(of: .status) { _ = out.writeBytes($0) }
-        out.writeStaticString(" \r\n")
+        withValue(of: .status) { digits in
+            out.writeBytes(digits)
+            // HTTP/2 has no reason phrase, and some clients of HTTP/1.1 miss the status without one.
+            out.writeLine(" ", HTTPResponseStatus(statusCode: digits.decimal() ?? 0).reasonPhrase)
+        }
         writeFields(to: &out)
         if isEmpty, !contains(.contentLength) { out.writeStaticString("content-length: 0\r\n") }
         out.writeStaticString("\r\n")
