@@ -79,7 +79,7 @@ struct SidecarTests {
             let registry = ServiceRegistry(store: mesh.store, leaseTTLSeconds: 600, logger: TestMesh.logger)
             try await registry.register(claim)
             let order = try await mesh.join("order")
-            for host in ["payment", "nobody", "stock.other.svc.cluster.local"] {
+            for host in ["payment", "nobody", "stock.other.svc.cluster.local", "nobody.default"] {
                 #expect(try await order.get("http://\(host)/who").status == 503, "\(host)")
             }
             #expect(!stock.metrics.exposition().contains("http_server_request_duration_seconds_count"))
@@ -94,6 +94,29 @@ struct SidecarTests {
             let outside = try await order.get("http://127.0.0.1:\(stock.sidecar.settings.port ?? 0)/who")
             #expect(outside.bodyText == "stock /who")
             #expect(order.metrics.exposition().contains(#"peer="external""#))
+        }
+    }
+
+    @Test func `a name means the own namespace, and ISTIO_MUTUAL never means clear text`() async throws {
+        try await TestMesh.run { mesh throws in
+            let port = try await mesh.serve("stock").sidecar.settings.port ?? 0
+            let registry = ServiceRegistry(store: mesh.store, leaseTTLSeconds: 600, logger: TestMesh.logger)
+            let elsewhere = ["mesh.id": "spiffe://cluster.local/ns/staging/sa/stock"]
+            try await registry.register(
+                ServiceInstance(service: "stock", id: "staging", host: "127.0.0.1", port: port, metadata: elsewhere))
+            try await registry.register(ServiceInstance(service: "plain", id: "1", host: "127.0.0.1", port: port))
+            let rule = try mesh.write(
+                """
+                apiVersion: networking.istio.io/v1
+                kind: DestinationRule
+                metadata: {name: plain}
+                spec: {host: plain, trafficPolicy: {tls: {mode: ISTIO_MUTUAL}}}
+                """, to: "rule.yaml")
+            let (order, cart) = (try await mesh.join("order") { $0.routeFiles = [rule] }, try await mesh.join("cart"))
+            #expect(
+                try await [order.get("http://plain/who").status, cart.get("http://plain/who").status] == [503, 200])
+            #expect(cart.sidecar.names.instances(of: "stock").count == 1)
+            #expect(cart.sidecar.names.instances(of: "stock.staging").map(\.id) == ["staging"])
         }
     }
 

@@ -36,13 +36,15 @@ struct Presence: Service {
 
     private func registered() async throws -> ServiceInstance {
         let address = try await host.boundAddress
-        await host.live.waitUntilFetched()
         var metadata = host.metadata
         let mesh = host.settings.mesh
         if let mesh {
+            host.health.register("mesh") { .down("it waits for its certificate and its policies") }
             try await mesh.waitUntilReady()
+            host.health.unregister("mesh")
             metadata[MutualTLS.metadataKey] = mesh.tls.identity
         }
+        await host.live.waitUntilFetched()
         if !host.rpc.isEmpty {
             let rpcPort = try await host.boundRPCAddress?.port
             metadata.merge(RPCWire.metadata(port: address.port, rpcPort: rpcPort)) { own, _ in own }

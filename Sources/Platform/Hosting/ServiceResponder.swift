@@ -95,7 +95,9 @@ final class ServiceResponder: Sendable {
         var request = request
         do {
             let answer: Response
-            if let mesh, let peer = terms.peer, !Self.unlimitedPaths.contains(request.uri.path) {
+            if let mesh, let peer = terms.peer,
+                ![.get, .head].contains(request.method) || !Self.unlimitedPaths.contains(request.uri.path)
+            {
                 request = try spelling.respelled(try await mesh.admitted(request, from: peer))
                 answer = try await CallingWorkload.$id.withValue(peer.identity) {
                     try await admitted(request, context, terms)

@@ -2,6 +2,7 @@ import ApusCoordination
 import ApusGateway
 import ApusHTTP
 import ApusPrimitives
+import ApusRPC
 import ApusTraffic
 import NIOCore
 
@@ -24,14 +25,15 @@ final class ServiceNames: Sendable {
     /// Calls to these ports of this machine would come back to the sidecar.
     func refuse(ports: [Int]) { ownPorts.withLock { $0.formUnion(ports) } }
 
-    /// `payment.shop` is the service of that name, or else those instances of `payment` whose identity is in `shop`.
+    /// `payment.shop` is the service of that name, or else those instances of `payment` whose identity is in `shop`. A name
+    /// alone, and an instance without an identity, are in the sidecar's own namespace.
     func instances(of name: String) -> [ServiceInstance] {
-        let exact = directory.instances(of: name)
-        guard exact.isEmpty, let dot = name.lastIndex(of: ".") else { return exact }
-        let part = "/ns/\(name[dot...].dropFirst())/"
-        return directory.instances(of: String(name[..<dot])).filter { instance in
-            instance.metadata[MutualTLS.metadataKey]?.contains(part) ?? (part == "/ns/\(namespace)/")
+        var (all, wanted) = (directory.instances(of: name), namespace)
+        if let dot = name.lastIndex(of: ".") {
+            guard all.isEmpty else { return all }
+            (all, wanted) = (directory.instances(of: String(name[..<dot])), String(name[dot...].dropFirst()))
         }
+        return all.filter { $0.metadata[MutualTLS.metadataKey]?.contains("/ns/\(wanted)/") ?? (wanted == namespace) }
     }
 
     func resolve(host: String, port: Int) -> OutboundDestination? {
@@ -42,7 +44,8 @@ final class ServiceNames: Sendable {
         // Until the registry is read, any address may be one that takes mutual TLS.
         guard directory.freshness != .neverSynced else { return Self.destination(of: host, among: []) }
         let registered = directory.allServices.lazy.flatMap(directory.allInstances).first {
-            $0.port == port && $0.host == (host == "localhost" ? "127.0.0.1" : host)
+            ($0.port == port || RPCWire.grpc.port(of: $0) == port)
+                && $0.host == (host == "localhost" ? "127.0.0.1" : host)
         }
         var endpoint = UpstreamCluster.Endpoint(host: registered?.host ?? host, port: port)
         endpoint.labels = registered?.metadata ?? [:]
@@ -60,7 +63,8 @@ final class ServiceNames: Sendable {
         let name = directory.allServices.first { $0.lowercased() == short } ?? short
         let instances = instances(of: name)
         guard !instances.isEmpty else {
-            let isService = suffix != nil || !name.contains(".")
+            // `inventory.shop` could be a host on the internet.
+            let isService = suffix != nil || !name.contains(".") || name.drop { $0 != "." } == ".\(namespace)"
             return known.withLock { $0[host] } ?? (isService ? Self.destination(of: name, among: []) : nil)
         }
         let found = Self.destination(of: name, among: instances)

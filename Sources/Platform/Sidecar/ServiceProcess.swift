@@ -21,7 +21,12 @@ struct ServiceProcess {
         guard !settings.isTransparent else { return all }
         let hasTunnel = Self.tunnelVariables.contains { own[$0]?.isEmpty == false }
         for name in Self.proxyVariables + (hasTunnel ? [] : Self.tunnelVariables) { all[name] = proxy }
-        let given = (own["no_proxy"] ?? own["NO_PROXY"] ?? "").split(separator: ",").filter { $0 != "*" }
+        let given = (own["no_proxy"] ?? own["NO_PROXY"] ?? "").split(separator: ",").filter { entry in
+            // These would lead calls of services round the sidecar.
+            let name = entry.trimmingCharacters(in: CharacterSet(charactersIn: " *."))
+            return !name.isEmpty && !["svc", "local"].contains(name) && !name.hasSuffix(".svc")
+                && !name.hasSuffix("cluster.local")
+        }
         let direct = (given + ["localhost", "127.0.0.1", "::1"].filter { !given.contains($0) }).joined(separator: ",")
         (all["no_proxy"], all["NO_PROXY"]) = (direct, direct)
         return all

@@ -46,6 +46,7 @@ struct MeshMemberTests {
                 #expect(try await ask(stranger, by: wire).contains("requires mutual TLS"), "\(wire)")
             }
             #expect(try await stranger.send(ServiceRequest("GET", "/readyz"), to: "bank").status == 200)
+            #expect(try await stranger.send(ServiceRequest("POST", "/metrics"), to: "bank").status == 403)
         }
     }
 

@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusHTTP
 import ApusPlacement
 import ApusTraffic
 import NIOCore
@@ -34,7 +35,10 @@ extension UpstreamCluster {
         switch source {
         case .registry(let service, let labels):
             instances = registered(service)
-            for (key, value) in labels { instances.removeAll { $0.metadata[key] != value } }
+            for (key, value) in labels {
+                let takesAny = key == MutualTLS.metadataKey && value == "*"
+                instances.removeAll { takesAny ? $0.metadata[key] == nil : $0.metadata[key] != value }
+            }
         case .fixed(let endpoints):
             var seen: Set<String> = []
             instances = endpoints.filter { seen.insert($0.address).inserted }.map {

@@ -1,4 +1,5 @@
 import ApusConfig
+import ApusHTTP
 import ApusTraffic
 
 /// What the files say about the services behind the gateway.
@@ -64,6 +65,12 @@ extension PolicyDraft {
 }
 
 extension UpstreamCluster.Source {
+    /// Without the endpoints that would be called in clear.
+    var withIdentity: Self {
+        guard case .fixed(let endpoints) = self else { return narrowed(to: [MutualTLS.metadataKey: "*"]) }
+        return .fixed(endpoints.filter { $0.labels[MutualTLS.metadataKey] != nil })
+    }
+
     func narrowed(to labels: [String: String]) -> Self {
         switch self {
         case .registry(let service, let old): .registry(service: service, labels: old.merging(labels) { $1 })

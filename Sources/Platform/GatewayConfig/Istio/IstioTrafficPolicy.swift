@@ -53,7 +53,11 @@ struct IstioTrafficPolicy {
                 case .loadBalancer:
                     try cluster.readLoadBalancer(fields, zone: draft.site.zone)
                     try cluster.readWarmup(fields, draft: draft)
-                case .tls: cluster.tls = try tls(fields, host: cluster.name, draft: draft)
+                case .tls:
+                    cluster.tls = try tls(fields, host: cluster.name, draft: draft)
+                    if draft.isSidecar, try fields["mode"]?.string() == "ISTIO_MUTUAL" {
+                        cluster.source = cluster.source.withIdentity
+                    }
                 case .retryBudget:
                     cluster.retryBudget = RetryBudget.Configuration(
                         share: try fields["percent"]?.share() ?? 0.2,

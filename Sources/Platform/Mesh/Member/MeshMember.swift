@@ -54,6 +54,8 @@ public final class MeshMember: Service {
     public func waitUntilReady() async throws {
         try await identity.waitForCertificate()
         if let error = identity.certificate.flatMap({ Self.mismatch($0.id, policy.workload) }) { throw error }
+        // It would register without an identity, and be called in clear.
+        guard tls.identity != nil else { throw MeshError("the first certificate cannot be used; the log says why") }
         try await policy.waitUntilLoaded()
     }
 
