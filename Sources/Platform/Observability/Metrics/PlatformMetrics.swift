@@ -21,6 +21,8 @@ enum PlatformMetrics {
         "apus_gateway_requests_total": "Requests that have ended.",
         "apus_gateway_retries_refused_total": "Retries that the budget refused.",
         "apus_gateway_retries_total": "Further attempts of requests.",
+        "apus_mesh_certificate_requests_total": "Requests for certificates that an authority has answered.",
+        "apus_mesh_renewal_failures_total": "Attempts of a workload to get a certificate that failed.",
         "apus_messages_dead_letters": "Messages that a group gave up.",
         "apus_messages_expired": "Messages that expired before a group read them.",
         "apus_messages_lag": "Messages that wait for a group.",
