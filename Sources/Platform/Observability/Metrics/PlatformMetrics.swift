@@ -21,6 +21,8 @@ enum PlatformMetrics {
         "apus_gateway_requests_total": "Requests that have ended.",
         "apus_gateway_retries_refused_total": "Retries that the budget refused.",
         "apus_gateway_retries_total": "Further attempts of requests.",
+        "apus_mesh_decisions_total": "Requests and connections that the mesh's policies judged.",
+        "apus_mesh_policy_refused": "Whether the latest policies of the mesh were refused.",
         "apus_messages_dead_letters": "Messages that a group gave up.",
         "apus_messages_expired": "Messages that expired before a group read them.",
         "apus_messages_lag": "Messages that wait for a group.",
