@@ -91,6 +91,24 @@ struct ShardedDatabaseTests {
         #expect(try await bank.balances(on: ["b"]).count > 150)
     }
 
+    @Test func `an emptied shard is removed, and a lost one replaced`() async throws {
+        let bank = try await Bank(.sqlite, on: ["a", "b", "c"], .range(bounds: [10, 20]))
+        let shards = try await bank.open()
+        _ = try await shards.openAccounts(30)
+        #expect(await failure { try await shards.remove("a") } == .misuse)
+        try await shards.move([0], to: "b")
+        try await shards.remove("a")
+        #expect(await failure { try await shards.add("a") } == .misuse)
+        let later = try await ShardedDatabase(["a", "b"]) { try await bank.database($0 == "c" ? "new" : $0) }
+        #expect(later.shardNames == ["b", "c"])
+        try await later.add("c")
+        #expect(await failure { try await later.deposit(1, to: 25) } != nil)
+        #expect(try await later.accept("c") == [2])
+        try await later.deposit(1, to: 25)
+        #expect(try await later.check() == [])
+        #expect(try await later.queryAll("SELECT * FROM accounts", limit: 99).complete().count == 21)
+    }
+
     private struct Transfer: Codable {
         let from: Int
         let to: Int

@@ -12,6 +12,9 @@ final class Shard: SQLDatabase {
         var pulse: Int64 = 0
     }
 
+    /// As a pulse, it spreads from witness to witness, and no database reaches it.
+    static let removed = Int64.max
+
     let name: String
     private let identity: String
     private let open: ShardedDatabase.Open

@@ -50,6 +50,9 @@ extension ShardedDatabase {
     public func add(_ name: String) async throws {
         let members = Set(shardNames + [name]).sorted()
         try Self.check(members)
+        guard !known.contains(where: { $0.name == name && $0.pulse == Shard.removed }) else {
+            throw SQLError(.misuse, "\(name) is the name of a shard that was removed; choose another")
+        }
         let database = try await open(name)
         if try await ShardSession.charter(of: database, named: name) == nil {
             try await Self.checkTables(of: layout, in: database, name, mayHaveRows: false)
@@ -58,6 +61,30 @@ extension ShardedDatabase {
             throw Self.taken(name)
         }
         _ = shard(name)
+        await checkpoint()
+    }
+
+    /// Forgets a shard that has no slots, also if it is away. Its name cannot be used again.
+    ///
+    /// - Throws: `SQLError.Code.misuse` unless all slots are at rest on other shards that answer.
+    public func remove(_ name: String) async throws {
+        let (leaver, survey) = (try member(name), await survey())
+        let others = survey.filter { $0.key != name }.values.compactMap { try? $0.get() }
+        let inUse = SQLError(.misuse, "shard \(name) may still have slots; `apus shards spread` over the others first")
+        guard Set(others.flatMap { $0.records.filter { $0.value.state == .owned }.keys }).count == layout.slotCount
+        else {
+            throw inUse
+        }
+        if case .success = survey[name] {
+            // From this commit on it refuses a move that has just begun.
+            try await leaver.transaction { connection in
+                guard try connection.query("SELECT 1 FROM apus_shard_slots WHERE state <> 'gone'").isEmpty else {
+                    throw inUse
+                }
+                try connection.execute("UPDATE apus_shard SET pulse = -1")
+            }
+        }
+        leaver.hear(Shard.removed)
         await checkpoint()
     }
 

@@ -35,7 +35,7 @@ extension ShardedDatabase: Service {
 
     private func beat() async -> [String: Result<Void, any Error>] {
         let survey = await survey()
-        let pulses = shardNames.map { ($0, shard($0).pulse) }
+        let pulses = known.map { ($0.name, $0.pulse) }
         return await each(survey.keys.sorted()) { shard in
             _ = try survey[shard.name]?.get()
             let pulse = try await shard.transaction { connection -> Int64? in
@@ -65,7 +65,7 @@ extension ShardedDatabase: Service {
             }
             survey.merge(found) { $1 }
         }
-        return survey
+        return survey.filter { shard($0.key).pulse != Shard.removed }
     }
 
     private func read(_ session: ShardSession) async throws -> ShardSession.Report {

@@ -99,7 +99,10 @@ public final class ShardedDatabase: Sendable {
     public var layout: ShardLayout { charter.layout }
 
     /// Of all shards that it has heard of, sorted.
-    public var shardNames: [String] { state.withLock { $0.shards.keys.sorted() } }
+    public var shardNames: [String] { known.filter { $0.pulse != Shard.removed }.map(\.name) }
+
+    /// Also those that were removed.
+    var known: [Shard] { state.withLock { Array($0.shards.values) }.sorted { $0.name < $1.name } }
 
     /// The longest that a move has held up a call of this value.
     public var longestWait: Duration { state.withLock { $0.longestWait } }

@@ -8,7 +8,7 @@ struct ShardsCommand: AsyncParsableCommand {
         commandName: "shards", abstract: "Show, move and check the shards of a database, also while it is in use.",
         discussion: "Exit status: 0 if all is well; 1 if not; 64 for an invalid flag.",
         subcommands: [
-            Show.self, Check.self, Create.self, Add.self, Spread.self, Move.self, Resume.self, Accept.self,
+            Show.self, Check.self, Create.self, Add.self, Remove.self, Spread.self, Move.self, Resume.self, Accept.self,
         ], defaultSubcommand: Show.self)
 
     struct Show: ShardsLeaf {
@@ -97,6 +97,18 @@ struct ShardsCommand: AsyncParsableCommand {
             let shards = try await options.open()
             for name in names { try await shards.add(name) }
             print("Added; `apus shards spread` or `move` gives them slots.")
+        }
+    }
+
+    struct Remove: ShardsLeaf {
+        static let configuration = CommandConfiguration(abstract: "Forget a shard that has no slots any more.")
+
+        @Argument(help: "Its name, which cannot be used again.") var name: String
+        @OptionGroup var options: ShardOptions
+
+        func work() async throws {
+            try await options.open().remove(name)
+            print("Removed; its database is no longer needed.")
         }
     }
 
