@@ -96,7 +96,10 @@ extension Books {
             for row in try connection.query("SELECT order_id, total FROM order_lines") {
                 totals[try row.decode("order_id"), default: 0].add(try row.decode("total"))
             }
-            let orders = try connection.query("SELECT * FROM orders ORDER BY id").map { row in
+            // By name: the first shard has a column more, and one prepared statement serves all schemas.
+            let orders = try connection.query(
+                "SELECT id, user_id, status, total, currency, idempotency_key FROM orders ORDER BY id"
+            ).map { row in
                 let id = try row.decode("id", as: String.self)
                 return Order(
                     id: id, userID: try row.decode("user_id"), status: try row.decode("status"),
