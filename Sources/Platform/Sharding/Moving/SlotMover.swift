@@ -34,6 +34,12 @@ struct SlotMover: Sendable {
                 case .verify(let transfer):
                     if !skipsVerification { try await verify(transfer) }
                     move.completed()
+                case .remove(let shard, let record) where record.state == .left:
+                    // Nobody adds rows here. Written with the last page, the record would conflict with the writers of all slots.
+                    try await remove(at: shard, record, leaving: nil)
+                    let found = try await swap(at: shard, record, record.becoming(.gone))
+                    guard found == record else { throw Refusal(shard: shard, found: found) }
+                    move.completed()
                 case .remove(let shard, let record):
                     try await remove(at: shard, record, leaving: record.becoming(.gone))
                     move.completed()
@@ -45,6 +51,8 @@ struct SlotMover: Sendable {
                 }
             } catch let refusal as Refusal {
                 move.refused(at: refusal.shard, found: refusal.found)
+            } catch let error as SQLError where error.code == .conflict {
+                // It has lost against the writers each time; every step can be taken again.
             }
         }
         throw SQLError(.busy, "slot \(slot) was not moved in \(Self.maxSteps) steps")
@@ -60,7 +68,7 @@ struct SlotMover: Sendable {
     private func swap(at shard: String, _ old: SlotRecord?, _ new: SlotRecord) async throws -> SlotRecord? {
         try await shards.shard(shard).use { session in
             let found = try await session.swap(slot, from: old, to: new)
-            if found == old, new.state == .owned {
+            if found == old, new.state == .owned || new.state == .gone {
                 // Not in the swap, where it would conflict with each writer that the swap has waited for.
                 try await session.database.transaction { try RowNotes.forget(slot, upTo: new.epoch, session, $0) }
             }
