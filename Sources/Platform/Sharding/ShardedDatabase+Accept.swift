@@ -37,10 +37,14 @@ extension ShardedDatabase {
             changes[slot] = SlotRecord(state: .owned, epoch: epoch)
             if mine?.serves != true { empty.append(slot) }
         }
-        try await restored.use { [changes, pulse = restored.pulse + Self.leap] session in
+        try await restored.use { [changes, empty, layout, pulse = restored.pulse + Self.leap] session in
             try await session.database.transaction { connection in
                 for slot in changes.keys.sorted() {
                     if let record = changes[slot] { try ShardSession.write(record, of: slot, connection) }
+                }
+                // The copy may have caught them half arrived, or half removed.
+                for slot in empty {
+                    try SlotRows(layout: layout, slot: slot).delete(.range(after: nil, upTo: nil), connection)
                 }
                 try connection.execute("DELETE FROM apus_shard_changes")
                 try connection.execute("UPDATE apus_shard SET pulse = \(pulse)")

@@ -55,6 +55,20 @@ extension LiveTests {
             let elsewhere = "SELECT id FROM shop_order_2.orders UNION SELECT id FROM shop_order_3.orders"
             #expect(try await PostgresServer.shared.sql(elsewhere, at: url) != "")
 
+            let moved = try await DataSite(.order, at: DataLocation(url, from: ""), for: .maintenance)
+            await #expect(throws: SQLError.self) {
+                try await moved.database.transaction { try OrderStore.insert(stray, attempt: nil, in: $0) }
+            }
+            moved.close()
+
+            var other = RunSettings()
+            other.data = URL(filePath: folder.file("other"), directoryHint: .isDirectory)
+            try ShopFolder.prepare(other.data)
+            try await Self.open(other)
+            try await LiveShop.expect(
+                1, "already", "restore", "--from", folder.file("backup"), "--data", folder.file("other"))
+            try await Self.open(other)
+
             let restored = folder.file("restored")
             try await LiveShop.expect(0, "verified", "restore", "--from", folder.file("backup"), "--data", restored)
             var copy = try await Books(at: DataLocation(restored, from: ""))

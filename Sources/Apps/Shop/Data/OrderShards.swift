@@ -1,7 +1,6 @@
 import ApusResilience
 import ApusSQL
 import ApusSharding
-import Foundation
 import Logging
 
 /// The databases of the order service when it has several. All that belongs to a buyer's orders is on one of them: rows, sagas
@@ -21,7 +20,8 @@ struct OrderShards: Sendable {
 
     static let counts = 1...16
 
-    /// In the group of the orders, so that a release without shards refuses this data.
+    /// In the group of the orders, so that a release without shards refuses this data. A further migration of the
+    /// orders therefore needs another group.
     static let migrations =
         [
             SQLMigration(
@@ -47,12 +47,7 @@ struct OrderShards: Sendable {
     ///
     /// - Parameter wanted: the setting; nil takes what the data says.
     init?(_ wanted: Int?, first site: DataSite, _ first: ServiceDatabase, logger: Logger) async throws {
-        // Before the plan, which another process may be writing.
-        let hasSecond = try await site.hasSecondShard()
-        var found = try await site.shardPlan()
-        guard found != nil || !hasSecond else {
-            throw DataFailure("\(site) is new, or older than the further shards of the orders beside it; put it back")
-        }
+        var found = try await site.checkedShardPlan()
         if found == nil, let wanted, wanted > 1 {
             try await first.migrate(site.part.migrations + Self.migrations)
             found = try await first.transaction { try Self.begin(wanted, at: site, $0) }
@@ -80,11 +75,8 @@ struct OrderShards: Sendable {
     private static func begin(_ count: Int, at site: DataSite, _ connection: any SQLConnection) throws -> Plan? {
         if let plan = try site.shardPlan(connection) { return plan }
         let last: String = try connection.queryValue("SELECT COALESCE(MAX(user_id), '') FROM orders") ?? ""
-        guard last.isEmpty || Identifiers.isRecordID(last) else { throw DataFailure("an order has an invalid user_id") }
-        // A process that was started without shards writes no slot: it must not take orders of those who now belong elsewhere.
-        try connection.execute(
-            SQLQuery(unchecked: "ALTER TABLE orders ADD COLUMN fence BIGINT CHECK (slot <> 0 OR user_id <= '\(last)')"))
         try connection.execute("INSERT INTO order_shards VALUES (\(count), \(last), 0)")
+        try site.fenceOrders(connection)
         return try site.shardPlan(connection)
     }
 
@@ -122,45 +114,5 @@ struct OrderShards: Sendable {
             throw SQLError(.unavailable, "the shard of this buyer has not answered yet, or is not believed")
         }
         return (index, try set.layout.slot(of: key))
-    }
-}
-
-extension DataSite {
-    /// Nil unless this is the first of several shards.
-    func shardPlan(_ connection: any SQLConnection) throws -> OrderShards.Plan? {
-        guard try tables(connection).contains("order_shards") else { return nil }
-        return try connection.queryOne("SELECT shards, last_buyer, is_complete FROM order_shards WHERE shards > 1").map
-        {
-            .init(count: try $0.decode(at: 0), lastBuyer: try $0.decode(at: 1), isComplete: try $0.decode(at: 2))
-        }
-    }
-
-    func shardPlan() async throws -> OrderShards.Plan? {
-        part == .order ? try await database.read { try self.shardPlan($0) } : nil
-    }
-
-    fileprivate func hasSecondShard() async throws -> Bool {
-        guard isOnServer else {
-            return FileManager.default.fileExists(atPath: "\(location)\(part.databaseFile(ofShard: 2))")
-        }
-        return try await !database.query("SELECT 1 FROM pg_tables WHERE schemaname = \(part.schema(ofShard: 2))")
-            .isEmpty
-    }
-
-    /// A further shard of this site, wherever it is in use.
-    func shard(_ number: Int, creates: Bool = false) async throws -> DataSite {
-        let site = try await DataSite(part, shard: number, at: location, for: purpose, creates: creates)
-            .orWhereverItWent()
-        if !creates, try await site.database.read({ try site.isVacant($0) }) {
-            site.close()
-            throw DataFailure("\(site) is empty, and should have shard \(number) of the orders")
-        }
-        return site
-    }
-
-    /// Brings the schema up to date, with that of shards if it has them.
-    func migrate() async throws {
-        let isShard = try await database.read { try self.tables($0).contains("order_shards") }
-        try await database.migrate(part.migrations + (isShard ? OrderShards.migrations : []))
     }
 }

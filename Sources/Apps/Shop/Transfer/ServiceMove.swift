@@ -82,7 +82,10 @@ struct ServiceMove {
             if let keyDigest { _ = try target.keyDigest(orRecord: keyDigest, connection) }
         }
         let rows = try await copy.run(from: origin, to: destination)
-        try await destination.transaction { try target.park(copy.tableNames, as: arrival, $0) }
+        try await destination.transaction { connection in
+            try target.fenceOrders(connection)
+            try target.park(copy.tableNames, as: arrival, connection)
+        }
         try await destination.commit()
         return rows
     }

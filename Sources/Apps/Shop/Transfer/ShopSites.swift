@@ -13,7 +13,7 @@ struct ShopSites: Sendable {
             throw DataFailure("\(site.location) does not hold a complete shop: it has no data of \(site.part)")
         }
         for site in all {
-            let count = try await site.shardPlan()?.count ?? 1
+            let count = try await site.checkedShardPlan()?.count ?? 1
             try await open(stride(from: 2, through: count, by: 1)) { try await site.shard($0) }
         }
     }
