@@ -5,9 +5,10 @@ import TestSupport
 struct MeshLab {
     static let plane = "http://10.97.0.1:2379"
     private static let authority = "10.97.0.1:15012"
-    /// Whatever proxy the machine has cannot be reached from here.
+    /// Whatever proxy the machine has cannot be reached from here, and tshark would keep the test's signals blocked.
     private static let clean =
-        ["env"] + ["http", "https", "no"].flatMap { ["\($0)_proxy=", "\($0.uppercased())_PROXY="] }
+        ["env", "--default-signal"]
+        + ["http", "https", "no"].flatMap { ["\($0)_proxy=", "\($0.uppercased())_PROXY="] }
 
     let folder: TemporaryDirectory
     private let program: String

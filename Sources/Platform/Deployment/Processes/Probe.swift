@@ -79,6 +79,8 @@ extension HTTPClient {
     package static let direct: HTTPClient = {
         var configuration = Configuration(redirectConfiguration: .disallow)
         configuration.connectionPool.retryConnectionEstablishment = false
+        // Or a probe in every second would fill the samples of traces.
+        configuration.tracing.tracer = nil
         // No probe waits for another.
         configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = 64
         return HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
