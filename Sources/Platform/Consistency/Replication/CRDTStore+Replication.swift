@@ -10,7 +10,12 @@ public import ServiceLifecycle
 extension CRDTStore: Service {
     private static var collectionInterval: Duration { .seconds(60) }
 
-    private var method: RPCMethod<[UInt8], [UInt8]> { RPCMethod("apus.crdt.\(name).Changes", .safe) }
+    private var method: RPCMethod<[UInt8], [UInt8]> { Self.changesMethod(of: name) }
+
+    /// The method that the peers of the store `name` call, for serving `changes(after:)` without `service`.
+    public static func changesMethod(of name: String) -> RPCMethod<[UInt8], [UInt8]> {
+        RPCMethod("apus.crdt.\(name).Changes", .safe)
+    }
 
     /// What peers call. It changes nothing, and shows every value to whoever can reach it.
     public var service: RPCService {
@@ -35,12 +40,17 @@ extension CRDTStore: Service {
         }
     }
 
-    /// Answers the call of `service`.
-    package func changes(after request: [UInt8]) async throws -> [UInt8] {
+    /// Answers a peer's call of `changesMethod(of:)` with one page.
+    ///
+    /// - Throws: `Problem` 400 for a request that no peer has made; `SQLError`.
+    public func changes(after request: [UInt8]) async throws -> [UInt8] {
         let cursor: ChangeCursor
         do { cursor = try ChangeCursor(decoding: request) } catch { throw Problem.badRequest("No cursor: \(error).") }
-        return try await database.read { [name, settings] in
-            try CRDTTables<Value>(store: name, connection: $0).page(after: cursor, settings)
+        return try await database.read { [self] in
+            let tables = CRDTTables<Value>(store: name, connection: $0)
+            let known = furthestReader.withLock { $0 }
+            if try tables.copied(by: cursor) > tables.copied(by: known) { furthestReader.withLock { $0 = cursor } }
+            return try tables.page(after: cursor, settings)
         }.encoded
     }
 
@@ -83,6 +93,7 @@ extension CRDTStore: Service {
                 last = number ?? last
             }
             try tables.note(seen: page.seen ?? [:])
+            if let seen = page.seen { try tables.forgetUncopied(upTo: tables.stableNumber([seen])) }
             try tables.keep(page.cursor, in: peer)
             return (true, last)
         }.result

@@ -53,6 +53,8 @@ public final class CRDTStore<Value: CRDT>: Sendable {
     let logger: Logger
     /// By the name of the peer.
     let contacts = Locked<[String: Contact]>([:])
+    /// The cursor of the peer that has read furthest from this process.
+    let furthestReader = Locked(ChangeCursor())
 
     /// - Parameters:
     ///   - name: the same at every place; letters and digits.
@@ -119,7 +121,9 @@ public final class CRDTStore<Value: CRDT>: Sendable {
             var receipt = try admit(consistency)
             let written = try await writing { [self] tables, claim in
                 try require(consistency.session, in: tables)
-                return try change(key, in: tables, by: claim, limit: settings.maxValueBytes, body)
+                let (result, number) = try change(key, in: tables, by: claim, limit: settings.maxValueBytes, body)
+                if let number, !peers.isEmpty { try tables.noteUncopied(key, number: number) }
+                return (result, number)
             }
             if let number = written.number { receipt.token = SessionToken([String(written.writer, radix: 36): number]) }
             return Answer(written.result, receipt)

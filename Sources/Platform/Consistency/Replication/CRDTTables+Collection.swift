@@ -32,7 +32,7 @@ extension CRDTTables {
     }
 
     /// The number up to which every peer has this place's changes. Who has a writer's change has all before it in this database.
-    private func stableNumber(_ peers: [[Int64: Int64]]) throws -> Int64 {
+    func stableNumber(_ peers: [[Int64: Int64]]) throws -> Int64 {
         let own = try connection.query(
             "SELECT writer, wrote FROM apus_crdt_writers WHERE store = \(store) AND wrote > 0"
         )

@@ -31,7 +31,7 @@ struct CRDTTables<Value: CRDT> {
             """,
             "CREATE TABLE apus_crdt_cursors (store TEXT NOT NULL, peer TEXT NOT NULL, place BLOB NOT NULL, PRIMARY KEY (store, peer))",
         ]
-        return [SQLMigration("values", group: "apus-crdt", statements: statements)]
+        return [SQLMigration("values", group: "apus-crdt", statements: statements), uncopiedMigration]
     }
 
     let store: String
