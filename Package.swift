@@ -172,6 +172,7 @@ house.core("KV", on: ["Primitives"], using: [.deque])
 house.core("Raft", on: ["Primitives"], using: [.deque])
 house.core("Agreement", on: ["Primitives"])
 house.core("CRDT", on: ["Primitives"])
+house.core("SiteHealth", on: ["Primitives"])
 house.core("Bcrypt", on: ["Primitives"])
 house.core("Anomaly", on: ["Primitives"])
 house.core("Healing", on: ["Primitives", "Anomaly"])
@@ -256,6 +257,13 @@ house.platform(
 house.platform(
     "Config", on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Coordination", "Patterns"],
     using: [.crypto, .lifecycle, .logging, .yams])
+house.platform(
+    "Sites",
+    on: [
+        "Primitives", "Channels", "Resilience", "KV", "SiteHealth", "Text", "Coordination", "RPC", "Consistency",
+        "Config",
+    ],
+    using: [.asyncHTTPClient, .crypto, .lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix])
 house.platform(
     "GatewayConfig",
     on: [

@@ -1,0 +1,74 @@
+public import ApusPrimitives
+
+/// Decides on which connections one door is probed.
+///
+/// A lost packet stalls all that follows on its connection, so two take turns. While they are silent, new ones are opened beside
+/// them: after a cut these get through at once, where TCP would still be backing off.
+public struct ProbeSchedule: Sendable {
+    public enum Action: Sendable, Equatable {
+        /// Sends a probe, on a new connection if the number is new. `answered` or `failed` follows.
+        case probe(connection: Int)
+        case close(connection: Int)
+    }
+
+    private struct Connection: Sendable {
+        let number: Int
+        /// Of its last answer, or of its opening.
+        var time: MonotonicTime
+        var hasAnswered = false
+        var unanswered = 1
+    }
+
+    private static let steadyConnections = 2
+    private static let maxUnanswered = 4
+
+    private let timing: SiteTiming
+    private var connections: [Connection] = []
+    private var opened = 0
+    private var turn = 0
+
+    public init(timing: SiteTiming = SiteTiming()) {
+        self.timing = timing
+    }
+
+    /// Call it once in each `SiteTiming.interval`. It opens at most one connection, and closes each after twice
+    /// `SiteTiming.silence` without an answer.
+    public mutating func tick(at now: MonotonicTime, latency: Duration?) -> [Action] {
+        let patience = timing.patience(latency: latency)
+        let prompt = connections.filter { $0.hasAnswered && now - $0.time <= patience }.prefix(Self.steadyConnections)
+        let closing = connections.filter { connection in
+            let isSpare = prompt.count == Self.steadyConnections && !prompt.contains { $0.number == connection.number }
+            return isSpare || now - connection.time > timing.silence * 2
+        }.map(\.number)
+        connections.removeAll { closing.contains($0.number) }
+        var actions = closing.map { Action.close(connection: $0) }
+
+        let usable = connections.indices.filter {
+            connections[$0].hasAnswered && connections[$0].unanswered < Self.maxUnanswered
+        }
+        if !usable.isEmpty {
+            turn += 1
+            let next = usable[turn % usable.count]
+            connections[next].unanswered += 1
+            actions.append(.probe(connection: connections[next].number))
+        }
+        let hopeful = connections.count { now - $0.time <= ($0.hasAnswered ? patience : timing.patience(latency: nil)) }
+        if hopeful < Self.steadyConnections {
+            opened += 1
+            connections.append(Connection(number: opened, time: now))
+            actions.append(.probe(connection: opened))
+        }
+        return actions
+    }
+
+    public mutating func answered(connection number: Int, at now: MonotonicTime) {
+        guard let index = connections.firstIndex(where: { $0.number == number }) else { return }
+        (connections[index].time, connections[index].hasAnswered) = (now, true)
+        connections[index].unanswered -= 1
+    }
+
+    /// The caller closes the connection.
+    public mutating func failed(connection number: Int) {
+        connections.removeAll { $0.number == number }
+    }
+}

@@ -1,0 +1,21 @@
+import ApusPrimitives
+
+/// The latest answers of one door to this process.
+struct RoundTrips: Sendable {
+    private static let maxSamples = 15
+
+    private var samples: [(time: Duration, clockOffset: Duration)] = []
+    /// When the latest answered probe was sent.
+    private(set) var heard = MonotonicTime(nanoseconds: .min)
+    /// The sample a third from the fastest. Retransmissions would pull a mean far above the link's delay.
+    private(set) var latency = Duration.zero
+    /// By the fastest sample, whose error is the smallest (as in RFC 5905, section 10).
+    private(set) var clockOffset = Duration.zero
+
+    mutating func add(asked: MonotonicTime, answered: MonotonicTime, clockOffset: Duration) {
+        heard = max(heard, asked)
+        samples = samples.suffix(Self.maxSamples - 1) + [(answered - asked, clockOffset)]
+        let sorted = samples.sorted { $0.time < $1.time }
+        (latency, self.clockOffset) = (sorted[sorted.count / 3].time, sorted[0].clockOffset)
+    }
+}

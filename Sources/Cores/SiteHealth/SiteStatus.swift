@@ -1,0 +1,70 @@
+import ApusPrimitives
+
+/// What a quorum of sites agrees about one of them.
+public enum SiteCondition: String, Codable, Sendable {
+    case up
+    /// It answers, but is not ready for requests.
+    case starting
+    /// An operator is moving its traffic away.
+    case draining
+    /// It lives, but is not in touch with a majority of the sites.
+    case minority
+    /// None of a majority has heard from it, or it has not held steady for long enough since.
+    case down
+    /// It is silent, and there is no quorum's word on it: whoever looks has just started, or has no majority.
+    case unknown
+}
+
+/// One site as seen from here.
+public struct SiteStatus: Sendable, Equatable {
+    public var name: String
+    public var condition: SiteCondition
+    /// Whether it answers this process. One that does not may still be `up`.
+    public var isReachable: Bool
+    /// The smoothed round trip from here; nil while it is not reachable.
+    public var latency: Duration?
+    /// From 0 to 1, as it reports.
+    public var load: Double
+    /// How far its time of day was ahead of this machine's when it last answered.
+    public var clockOffset: Duration?
+
+    public init(
+        name: String, condition: SiteCondition = .unknown, isReachable: Bool = false, latency: Duration? = nil,
+        load: Double = 0, clockOffset: Duration? = nil
+    ) {
+        (self.name, self.condition, self.isReachable) = (name, condition, isReachable)
+        (self.latency, self.load, self.clockOffset) = (latency, load, clockOffset)
+    }
+}
+
+/// Durations are written as `latencyMilliseconds` and `clockOffsetMilliseconds`.
+extension SiteStatus: Codable {
+    private enum CodingKeys: CodingKey {
+        case name, condition, isReachable, latencyMilliseconds, load, clockOffsetMilliseconds
+    }
+
+    public init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: CodingKeys.self)
+        func duration(_ key: CodingKeys) throws -> Duration? {
+            try container.decodeIfPresent(Double.self, forKey: key)
+                .flatMap { Int64(exactly: ($0 * 1e6).rounded()) }.map { .nanoseconds($0) }
+        }
+        self.init(
+            name: try container.decode(String.self, forKey: .name),
+            condition: try container.decode(SiteCondition.self, forKey: .condition),
+            isReachable: try container.decode(Bool.self, forKey: .isReachable),
+            latency: try duration(.latencyMilliseconds), load: try container.decode(Double.self, forKey: .load),
+            clockOffset: try duration(.clockOffsetMilliseconds))
+    }
+
+    public func encode(to encoder: any Encoder) throws {
+        var container = encoder.container(keyedBy: CodingKeys.self)
+        try container.encode(name, forKey: .name)
+        try container.encode(condition, forKey: .condition)
+        try container.encode(isReachable, forKey: .isReachable)
+        try container.encodeIfPresent(latency.map { Double($0.nanoseconds) / 1e6 }, forKey: .latencyMilliseconds)
+        try container.encode(load, forKey: .load)
+        try container.encodeIfPresent(
+            clockOffset.map { Double($0.nanoseconds) / 1e6 }, forKey: .clockOffsetMilliseconds)
+    }
+}

@@ -1,0 +1,33 @@
+import ApusRPC
+import ApusSiteHealth
+
+/// What every door answers.
+enum DoorMethods {
+    struct Nothing: Codable {}
+
+    struct Probe: Codable {
+        /// The site of the caller.
+        var from: String?
+    }
+
+    struct Pulse: Codable {
+        var records: [DoorRecord]
+        var drill: SiteDrill?
+        /// The door's time of day, since 1970.
+        var microseconds: Int64
+    }
+
+    struct Order: Codable {
+        /// Nil ends a drill.
+        var drill: SiteDrill?
+    }
+
+    static let probe = RPCMethod<Probe, Pulse>("apus.site.Probe", .safe)
+    static let report = RPCMethod<Nothing, SiteReport>("apus.site.Report", .safe)
+    static let status = RPCMethod<Nothing, DoorStatus>("apus.site.Status", .safe)
+    static let drill = RPCMethod<Order, Nothing>("apus.site.Drill", .idempotent)
+    static let services = RPCMethod<Nothing, [SiteInstances]>("apus.site.Services", .safe)
+    /// A `ChangeFeed.Cursor`; a `ChangeFeed.Page`.
+    static let settings = RPCMethod<[UInt8], [UInt8]>("apus.site.Settings", .safe)
+    static let registry = RPCMethod<[UInt8], [UInt8]>("apus.site.Registry", .safe)
+}

@@ -1,0 +1,58 @@
+import ApusPrimitives
+import ApusRPC
+import ApusResilience
+import ApusSiteHealth
+
+/// The way to one door for calls: one connection at a time, made again when it is lost. Probes have their own.
+final class DoorLink: Sendable {
+    /// A connection is replaced when a call gives up after so long in which nothing at all arrived on it.
+    private static let suspectAfter = Duration.seconds(2)
+
+    let door: DoorID
+    private let address: SiteAddress
+    private let key: SiteKey
+    /// The last is the current one; the others finish their calls.
+    private let connections = Locked<[LinkConnection]>([])
+
+    init(_ door: DoorID, at address: SiteAddress, key: SiteKey) {
+        (self.door, self.address, self.key) = (door, address, key)
+    }
+
+    func connect() -> LinkConnection { LinkConnection(to: door, at: address, key: key) }
+
+    /// - Throws: as `LinkConnection.call`.
+    func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> Output {
+        let connection = current()
+        let (start, answers) = (TimeSource.continuous.now(), connection.answers)
+        defer {
+            if connection.answers == answers, TimeSource.continuous.now() - start >= Self.suspectAfter {
+                connection.retire()
+            }
+        }
+        return try await connection.call(method, input)
+    }
+
+    /// Connects ahead of the first call, which on a slow link would wait three round trips.
+    func prepare() { current().open() }
+
+    /// Later calls get a new connection.
+    func renew() { connections.withLock { $0.last }?.retire() }
+
+    /// Fails the calls under way. Later ones get a new connection.
+    func close() async {
+        for connection in connections.withLock({ exchange(&$0, with: []) }) { await connection.close() }
+    }
+
+    private func current() -> LinkConnection {
+        let known = connections.withLock { $0 }
+        if let last = known.last, last.takesCalls { return last }
+        let (finished, fresh) = (known.filter { !$0.isBusy }, connect())
+        let current = connections.withLock { connections in
+            if let last = connections.last, last !== known.last { return last }
+            connections = connections.filter { old in !finished.contains { $0 === old } } + [fresh]
+            return fresh
+        }
+        if current !== fresh { fresh.retire() }
+        return current
+    }
+}

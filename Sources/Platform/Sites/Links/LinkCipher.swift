@@ -1,0 +1,88 @@
+import ApusPrimitives
+import Crypto
+import Foundation
+
+/// The keys of one connection, one for each direction.
+///
+/// They come from an X25519 exchange and the shared key, so a recorded connection can neither be replayed nor be read later with a
+/// stolen key. A call's number is the nonce of its request and of its answer, which binds the one to the other.
+struct LinkCipher: Sendable {
+    /// One side's part of the exchange.
+    struct Handshake {
+        private static let version: UInt8 = 1
+        private static let keyBytes = 32
+
+        private let secret = Curve25519.KeyAgreement.PrivateKey()
+        private let key: SiteKey
+
+        init(_ key: SiteKey) { self.key = key }
+
+        /// The version, the public key, and the proof that this side has the shared key.
+        var greeting: [UInt8] {
+            let text = [Self.version] + secret.publicKey.rawRepresentation
+            return text + HMAC<SHA256>.authenticationCode(for: text, using: key.secret)
+        }
+
+        /// Nil if the other side's greeting is of another key or version.
+        func finish(_ other: [UInt8], asCaller: Bool) -> LinkCipher? {
+            let (text, proof) = (other.prefix(1 + Self.keyBytes), Array(other.dropFirst(1 + Self.keyBytes)))
+            guard text.first == Self.version,
+                HMAC<SHA256>.isValidAuthenticationCode(proof, authenticating: text, using: key.secret),
+                let shared = try? secret.sharedSecretFromKeyAgreement(with: .init(rawRepresentation: Array(text[1...])))
+            else { return nil }
+            func derive(_ from: [UInt8], _ to: [UInt8]) -> SymmetricKey {
+                shared.hkdfDerivedSymmetricKey(
+                    using: SHA256.self, salt: key.secret.withUnsafeBytes { Data($0) },
+                    sharedInfo: Array("apus site link".utf8) + from + to, outputByteCount: Self.keyBytes)
+            }
+            let mine = greeting
+            return LinkCipher(
+                sending: derive([asCaller ? 1 : 0] + mine, other), receiving: derive([asCaller ? 0 : 1] + other, mine))
+        }
+    }
+
+    static let greetingBytes = 65
+    private static let tagBytes = 16
+
+    let sending: SymmetricKey
+    let receiving: SymmetricKey
+
+    /// No number may be used twice.
+    func seal(_ message: [UInt8], number: UInt64) throws -> [UInt8] {
+        let box = try ChaChaPoly.seal(message, using: sending, nonce: Self.nonce(number))
+        return box.combined.withUnsafeBytes { Array($0.dropFirst(12)) }
+    }
+
+    /// Nil if the message was changed, or has another number.
+    func open(_ sealed: ArraySlice<UInt8>, number: UInt64) -> [UInt8]? {
+        guard
+            let box = try? ChaChaPoly.SealedBox(
+                nonce: Self.nonce(number), ciphertext: sealed.dropLast(Self.tagBytes), tag: sealed.suffix(Self.tagBytes)
+            )
+        else { return nil }
+        return (try? ChaChaPoly.open(box, using: receiving))?.withUnsafeBytes { Array($0) }
+    }
+
+    private static func nonce(_ number: UInt64) throws -> ChaChaPoly.Nonce {
+        var writer = ByteWriter()
+        writer.write(UInt32(0))
+        writer.write(number)
+        return try ChaChaPoly.Nonce(data: writer.bytes)
+    }
+}
+
+/// The numbers that a connection has used. Calls overtake each other, so a counter would not do.
+struct ReplayWindow {
+    /// Well above the calls that frames let be under way or waiting.
+    static let size: UInt64 = 8192
+
+    /// For each remainder, the highest number that had it.
+    private var highest: [UInt64: UInt64] = [:]
+
+    /// Whether the number is new. 0 is the handshake's.
+    mutating func admit(_ number: UInt64) -> Bool {
+        guard number > highest[number % Self.size, default: 0] else { return false }
+        highest[number % Self.size] = number
+        return true
+    }
+}

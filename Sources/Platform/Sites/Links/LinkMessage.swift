@@ -1,0 +1,62 @@
+import ApusPrimitives
+import ApusRPC
+import Foundation
+
+/// The two methods that frames see, and what is inside them.
+enum LinkMessage {
+    private struct Failure: Codable {
+        let problem: Problem
+        let headers: [String: String]
+    }
+
+    static let service = "apus.link"
+    /// The caller's greeting; the door's greeting, and its `DoorID` sealed as number 0.
+    static let open = RPCMethod<[UInt8], [UInt8]>("apus.link.Open")
+    /// A number, then the sealed name and input of a method; the sealed `answer`.
+    static let call = RPCMethod<[UInt8], [UInt8]>("apus.link.Call")
+
+    static func answer(_ output: [UInt8]) -> [UInt8] { [0] + output }
+
+    static func answer(_ problem: Problem) throws -> [UInt8] {
+        try [1] + encode(Failure(problem: problem, headers: problem.headers))
+    }
+
+    /// - Throws: the `Problem` that the door has answered.
+    static func output(of answer: [UInt8]) throws -> [UInt8] {
+        let content = Array(answer.dropFirst())
+        if answer.first == 0 { return content }
+        let failure: Failure = try decode(content, blaming: 502)
+        var problem = failure.problem
+        problem.headers = failure.headers
+        throw problem
+    }
+
+    /// Bytes as they are, anything else as JSON.
+    static func encode<Value: Encodable>(_ value: Value) throws -> [UInt8] {
+        if Value.self == [UInt8].self, let bytes = value as? [UInt8] { return bytes }
+        let encoder = JSONEncoder()
+        encoder.nonConformingFloatEncodingStrategy = .convertToString(
+            positiveInfinity: "inf", negativeInfinity: "-inf", nan: "nan")
+        return try encoder.encode(value).withUnsafeBytes { Array($0) }
+    }
+
+    /// - Throws: a `Problem` with `status`.
+    static func decode<Value: Decodable>(_ bytes: [UInt8], blaming status: Int) throws -> Value {
+        if Value.self == [UInt8].self, let value = bytes as? Value { return value }
+        let decoder = JSONDecoder()
+        decoder.nonConformingFloatDecodingStrategy = .convertFromString(
+            positiveInfinity: "inf", negativeInfinity: "-inf", nan: "nan")
+        do {
+            return try decoder.decode(Value.self, from: Data(bytes))
+        } catch {
+            throw Problem(status: status, detail: "Another site sent no \(Value.self): \(error)")
+        }
+    }
+}
+
+/// A call that got no answer from a door.
+struct LinkFailure: Error, CustomStringConvertible {
+    let description: String
+    /// The door may have begun with the call.
+    let wasSent: Bool
+}

@@ -1,0 +1,67 @@
+import ApusConsistency
+import ApusPrimitives
+import ApusRPC
+import ApusResilience
+
+/// One table of a door that the other sites read, and its copies of theirs.
+final class FeedExchange: Sendable {
+    /// Another site's whole table.
+    struct Fetched: Sendable {
+        let table: [Bytes: Bytes]
+        let cursor: ChangeFeed.Cursor
+        let asked: MonotonicTime
+    }
+
+    private struct State {
+        /// Nil until the store has been read: an empty table would be taken for the truth.
+        var feed: ChangeFeed?
+        var copies: [String: ChangeFeed.Copy] = [:]
+        var applied: [String: MonotonicTime] = [:]
+    }
+
+    private let method: RPCMethod<[UInt8], [UInt8]>
+    private let network: SiteNetwork
+    private let state = Locked(State())
+
+    init(_ method: RPCMethod<[UInt8], [UInt8]>, network: SiteNetwork) {
+        (self.method, self.network) = (method, network)
+    }
+
+    var exposed: SiteMethod {
+        SiteMethod(method) { [self] request in
+            var reader = ByteReader(request)
+            guard let feed = state.withLock({ $0.feed }) else {
+                throw Problem.unavailable("The site has not read its store yet.")
+            }
+            return feed.page(after: try ChangeFeed.Cursor(from: &reader), network.settings).encoded
+        }
+    }
+
+    /// The lag behind each other site.
+    var peers: [ReplicationProgress.Peer] {
+        let (applied, now) = (state.withLock { $0.applied }, network.time.now())
+        return network.otherSites.map { .init(name: $0, age: applied[$0].map { now - $0 }) }
+    }
+
+    /// One caller at a time.
+    func publish(_ table: [Bytes: Bytes]) {
+        var feed = state.withLock { $0.feed } ?? ChangeFeed()
+        feed.publish(table)
+        state.withLock { $0.feed = feed }
+    }
+
+    /// Reads a site's changes to their end, one page at a time. One caller at a time for each site.
+    func fetch(from site: String) async throws -> Fetched {
+        var copy = state.withLock { $0.copies[site] } ?? ChangeFeed.Copy()
+        defer { state.withLock { $0.copies[site] = copy } }
+        while true {
+            let asked = network.time.now()
+            let page = try ChangeFeed.Page(decoding: await network.call(method, copy.cursor.encoded, at: site))
+            copy.take(page)
+            if page.isLast { return Fetched(table: copy.table, cursor: copy.cursor, asked: asked) }
+        }
+    }
+
+    /// The store has all that the site had at `asked`.
+    func noteApplied(_ site: String, asked: MonotonicTime) { state.withLock { $0.applied[site] = asked } }
+}

@@ -1,0 +1,145 @@
+import ApusCoordination
+import ApusKV
+import ApusPrimitives
+import Crypto
+
+/// One application's settings in the store, their records, and the transactions that bring both up to date.
+///
+/// Every transaction is conditional on what was read, so any number of doors may work on one store.
+struct MirroredFolder: Sendable {
+    private struct Step {
+        let entry: Bytes
+        var record: SettingRecord
+        /// Of another site, to be written.
+        var incoming: SharedSetting?
+    }
+
+    /// As `ConfigLayout` has them.
+    private static let stamps: Bytes = ".written"
+    private static let files: Bytes = ".files/"
+
+    /// The application's folder, with its slash.
+    let name: Bytes
+    private var values: StoreFolder
+    private var stored: StoreFolder
+    private var records: [Bytes: SettingRecord] = [:]
+    private var digests: [Bytes: Bytes] = [:]
+    /// When the config center has set each override, by the machine's clock.
+    private var written: [String: Int64] = [:]
+
+    init(namespace: String) {
+        let parts = namespace.split(separator: "/", maxSplits: 1).map(String.init)
+        let scope =
+            parts.count == 2
+            ? ConfigScope(namespace: parts[0], application: parts[1]) : ConfigScope(application: namespace)
+        name = Bytes(ConfigLayout.folder(of: scope) + "/")
+        values = StoreFolder(Bytes(ConfigLayout.root) + name)
+        stored = StoreFolder("apus/sites/settings/" + name)
+    }
+
+    /// The settings whose records are up to date, by folder and entry.
+    var settings: [Bytes: SharedSetting] {
+        records.reduce(into: [:]) { settings, pair in
+            guard pair.value.digest == digests[pair.key] else { return }
+            settings[name + pair.key] = SharedSetting(
+                version: pair.value.version, value: values.entries[pair.key]?.value)
+        }
+    }
+
+    /// - Returns: whether anything has changed.
+    mutating func refresh(from store: any CoordinationStore) async throws -> Bool {
+        let hasNewValues = try await values.refresh(from: store)
+        if hasNewValues {
+            digests = values.entries.mapValues { Self.digest($0.value) }
+            digests[Self.stamps] = nil
+            written = values.entries[Self.stamps].flatMap { ConfigLayout.decode($0.value) } ?? [:]
+        }
+        guard try await stored.refresh(from: store) else { return hasNewValues }
+        records = stored.entries.compactMapValues { try? SettingRecord(decoding: $0.value) }
+        return true
+    }
+
+    /// The next transaction; nil when all changes here are recorded and nothing of `others` is newer.
+    ///
+    /// - Parameters:
+    ///   - others: the newest that any other site has, by folder and entry.
+    ///   - wasWatched: whether the folder was read a moment ago, so that a change without a stamp is recent.
+    func next(
+        site: String, others: [Bytes: SharedSetting], at now: SharedClock.Reading, wasWatched: Bool
+    ) throws -> TxnRequest? {
+        let changed = Set(digests.keys).union(records.keys).filter { entry in
+            digests[entry] != records[entry]?.digest || written[entry.text] ?? 0 > records[entry]?.written ?? 0
+        }
+        var steps = changed.sorted().prefix(StoreFolder.batchKeys).map { entry in
+            let version = SettingVersion(
+                stamp: stamp(ofChangeTo: entry, at: now, wasWatched: wasWatched), site: site,
+                salt: .random(in: 0 ... .max))
+            return Step(
+                entry: entry,
+                record: SettingRecord(version: version, digest: digests[entry], written: written[entry.text] ?? 0))
+        }
+        if steps.isEmpty { steps = newer(among: others) }
+        return steps.isEmpty ? nil : try transaction(steps, at: now)
+    }
+
+    /// A change found after a gap may come from a backup. Without a stamp of its own it gets the lowest that beats what it replaced.
+    private func stamp(ofChangeTo entry: Bytes, at now: SharedClock.Reading, wasWatched: Bool) -> Int64 {
+        let own = release(values.entries[entry]?.value, at: entry).map { $0.serial &* 1000 } ?? written[entry.text] ?? 0
+        let time =
+            if own > records[entry]?.written ?? 0 {
+                now.shared &- max(0, now.machine &- own)
+            } else {
+                wasWatched ? now.shared : 0
+            }
+        return max(time, (records[entry]?.version.stamp ?? 0) &+ 1)
+    }
+
+    private func newer(among others: [Bytes: SharedSetting]) -> [Step] {
+        let steps = others.compactMap { key, setting -> Step? in
+            guard key.hasPrefix(name) else { return nil }
+            let entry = Bytes(key.array.dropFirst(name.count))
+            guard records[entry].map({ setting.version > $0.version }) ?? true else { return nil }
+            return Step(entry: entry, record: SettingRecord(version: setting.version, written: 0), incoming: setting)
+        }.sorted { $0.record.version < $1.record.version }
+        return Array(steps.prefix(StoreFolder.batch(of: steps.lazy.map { $0.incoming?.value?.count ?? 0 })))
+    }
+
+    private func transaction(_ steps: [Step], at now: SharedClock.Reading) throws -> TxnRequest {
+        var (request, written) = (TxnRequest(compares: [values.unchanged(Self.stamps)]), written)
+        for var step in steps {
+            if let incoming = step.incoming {
+                let value = try localized(incoming, at: step.entry, now)
+                // A running center ignores an override whose stamp is not above the one that it knows.
+                if !step.entry.hasPrefix(Self.files) {
+                    step.record.written = max(now.machine, written[step.entry.text, default: 0] &+ 1)
+                    written[step.entry.text] = step.record.written
+                }
+                step.record.digest = value.map(Self.digest)
+                request.success.append(values.write(step.entry, value))
+            }
+            request.compares += [values.unchanged(step.entry), stored.unchanged(step.entry)]
+            request.success.append(stored.write(step.entry, step.record.encoded))
+        }
+        if written != self.written {
+            // Before the overrides, as a center writes it.
+            request.success.insert(values.write(Self.stamps, try ConfigLayout.encode(written)), at: 0)
+        }
+        return request
+    }
+
+    /// A file's serial and version must grow at this site, or its centers would take the file for an old one and put theirs back.
+    private func localized(_ setting: SharedSetting, at entry: Bytes, _ now: SharedClock.Reading) throws -> Bytes? {
+        guard var incoming = release(setting.value, at: entry) else { return setting.value }
+        let old = release(values.entries[entry]?.value, at: entry)
+        incoming.serial = max(
+            (old?.serial ?? 0) &+ 1, (now.machine &- max(0, now.shared &- setting.version.stamp)) / 1000)
+        incoming.version = max((old?.version ?? 0) &+ 1, incoming.version)
+        return try ConfigLayout.encode(incoming)
+    }
+
+    private func release(_ value: Bytes?, at entry: Bytes) -> ConfigRelease? {
+        entry.hasPrefix(Self.files) ? value.flatMap { ConfigLayout.decode($0) } : nil
+    }
+
+    private static func digest(_ value: Bytes) -> Bytes { SHA256.hash(data: value.array).withUnsafeBytes { Bytes($0) } }
+}

@@ -1,0 +1,61 @@
+import ApusConsistency
+import ApusCoordination
+import ApusKV
+import ApusPrimitives
+
+/// Offers this site's instances to the others, and keeps theirs in the store under `SiteMirror.instancePrefix(of:)`.
+struct RegistryMirror: Sendable {
+    let exchange: FeedExchange
+    private let network: SiteNetwork
+    private let store: any CoordinationStore
+
+    init(network: SiteNetwork, store: any CoordinationStore) {
+        (self.network, self.store) = (network, store)
+        exchange = FeedExchange(DoorMethods.registry, network: network)
+    }
+
+    /// Instances end with their site, so none counts as uncopied.
+    var progress: ReplicationProgress { ReplicationProgress(store: "registry", peers: exchange.peers) }
+
+    /// Until the task is cancelled.
+    func run() async {
+        await withDiscardingTaskGroup { group in
+            for site in network.otherSites { group.addTask { await follow(site) } }
+            var own = StoreFolder(ServiceInstance.keyPrefix)
+            await network.repeating("reading the registry") {
+                if try await own.refresh(from: store) { exchange.publish(own.entries.mapValues(\.value)) }
+            }
+        }
+    }
+
+    private func follow(_ site: String) async {
+        var folder = StoreFolder(SiteMirror.instancePrefix(of: site))
+        var settled: ChangeFeed.Cursor?
+        await network.repeating("copying the registry of \(site)") {
+            // Read before the fetch, so that nothing newer from another door is overwritten.
+            if try await folder.refresh(from: store) { settled = nil }
+            let fetched = try await exchange.fetch(from: site)
+            if settled != fetched.cursor {
+                guard try await write(fetched.table, over: folder) else { return }
+                settled = fetched.cursor
+            }
+            exchange.noteApplied(site, asked: fetched.asked)
+        }
+    }
+
+    /// - Returns: false if another door was faster.
+    private func write(_ table: [Bytes: Bytes], over folder: StoreFolder) async throws -> Bool {
+        var rest = Set(table.keys).union(folder.entries.keys).filter { table[$0] != folder.entries[$0]?.value }
+            .sorted()[...]
+        while !rest.isEmpty {
+            let keys = rest.prefix(StoreFolder.batch(of: rest.lazy.map { table[$0]?.count ?? 0 }))
+            rest = rest.dropFirst(keys.count)
+            let request = TxnRequest(
+                compares: keys.map(folder.unchanged), success: keys.map { folder.write($0, table[$0]) })
+            guard try await within(StoreFolder.timeout, { try await store.txn(request) }).succeeded else {
+                return false
+            }
+        }
+        return true
+    }
+}

@@ -1,0 +1,74 @@
+import ApusPrimitives
+
+/// Orders the changes of one setting over all sites; the greater wins.
+struct SettingVersion: Sendable, Comparable {
+    /// In microseconds on the `SharedClock`, and more than that of the change that it replaced.
+    var stamp: Int64
+    /// Where the change was made.
+    var site: String
+    /// Random: a restored site may give one stamp to two changes.
+    var salt: UInt32
+
+    static func < (left: Self, right: Self) -> Bool {
+        (left.stamp, left.site, left.salt) < (right.stamp, right.site, right.salt)
+    }
+}
+
+extension SettingVersion {
+    init(from reader: inout ByteReader) throws {
+        self.init(stamp: try reader.read(), site: try reader.readString(), salt: try reader.read())
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.write(stamp)
+        writer.write(site)
+        writer.write(salt)
+    }
+}
+
+/// A setting as sites exchange it.
+struct SharedSetting: Sendable {
+    var version: SettingVersion
+    /// Nil: deleted.
+    var value: Bytes?
+
+    var encoded: Bytes {
+        var writer = ByteWriter()
+        version.write(to: &writer)
+        writer.write(optional: value)
+        return Bytes(writer.bytes)
+    }
+}
+
+extension SharedSetting {
+    init(decoding bytes: Bytes) throws {
+        var reader = ByteReader(bytes.array)
+        self.init(version: try SettingVersion(from: &reader), value: try reader.readOptionalBytes())
+    }
+}
+
+/// What the store keeps beside a setting: its version, and how it looked then. It stays when the setting is deleted.
+struct SettingRecord: Sendable {
+    var version: SettingVersion
+    /// Of the value; nil: deleted.
+    var digest: Bytes?
+    /// The config center's own stamp of the setting.
+    var written: Int64
+
+    var encoded: Bytes {
+        var writer = ByteWriter()
+        version.write(to: &writer)
+        writer.write(optional: digest)
+        writer.write(written)
+        return Bytes(writer.bytes)
+    }
+}
+
+extension SettingRecord {
+    init(decoding bytes: Bytes) throws {
+        var reader = ByteReader(bytes.array)
+        self.init(
+            version: try SettingVersion(from: &reader), digest: try reader.readOptionalBytes(),
+            written: try reader.read())
+    }
+}

@@ -1,0 +1,112 @@
+import ApusConsistency
+import ApusCoordination
+import ApusKV
+import ApusPrimitives
+import ApusResilience
+
+/// Keeps the settings of some applications the same at all sites: of each key, the change with the greatest `SettingVersion` stays.
+///
+/// Each round compares the store with whole copies of the other sites' tables, so a store that was restored or emptied is mended
+/// like any other difference.
+struct SettingsMirror: Sendable {
+    private struct State {
+        var fetched: [String: FeedExchange.Fetched] = [:]
+        var uncopied: [String] = []
+    }
+
+    /// What the rounds keep between them.
+    private struct Work {
+        var folders: [MirroredFolder]
+        var clock: SharedClock
+        /// Of the copies that the last round has applied; nil if it did not come to its end.
+        var settled: [String: ChangeFeed.Cursor]?
+    }
+
+    /// Of one folder in one round; the rest waits for the next.
+    private static let maxTransactions = 256
+
+    let exchange: FeedExchange
+    private let site: String
+    private let namespaces: [String]
+    private let network: SiteNetwork
+    private let store: any CoordinationStore
+    private let state = Locked(State())
+
+    init(_ namespaces: [String], site: String, network: SiteNetwork, store: any CoordinationStore) {
+        (self.namespaces, self.site, self.network, self.store) = (namespaces, site, network, store)
+        exchange = FeedExchange(DoorMethods.settings, network: network)
+    }
+
+    var progress: ReplicationProgress {
+        let keys = network.otherSites.isEmpty ? [] : state.withLock { $0.uncopied }
+        return ReplicationProgress(
+            store: "settings", peers: exchange.peers, uncopiedCount: keys.count,
+            uncopied: Array(keys.prefix(ReplicationProgress.maxNamedKeys)))
+    }
+
+    /// Until the task is cancelled.
+    func run() async {
+        await withDiscardingTaskGroup { group in
+            for other in network.otherSites {
+                group.addTask {
+                    await network.repeating("fetching the settings of \(other)") {
+                        let fetched = try await exchange.fetch(from: other)
+                        state.withLock { $0.fetched[other] = fetched }
+                    }
+                }
+            }
+            var work = Work(folders: namespaces.map(MirroredFolder.init), clock: SharedClock(site: site))
+            await network.repeating("merging settings", every: network.settings.interval / 2) { try await round(&work) }
+        }
+    }
+
+    private func round(_ work: inout Work) async throws {
+        let (fetched, before) = (state.withLock { $0.fetched }, work.settled)
+        work.settled = nil
+        var hasNews = before != fetched.mapValues(\.cursor)
+        for index in work.folders.indices where try await work.folders[index].refresh(from: store) { hasNews = true }
+        let now = try await work.clock.read(network, store)
+        if hasNews {
+            let others = fetched.values.reduce(into: [Bytes: SharedSetting]()) { newest, copy in
+                newest.merge(copy.table.compactMapValues { try? SharedSetting(decoding: $0) }) {
+                    $1.version > $0.version ? $1 : $0
+                }
+            }
+            var failure: (any Error)?
+            for index in work.folders.indices {
+                do {
+                    try await settle(&work.folders[index], others: others, at: now, wasWatched: before != nil)
+                } catch {
+                    failure = error
+                }
+            }
+            publish(work.folders, others: others)
+            if let failure { throw failure }
+        }
+        work.settled = fetched.mapValues(\.cursor)
+        for (other, copy) in fetched { exchange.noteApplied(other, asked: copy.asked) }
+    }
+
+    private func settle(
+        _ folder: inout MirroredFolder, others: [Bytes: SharedSetting], at now: SharedClock.Reading, wasWatched: Bool
+    ) async throws {
+        for _ in 0..<Self.maxTransactions {
+            guard let request = try folder.next(site: site, others: others, at: now, wasWatched: wasWatched) else {
+                return
+            }
+            _ = try await within(StoreFolder.timeout) { try await store.txn(request) }
+            _ = try await folder.refresh(from: store)
+        }
+        throw CoordinationError(.overloaded, "the settings in \(folder.name) have more changes than one round takes")
+    }
+
+    private func publish(_ folders: [MirroredFolder], others: [Bytes: SharedSetting]) {
+        let all = folders.reduce(into: [Bytes: SharedSetting]()) { $0.merge($1.settings) { first, _ in first } }
+        exchange.publish(all.mapValues(\.encoded))
+        let uncopied = all.filter { key, setting in
+            setting.version.site == site && others[key].map { $0.version < setting.version } ?? true
+        }
+        let keys = uncopied.sorted { $0.value.version < $1.value.version }.map(\.key.text)
+        state.withLock { $0.uncopied = keys }
+    }
+}

@@ -1,0 +1,44 @@
+import ApusCoordination
+import ApusKV
+import ApusPrimitives
+import ApusSiteHealth
+import Foundation
+
+/// The time of day of the site whose clock is furthest ahead. All sites can tell it from the offsets that probes measure, so it
+/// orders changes that were made during a cut as they happened, however wrong each clock is.
+struct SharedClock: Sendable {
+    /// One moment on two clocks, in microseconds since 1970.
+    struct Reading: Sendable {
+        var shared: Int64
+        /// The clock that the config center stamps with.
+        var machine: Int64
+    }
+
+    /// An offset is stored again when it has moved by so many microseconds.
+    private static let tolerance: UInt64 = 1_000_000
+
+    private let key: Bytes
+    /// In microseconds, by site. They are stored for a restart during a cut.
+    private var stored: [String: Int64]?
+
+    init(site: String) { key = Bytes("apus/sites/clocks/\(site)") }
+
+    mutating func read(_ network: SiteNetwork, _ store: any CoordinationStore) async throws -> Reading {
+        if stored == nil {
+            let found = try await within(StoreFolder.timeout) { [key] in try await store.get(key) }
+            stored = found.flatMap { ConfigLayout.decode($0.value) } ?? [:]
+        }
+        var offsets: [String: Int64] = [:]
+        for site in network.view.sites where site.name != network.local {
+            offsets[site.name] = site.clockOffset.map { $0.nanoseconds / 1000 } ?? stored?[site.name]
+        }
+        if offsets.contains(where: { ($0.value &- (stored?[$0.key] ?? 0)).magnitude > Self.tolerance }) {
+            let value = try ConfigLayout.encode(offsets)
+            _ = try await within(StoreFolder.timeout) { [key] in try await store.put(key, value) }
+            stored = offsets
+        }
+        return Reading(
+            shared: network.microseconds &+ max(0, offsets.values.max() ?? 0),
+            machine: Int64(Date().timeIntervalSince1970 * 1e6))
+    }
+}

@@ -1,0 +1,34 @@
+public import ApusCoordination
+import ApusKV
+public import ApusPrimitives
+import Foundation
+
+/// What a door replicates between the `CoordinationStore`s of the sites. It should be the same at every door.
+public struct SiteMirror: Sendable {
+    let namespaces: [String]
+    let registry: Bool
+
+    /// - Parameters:
+    ///   - namespaces: whose overrides and published files are shared, in all environments: the `namespace` of a `ConfigCenter`, or
+    ///     `team/application` for a `ConfigScope` outside the default namespace.
+    ///   - registry: whether the other sites' instances are copied, each site's under `instancePrefix(of:)`.
+    public init(settings namespaces: [String] = [], registry: Bool = true) {
+        (self.namespaces, self.registry) = (namespaces, registry)
+    }
+
+    /// `apus/sites/services/<site>/`, followed by `<service>/<id>`. No balancer reads it.
+    public static func instancePrefix(of site: String) -> Bytes { Bytes("apus/sites/services/\(site)/") }
+
+    /// The instances of another site as they were last copied. They stay while that site is down.
+    ///
+    /// - Throws: `CoordinationError`.
+    public static func instances(of site: String, in store: any CoordinationStore) async throws -> [ServiceInstance] {
+        try await instances(under: instancePrefix(of: site), in: store)
+    }
+
+    static func instances(under prefix: Bytes, in store: any CoordinationStore) async throws -> [ServiceInstance] {
+        try await store.list(prefix: prefix).kvs.compactMap {
+            try? JSONDecoder().decode(ServiceInstance.self, from: Data($0.value.array))
+        }
+    }
+}

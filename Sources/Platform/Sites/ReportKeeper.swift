@@ -1,0 +1,58 @@
+import ApusCoordination
+import ApusKV
+import ApusPrimitives
+import ApusResilience
+
+/// Keeps the latest report of each other site, so that what a dead site had not copied can still be named. A report goes into the
+/// store when its site stops answering.
+struct ReportKeeper: Sendable {
+    private struct Stored: Codable {
+        var report: SiteReport
+        /// This site's time of day when it asked for the report.
+        var microseconds: Int64
+    }
+
+    let site: String
+    let network: SiteNetwork
+    let store: any CoordinationStore
+    private let reports = Locked<[String: (report: SiteReport, asked: MonotonicTime)]>([:])
+
+    var latest: [DoorStatus.LastReport] {
+        let (reports, now) = (reports.withLock { $0 }, network.time.now())
+        return network.otherSites.compactMap { other in
+            reports[other].map { .init(site: other, ageMilliseconds: (now - $0.asked).milliseconds, report: $0.report) }
+        }
+    }
+
+    /// Until the task is cancelled.
+    func run() async {
+        await withDiscardingTaskGroup { group in
+            for other in network.otherSites { group.addTask { await follow(other) } }
+        }
+    }
+
+    private func follow(_ other: String) async {
+        let key = Bytes("apus/sites/reports/\(site)/\(other)")
+        var (unsaved, needsLoading) = (Stored?.none, true)
+        await network.repeating("keeping the report of \(other)") {
+            let (asked, microseconds) = (network.time.now(), network.microseconds)
+            if let report = try? await network.call(DoorMethods.report, DoorMethods.Nothing(), at: other) {
+                reports.withLock { $0[other] = (report, asked) }
+                (unsaved, needsLoading) = (Stored(report: report, microseconds: microseconds), false)
+            } else if let value = try unsaved.map(ConfigLayout.encode) {
+                _ = try await within(StoreFolder.timeout) { try await store.put(key, value) }
+                unsaved = nil
+            } else if needsLoading {
+                let found = try await within(StoreFolder.timeout) { try await store.get(key) }
+                needsLoading = false
+                guard let stored: Stored = found.flatMap({ ConfigLayout.decode($0.value) }) else { return }
+                let age = Duration.microseconds(max(0, microseconds &- stored.microseconds))
+                reports.withLock { $0[other] = (stored.report, asked - age) }
+            }
+        }
+    }
+}
+
+extension Duration {
+    var milliseconds: Int64 { nanoseconds / 1_000_000 }
+}

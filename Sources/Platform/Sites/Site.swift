@@ -1,0 +1,69 @@
+import Foundation
+import NIOCore
+
+/// A place on earth, in degrees.
+public struct SiteLocation: Sendable, Equatable {
+    public var latitude: Double
+    public var longitude: Double
+
+    public init(latitude: Double, longitude: Double) {
+        (self.latitude, self.longitude) = (latitude, longitude)
+    }
+}
+
+/// Where other sites reach a door.
+public struct SiteAddress: Sendable, Hashable, CustomStringConvertible {
+    /// A name or an IP address, without brackets.
+    public var host: String
+    public var port: Int
+
+    public init(host: String, port: Int) {
+        (self.host, self.port) = (host, port)
+    }
+
+    /// Reads `host:port` or `[IPv6]:port`, with a port from 1 to 65535.
+    public init?(_ text: String) {
+        guard let parts = text.wholeMatch(of: /(?:\[([0-9A-Fa-f:.]+)\]|([A-Za-z0-9._-]+)):([0-9]{1,5})/),
+            let host = parts.1 ?? parts.2, let port = Int(parts.3), (1...65535).contains(port)
+        else { return nil }
+        self.init(host: String(host), port: port)
+    }
+
+    public var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+}
+
+/// One place that runs the whole system.
+public struct Site: Sendable, Equatable {
+    /// A DNS label, in lowercase.
+    public var name: String
+    /// Where clients reach it, one for each gateway, without a slash at the end.
+    public var urls: [String]
+    /// Where other sites reach it, one for each door.
+    public var links: [SiteAddress]
+    /// The IPv4 and IPv6 addresses that DNS answers for it.
+    public var addresses: [String]
+    public var location: SiteLocation?
+    /// Its share of the traffic, relative to the others; 0 to 10,000.
+    public var weight: Int
+
+    /// - Parameter addresses: nil for those hosts of `urls` that are IP addresses.
+    public init(
+        name: String, urls: [String] = [], links: [SiteAddress] = [], addresses: [String]? = nil,
+        location: SiteLocation? = nil, weight: Int = 100
+    ) {
+        (self.name, self.urls, self.links, self.location, self.weight) = (name, urls, links, location, weight)
+        let hosts = urls.compactMap { URL(string: $0)?.host(percentEncoded: false) }.filter(Self.isIPAddress)
+        self.addresses = addresses ?? hosts.reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
+    }
+
+    static func isIPAddress(_ text: String) -> Bool { (try? SocketAddress(ipAddress: text, port: 0)) != nil }
+
+    /// Without the slash at its end; nil unless it is HTTP or HTTPS with a host, and without user, query and fragment.
+    static func baseURL(_ text: String) -> String? {
+        guard let url = URLComponents(string: text, encodingInvalidCharacters: false),
+            ["http", "https"].contains(url.scheme), url.host?.isEmpty == false, (1...65535).contains(url.port ?? 1),
+            url.user == nil, url.query == nil, url.fragment == nil
+        else { return nil }
+        return text.hasSuffix("/") ? String(text.dropLast()) : text
+    }
+}

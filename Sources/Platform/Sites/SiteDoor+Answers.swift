@@ -1,0 +1,71 @@
+import ApusConsistency
+import ApusCoordination
+import ApusPrimitives
+import ApusRPC
+import ApusResilience
+import ApusSiteHealth
+
+extension SiteDoor {
+    /// What a site that plays dead still answers. Its probe tells only the site's own processes.
+    private static let drillMethods = [
+        DoorMethods.probe.signature, DoorMethods.status.signature, DoorMethods.drill.signature,
+    ].map(\.name)
+
+    private var playsDead: Bool { state.withLock { $0.drill?.drill == .fail } }
+
+    var ownMethods: [SiteMethod] {
+        [
+            SiteMethod(DoorMethods.probe) { [self] in try pulse(for: $0) },
+            SiteMethod(DoorMethods.report) { [self] _ in currentReport },
+            SiteMethod(DoorMethods.status) { [self] _ in status },
+            SiteMethod(DoorMethods.services) { [self] _ in try await usingStore(instances) },
+            SiteMethod(DoorMethods.drill) { [self] order in
+                try await usingStore { try await begin(order.drill) }
+                return DoorMethods.Nothing()
+            },
+        ] + [settings?.exchange.exposed, registry?.exchange.exposed].compactMap(\.self)
+    }
+
+    func answer(_ name: String, _ input: [UInt8], among methods: [String: SiteMethod]) async throws -> [UInt8] {
+        guard !playsDead || Self.drillMethods.contains(name) else { throw Problem.playingDead(door.site) }
+        guard let method = methods[name] else {
+            throw Problem(status: 501, detail: "The site \(door.site) does not expose \(name.prefix(200)).")
+        }
+        return try await method.answer(input)
+    }
+
+    private func pulse(for probe: DoorMethods.Probe) throws -> DoorMethods.Pulse {
+        guard !playsDead || probe.from == door.site else { throw Problem.playingDead(door.site) }
+        return DoorMethods.Pulse(
+            records: network.state.withLock { $0.health.records(at: network.time.now()) },
+            drill: state.withLock { $0.drill?.drill }, microseconds: network.microseconds)
+    }
+
+    private var status: DoorStatus {
+        let drill = state.withLock { $0.drill }
+        return DoorStatus(
+            drill: drill?.drill,
+            drillMilliseconds: drill.map { max(0, network.microseconds &- $0.microseconds) / 1000 },
+            view: network.view, report: currentReport, lastReports: reports.latest,
+            failures: network.map.sites.reduce(into: [:]) { $0[$1.name] = network.failure(of: $1.name) })
+    }
+
+    private func instances() async throws -> [SiteInstances] {
+        let own = try await SiteMirror.instances(under: ServiceInstance.keyPrefix, in: store)
+        var sites = [SiteInstances(site: door.site, ageMilliseconds: 0, instances: own)]
+        for peer in registry?.progress.peers ?? [] {
+            let copied = try await SiteMirror.instances(of: peer.name, in: store)
+            sites.append(SiteInstances(site: peer.name, ageMilliseconds: peer.age?.milliseconds, instances: copied))
+        }
+        return sites
+    }
+
+    /// An operator may know why the store failed.
+    private func usingStore<Value>(_ body: () async throws -> Value) async throws -> Value {
+        do {
+            return try await body()
+        } catch let error as CoordinationError {
+            throw Problem.unavailable("The store of the site \(door.site) failed: \(error)")
+        }
+    }
+}

@@ -1,0 +1,151 @@
+import ApusConsistency
+public import ApusCoordination
+import ApusKV
+import ApusPrimitives
+import ApusRPC
+import ApusResilience
+import ApusSiteHealth
+public import Logging
+public import ServiceLifecycle
+
+/// Where a site answers the others: probes, drills and the methods that it exposes. It also replicates settings and registry.
+///
+/// A site may have several doors on one store, each in a process with a running `SiteNetwork`. It is alive while one is.
+public final class SiteDoor: Service {
+    struct StoredDrill: Codable {
+        var drill: SiteDrill
+        /// The time of day of its start.
+        var microseconds: Int64
+    }
+
+    struct State {
+        var report: (value: SiteReport, asked: MonotonicTime)?
+        var drill: StoredDrill?
+        /// How many drills this door has stored; a read from before the last one is out of date.
+        var orders = 0
+        var knowsDrill = false
+    }
+
+    /// A site whose report takes longer than this is not ready.
+    private static let reportTimeout = Duration.seconds(5)
+
+    let network: SiteNetwork
+    let door: DoorID
+    let store: any CoordinationStore
+    let settings: SettingsMirror?
+    let registry: RegistryMirror?
+    let reports: ReportKeeper
+    let state = Locked(State())
+    private let exposed: [SiteMethod]
+    private let logger: Logger
+    private let report: @Sendable () async -> SiteReport
+
+    /// - Parameters:
+    ///   - index: which of the local site's links it listens on, from 0.
+    ///   - store: the site's own; the door writes under `apus/sites/`, and the settings that it mirrors.
+    ///   - report: asked about twice a second, and never for a probe.
+    public init(
+        _ network: SiteNetwork, index: Int = 0, store: any CoordinationStore, exposing: [SiteMethod],
+        mirroring: SiteMirror = SiteMirror(), logger: Logger, report: @escaping @Sendable () async -> SiteReport
+    ) {
+        let site = network.local ?? ""
+        (self.network, self.store, exposed, self.logger, self.report) = (network, store, exposing, logger, report)
+        door = DoorID(site: site, index: index)
+        settings =
+            mirroring.namespaces.isEmpty
+            ? nil : SettingsMirror(mirroring.namespaces, site: site, network: network, store: store)
+        registry = mirroring.registry ? RegistryMirror(network: network, store: store) : nil
+        reports = ReportKeeper(site: site, network: network, store: store)
+    }
+
+    /// Serves until graceful shutdown or cancellation.
+    ///
+    /// - Throws: `SiteError`: `.invalidRequest` if the map lacks the site or the link, `.cannotListen`.
+    public func run() async throws {
+        let links = try network.map.site(named: door.site).links
+        guard links.indices.contains(door.index) else {
+            throw SiteError(
+                .invalidRequest, "the site \(door.site) has no link \(door.index): it has \(links.count), from 0")
+        }
+        let address = SiteAddress(
+            host: network.settings.listenHost ?? links[door.index].host, port: links[door.index].port)
+        let methods = Dictionary((ownMethods + exposed).map { ($0.name, $0) }) { first, _ in first }
+        let listener = LinkListener(door: door, key: network.map.key, logger: logger) { [self] name, input in
+            try await answer(name, input, among: methods)
+        }
+        defer { network.announce(nil, drill: state.withLock { $0.drill?.drill }, door: door) }
+        try await ending { [self] in
+            // First of all, or a site that restarts in a drill would show a sign of life.
+            try? await readDrill()
+            announce()
+            try await withThrowingDiscardingTaskGroup { group in
+                group.addTask { try await listener.run(at: address) }
+                group.addTask { [self] in await settings?.run() }
+                group.addTask { [self] in await registry?.run() }
+                group.addTask { [self] in await reports.run() }
+                group.addTask { [self] in await network.repeating("asking for the site's report", askForReport) }
+                group.addTask { [self] in
+                    await network.repeating("reading the drill", every: network.settings.interval / 2) {
+                        defer { announce() }
+                        try await readDrill()
+                    }
+                }
+            }
+        }
+    }
+
+    /// The site's latest report, with the door's own copies and with all ages as of now.
+    var currentReport: SiteReport {
+        let (last, knowsDrill) = state.withLock { ($0.report, $0.knowsDrill) }
+        var report = last?.value ?? SiteReport(isReady: false)
+        let age = last.map { network.time.now() - $0.asked } ?? .zero
+        report.isReady = report.isReady && knowsDrill && age < Self.reportTimeout
+        for copy in report.copies.indices {
+            report.copies[copy].peers = report.copies[copy].peers.map {
+                .init(name: $0.name, age: $0.age.map { $0 + age })
+            }
+        }
+        report.copies += [settings?.progress, registry?.progress].compactMap(\.self)
+        return report
+    }
+
+    /// Nil ends the drill.
+    func begin(_ drill: SiteDrill?) async throws {
+        let current = state.withLock { $0.drill }
+        let stored =
+            current?.drill == drill ? current : drill.map { StoredDrill(drill: $0, microseconds: network.microseconds) }
+        if let stored {
+            try await store.put(drillKey, ConfigLayout.encode(stored))
+        } else {
+            try await store.delete(drillKey)
+        }
+        state.withLock { ($0.drill, $0.orders) = (stored, $0.orders + 1) }
+        announce()
+        logger.notice(drill.map { "the drill '\($0.rawValue)' begins" } ?? "the drill is over")
+    }
+
+    /// With the site's name, so that a site that is made from another's backup does not inherit its drill.
+    private var drillKey: Bytes { Bytes("apus/sites/drills/\(door.site)") }
+
+    private func readDrill() async throws {
+        let orders = state.withLock { $0.orders }
+        let found = try await within(StoreFolder.timeout) { try await store.get(drillKey) }
+        let drill: StoredDrill? = found.flatMap { ConfigLayout.decode($0.value) }
+        state.withLock { if $0.orders == orders { ($0.drill, $0.knowsDrill) = (drill, true) } }
+    }
+
+    private func askForReport() async throws {
+        let asked = network.time.now()
+        var value = try await within(Self.reportTimeout, report)
+        value.load = value.load.isNaN ? 0 : min(max(value.load, 0), 1)
+        state.withLock { $0.report = (value, asked) }
+        announce()
+    }
+
+    private func announce() {
+        let (report, drill) = (currentReport, state.withLock { $0.drill?.drill })
+        network.announce(
+            DoorState(isReady: report.isReady, isDraining: drill == .drain, load: report.load), drill: drill, door: door
+        )
+    }
+}

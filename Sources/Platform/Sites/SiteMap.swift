@@ -1,0 +1,112 @@
+import ApusConfig
+import ApusSiteHealth
+import ApusText
+
+/// All sites and their key: the file `sites.yaml`, which is the same at every site.
+public struct SiteMap: Sendable, Equatable {
+    /// Every process probes every door, and each answer has a record of each.
+    public static let maxSites = 16
+    /// Of one site.
+    public static let maxLinks = 8
+
+    public var sites: [Site]
+    public var key: SiteKey
+
+    /// - Parameter key: by default a new one.
+    public init(sites: [Site], key: SiteKey = SiteKey()) {
+        (self.sites, self.key) = (sites, key)
+    }
+
+    /// Reads the file and the key that it names.
+    ///
+    /// - Throws: `SiteError` `.invalidFile`, with file and line.
+    public init(contentsOf path: String) throws {
+        self = try Self.reading(path) { fields in
+            let (sites, node) = (try Self.sites(in: fields), try fields.require("key"))
+            let file = try node.path()
+            do throws(SiteError) {
+                return SiteMap(sites: sites, key: try SiteKey(contentsOf: file))
+            } catch {
+                throw node.error(error.description)
+            }
+        }
+    }
+
+    /// Reads the file without its key, for clients.
+    ///
+    /// - Throws: as `init(contentsOf:)`.
+    public static func sites(inFile path: String) throws -> [Site] { try reading(path, sites) }
+
+    public subscript(name: String) -> Site? { sites.first { $0.name == name } }
+
+    /// - Throws: `SiteError` `.invalidRequest`, which lists the sites.
+    public func site(named name: String) throws(SiteError) -> Site {
+        if let site = self[name] { return site }
+        let names = sites.map(\.name).joined(separator: ", ")
+        throw SiteError(.invalidRequest, "there is no site '\(name)'; the sites are \(names)")
+    }
+
+    private static func reading<Result>(_ path: String, _ read: (PolicyFields) throws -> Result) throws -> Result {
+        do {
+            return try read(PolicyFields(PolicyNode.document(at: path), allowing: ["key", "sites"]))
+        } catch let error as PolicyError {
+            throw SiteError(.invalidFile, error.description)
+        }
+    }
+
+    private static func sites(in fields: PolicyFields) throws -> [Site] {
+        var sites: [Site] = []
+        for node in try list(fields.require("sites"), atMost: maxSites) {
+            let site = try site(node)
+            if sites.contains(where: { $0.name == site.name }) { throw node.error("'\(site.name)' is listed twice") }
+            sites.append(site)
+            let links = sites.flatMap(\.links)
+            if let twice = site.links.first(where: { link in links.count { $0 == link } > 1 }) {
+                throw node.error("the link \(twice) is listed twice")
+            }
+        }
+        return sites
+    }
+
+    private static func site(_ node: PolicyNode) throws -> Site {
+        let fields = try PolicyFields(node, allowing: ["name", "url", "link", "addresses", "location", "weight"])
+        return Site(
+            name: try fields.require("name").value("a DNS label of lowercase letters, digits and inner hyphens") {
+                HostName.canonical($0) == $0 && !$0.contains(".") ? $0 : nil
+            },
+            urls: try list(fields.require("url"), atMost: 64).map {
+                try $0.value("a URL like http://10.1.0.5:8080", Site.baseURL)
+            },
+            links: try list(fields.require("link"), atMost: maxLinks).map {
+                try $0.value("a host and port like 10.1.0.5:7500") { SiteAddress($0) }
+            },
+            addresses: try fields["addresses"]?.list().map {
+                try $0.value("an IPv4 or IPv6 address") { Site.isIPAddress($0) ? $0 : nil }
+            },
+            location: try fields["location"].map(location), weight: try fields["weight"]?.int(in: 0...10_000) ?? 100)
+    }
+
+    private static func location(_ node: PolicyNode) throws -> SiteLocation {
+        let parts = try node.list()
+        guard parts.count == 2 else { throw node.error("expected [latitude, longitude]") }
+        return SiteLocation(
+            latitude: try parts[0].number(in: -90...90), longitude: try parts[1].number(in: -180...180))
+    }
+
+    private static func list(_ node: PolicyNode, atMost limit: Int) throws -> [PolicyNode] {
+        let nodes = try node.list()
+        guard (1...limit).contains(nodes.count) else {
+            throw node.error("expected 1 to \(limit) entries, found \(nodes.count)")
+        }
+        return nodes
+    }
+}
+
+extension SiteMap {
+    /// A link to each door, in the order of the file.
+    var links: [DoorLink] {
+        sites.flatMap { site in
+            site.links.enumerated().map { DoorLink(DoorID(site: site.name, index: $0), at: $1, key: key) }
+        }
+    }
+}

@@ -1,0 +1,15 @@
+public import ApusRPC
+
+/// A method that a door answers for other sites. A `Problem` that the handler throws reaches the caller; any other error is logged,
+/// and answered with 500.
+public struct SiteMethod: Sendable {
+    let name: String
+    let answer: @Sendable ([UInt8]) async throws -> [UInt8]
+
+    public init<Input, Output>(
+        _ method: RPCMethod<Input, Output>, _ handler: @escaping @Sendable (Input) async throws -> Output
+    ) {
+        name = method.signature.name
+        answer = { try LinkMessage.encode(await handler(LinkMessage.decode($0, blaming: 422))) }
+    }
+}

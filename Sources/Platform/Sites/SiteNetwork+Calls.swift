@@ -1,0 +1,83 @@
+public import ApusConsistency
+import ApusPrimitives
+public import ApusRPC
+import ApusResilience
+import ApusSiteHealth
+
+extension SiteNetwork {
+    /// Calls a method that a door of `site` exposes, within the current `Deadline` or else `SiteSettings.callTimeout`.
+    ///
+    /// When a door fails, the call goes to the next one if it was not sent, or if the method is safe or idempotent. The input may
+    /// take 4 MiB and the output 64 MiB, as JSON unless they are `[UInt8]`.
+    ///
+    /// - Throws: the `Problem` that the handler threw; 503 if no door answered or either site plays dead, with `isBeforeWork` if the
+    ///   call was certainly not begun; 504 at the deadline; 501 for a method that is not exposed; 404 for a site that the map lacks;
+    ///   `CancellationError`.
+    public func call<Input, Output>(
+        _ method: RPCMethod<Input, Output>, _ input: Input, at site: String
+    ) async throws -> Output {
+        guard map[site] != nil else { throw Problem.notFound("There is no site '\(site)'.") }
+        guard drill != .fail else { throw Problem.playingDead(local ?? "").received }
+        let deadline = Deadline.current ?? Deadline(after: settings.callTimeout, from: time.now())
+        do {
+            return try await deadline.run { try await callDoors(method, input, of: site) }
+        } catch let error as ResilienceError where error.code == .deadlineExceeded {
+            throw Problem.timeout("The site \(site) did not answer before the deadline.")
+        } catch let problem as Problem {
+            throw problem.received
+        }
+    }
+
+    /// The other sites as peers of a `CRDTStore`, named by site. Their doors must expose the store's `changesMethod(of:)`.
+    public func peers() -> [CRDTPeer] {
+        otherSites.map { site in CRDTPeer(site) { [self] in try await call($0, $1, at: site) } }
+    }
+
+    private func callDoors<Input, Output>(
+        _ method: RPCMethod<Input, Output>, _ input: Input, of site: String
+    ) async throws -> Output {
+        var (tried, wasSent) = ([DoorID](), false)
+        var reason: String?
+        while let link = nextLink(of: site, except: tried) {
+            do {
+                return try await link.call(method, input)
+            } catch let failure as LinkFailure {
+                tried.append(link.door)
+                (reason, wasSent) = (failure.description, wasSent || failure.wasSent)
+                if failure.wasSent, method.signature.effect == .other { break }
+            }
+        }
+        let known = reason ?? failure(of: site) ?? "it does not answer"
+        var problem = Problem.unavailable("The site \(site) cannot be reached: \(known).", policy: "site-link")
+        if !wasSent { problem.headers[ServiceResponse.unprocessedHeader] = "1" }
+        throw problem
+    }
+
+    /// Why probes of a site fail, if a door has said or shown it.
+    func failure(of site: String) -> String? {
+        state.withLock { state in state.failures.filter { $0.key.site == site }.min { $0.key < $1.key }?.value }
+    }
+
+    /// Calls stay with a door as long as it answers promptly, so that they find what it keeps in memory.
+    private func nextLink(of site: String, except tried: [DoorID]) -> DoorLink? {
+        let untried = links.filter { $0.door.site == site && !tried.contains($0.door) }
+        return state.withLock { state in
+            let now = time.now()
+            let prompt = untried.filter { state.health.isPrompt($0.door, at: now) && state.failures[$0.door] == nil }
+            let hasVerdict = state.probingSince.map { now - $0 > settings.timing.silence } ?? false
+            let link =
+                prompt.first { $0.door == state.chosen[site] } ?? prompt.first
+                ?? untried.first { state.health.reaches($0.door, at: now) } ?? (hasVerdict ? nil : untried.first)
+            if let link { state.chosen[site] = link.door }
+            return link
+        }
+    }
+}
+
+extension Problem {
+    static func playingDead(_ site: String) -> Problem {
+        var problem = Problem.unavailable("The site \(site) plays dead in a drill.", policy: "site-drill")
+        problem.headers[ServiceResponse.unprocessedHeader] = "1"
+        return problem
+    }
+}

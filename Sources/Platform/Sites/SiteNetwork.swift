@@ -1,0 +1,103 @@
+import ApusCoordination
+import ApusPrimitives
+import ApusResilience
+public import ApusSiteHealth
+import Foundation
+public import Logging
+public import ServiceLifecycle
+
+/// One process's connections to all sites: it probes their doors, keeps the view, and carries calls.
+///
+/// ```swift
+/// let network = SiteNetwork(try SiteMap(contentsOf: "sites.yaml"), local: "lisbon", logger: logger)
+/// // Run it as a `Service`, beside a `SiteDoor` if this process answers for the site.
+/// if network.view["oslo"]?.condition == .up { try await network.call(Stock.borrow, request, at: "oslo") }
+/// ```
+public final class SiteNetwork: Service {
+    struct State {
+        var health: SiteHealth
+        var drill: SiteDrill?
+        /// When the probe was sent that `drill` is from; the far future while a door of this process tells it.
+        var drillAsked = MonotonicTime(nanoseconds: .min)
+        /// Why the last probe of a door failed.
+        var failures: [DoorID: String] = [:]
+        /// For each site, the door that gets its calls.
+        var chosen: [String: DoorID] = [:]
+        /// Nil while it does not run.
+        var probingSince: MonotonicTime?
+    }
+
+    public let map: SiteMap
+    /// The site of this process.
+    public let local: String?
+    let settings: SiteSettings
+    let logger: Logger
+    let links: [DoorLink]
+    let state: Locked<State>
+    let time = TimeSource.continuous
+
+    /// - Parameter local: the site of this process; nil for one that belongs to none. `run` throws if the map lacks it.
+    public init(_ map: SiteMap, local: String?, settings: SiteSettings = SiteSettings(), logger: Logger) {
+        (self.map, self.local, self.settings, self.logger, links) = (map, local, settings, logger, map.links)
+        let sites = map.sites.map { (name: $0.name, doors: $0.links.count) }
+        state = Locked(State(health: SiteHealth(sites: sites, local: local, timing: settings.timing, at: time.now())))
+    }
+
+    /// The sites as they are now. While the local site plays dead, it is `down` and has no majority.
+    public var view: SiteView {
+        var (view, drill) = state.withLock { ($0.health.view, $0.drill) }
+        guard drill == .fail else { return view }
+        view.hasMajority = false
+        for site in view.sites.indices {
+            view.sites[site].condition = view.sites[site].name == local ? .down : .unknown
+        }
+        return view
+    }
+
+    /// The drill of the local site.
+    public var drill: SiteDrill? { state.withLock { $0.drill } }
+
+    /// Probes until graceful shutdown or cancellation.
+    ///
+    /// - Throws: `SiteError` `.invalidRequest` if the map lacks the local site.
+    public func run() async throws {
+        if let local { _ = try map.site(named: local) }
+        state.withLock { $0.probingSince = time.now() }
+        defer { state.withLock { $0.probingSince = nil } }
+        try await ending { [self] in
+            try await withThrowingDiscardingTaskGroup { group in
+                for link in links { group.addTask { [self] in await DoorProbe(link, of: self).run() } }
+                try await judge()
+            }
+        }
+    }
+
+    /// The time of day, since 1970.
+    var microseconds: Int64 { Int64(Date().timeIntervalSince1970 * 1e6) + settings.clockError.nanoseconds / 1000 }
+
+    var otherSites: [String] { map.sites.map(\.name).filter { $0 != local } }
+
+    /// - Parameter doorState: nil when the door has closed.
+    func announce(_ doorState: DoorState?, drill: SiteDrill?, door: DoorID) {
+        state.withLock { state in
+            (state.drill, state.drillAsked) = (drill, doorState == nil ? time.now() : .distantFuture)
+            state.health.announce(drill == .fail ? nil : doorState, door: door, at: time.now())
+            state.health.tick(at: time.now())
+        }
+    }
+
+    private func judge() async throws {
+        var logged = view
+        while true {
+            state.withLock { $0.health.tick(at: time.now()) }
+            let view = view
+            for (old, new) in zip(logged.sites, view.sites) where old.condition != new.condition {
+                logger.log(
+                    level: [.down, .minority].contains(new.condition) ? .warning : .info,
+                    "the site \(new.name) is \(new.condition.rawValue)", metadata: ["was": "\(old.condition.rawValue)"])
+            }
+            logged = view
+            try await time.sleep(for: settings.timing.interval / 2)
+        }
+    }
+}
