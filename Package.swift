@@ -346,7 +346,7 @@ house.app(
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
         "Gateway", "Transactions", "Storage", "Etcd", "Postgres", "Messaging", "RabbitMQ", "Security", "HTTP", "Cache",
         "Redis", "OTLP", "Config", "Alerting", "TelemetryStore", "Console", "Deployment", "Healing", "Healer",
-        "Authorization", "Identity", "Mesh", "Sharding", "CRDT", "Consistency",
+        "Authorization", "Identity", "Mesh", "Sharding", "CRDT", "Consistency", "SiteHealth", "Sites",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .configuration, .crypto, .cryptoExtras, .httpTypes, .hummingbird,
@@ -505,7 +505,7 @@ house.tests(
     on: [
         "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
         "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Console", "Deployment",
-        "CRDT", "Consistency",
+        "CRDT", "Consistency", "Sites",
     ],
     support: ["TestSupport"],
     using: [

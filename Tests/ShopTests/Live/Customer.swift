@@ -26,7 +26,7 @@ struct Customer: Sendable {
     }
 
     let client: HTTPClient
-    let doors: Doors
+    var doors: Doors
     let email: String
     var tokens: Tokens
 
@@ -197,6 +197,7 @@ extension Customer {
         let status: String
         let reason: String?
         let steps: [Step]?
+        var site: String?
     }
 
     private struct Page: Decodable {

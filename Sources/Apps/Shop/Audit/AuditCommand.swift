@@ -15,28 +15,51 @@ struct AuditCommand: AsyncParsableCommand {
             shop first. \
             After a crash you can run it at once; it then lists the orders that the next start will complete.
 
+            With --with it checks the sites of a shop, each and against each other: no piece is sold twice, no \
+            Idempotency-Key has two confirmed orders, and every copy of an order has its order.
+
             Exit status: 0 if the data is consistent; 1 if it is not; 2 if it cannot be read (no such folder, a shop is \
             running on it, or a file is too damaged); 64 for an invalid flag.
             """)
 
     @OptionGroup var source: DataOptions
 
+    @Option(
+        help: ArgumentHelp("The data of another site; repeat it for each.", valueName: "folder|url"))
+    var with: [String] = []
+
     /// The most findings that are printed, each on a line.
     static let maxPrinted = 1000
 
     func run() async throws {
-        let location = try source.settings().location
-        let books = try await reportingFailure(status: 2) { try await Books(at: location) }
-        print("Audit of \(location)\n\n\(books.report)")
-        if let count = books.ordersLeftOut { print("The shop is running. Open orders, which were left out: \(count).") }
-        let findings = books.discrepancies()
-        guard !findings.isEmpty else {
-            print("The data is consistent.")
-            return
+        let locations = try [source.settings().location] + with.map { try DataLocation($0, from: "--with") }
+        var (all, notes, findings) = ([(place: String, books: Books)](), [String](), [Discrepancy]())
+        for location in locations {
+            let books = try await reportingFailure(status: 2) { try await Books(at: location) }
+            print("Audit of \(location)\(books.site.map { ", site \($0.name)" } ?? "")\n\n\(books.report)")
+            if let count = books.ordersLeftOut {
+                print("The shop is running. Open orders, which were left out: \(count).")
+            }
+            let place = with.isEmpty ? "" : books.site.map { "\($0.name): " } ?? ""
+            findings += books.discrepancies().map { Discrepancy(subject: place + $0.subject, text: $0.text) }
+            notes += books.site?.notes ?? []
+            all.append(("\(location)", books))
         }
-        print(findings.count == 1 ? "1 inconsistency:" : "\(findings.count) inconsistencies:")
-        for finding in findings.prefix(Self.maxPrinted) { print("  \(finding)") }
-        if findings.count > Self.maxPrinted { print("  … and \(findings.count - Self.maxPrinted) more") }
-        throw ExitCode(1)
+        if !with.isEmpty {
+            let sites = try await reportingFailure(status: 2) { try SitesAudit(all) }
+            print(sites.report)
+            (notes, findings) = (notes + sites.notes, findings + sites.discrepancies())
+        }
+        Self.list(notes, one: "note", many: "notes")
+        Self.list(findings.map(\.description), one: "inconsistency", many: "inconsistencies")
+        guard findings.isEmpty else { throw ExitCode(1) }
+        print("The data is consistent.")
+    }
+
+    private static func list(_ lines: [String], one: String, many: String) {
+        guard !lines.isEmpty else { return }
+        print("\(lines.count) \(lines.count == 1 ? one : many):")
+        for line in lines.prefix(maxPrinted) { print("  \(line)") }
+        if lines.count > maxPrinted { print("  … and \(lines.count - maxPrinted) more") }
     }
 }

@@ -28,7 +28,7 @@ extension Books {
         return found
     }
 
-    private func checkKeys() -> [Discrepancy] {
+    func checkKeys() -> [Discrepancy] {
         struct Key: Hashable {
             let user: String
             let key: String
@@ -60,6 +60,7 @@ extension Books {
             }
             switch (saga.phase, order.status) {
             case ("succeeded", "confirmed"), ("compensated", "cancelled"): break
+            case ("succeeded", "cancelled") where order.isDuplicate: break
             case ("succeeded", _), ("compensated", _):
                 found.append(.init(subject: subject, text: "\(saga.phase), but its order is \(order.status)"))
             default: found.append(.init(subject: subject, text: "is unfinished (\(saga.phase))"))

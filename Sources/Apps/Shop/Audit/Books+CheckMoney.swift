@@ -72,7 +72,7 @@ extension Books {
                 found.append(.init(subject: subject, text: "took the cart of a user who is not the order's"))
             }
             switch (checkout.state, order.status) {
-            case ("taken", "cancelled"):
+            case ("taken", "cancelled") where !order.isDuplicate:
                 found.append(.init(subject: subject, text: "was not undone, but its order is cancelled"))
             case ("restored", "confirmed"):
                 found.append(.init(subject: subject, text: "was undone, but its order is confirmed"))

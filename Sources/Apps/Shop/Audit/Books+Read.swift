@@ -36,6 +36,10 @@ extension Books {
             let verdict: String = try row.decode(at: 0)
             if verdict != "ok" { damages.append(Discrepancy(subject: "file \(site.fileName)", text: verdict)) }
         }
+        self.site = try await database.read { [known = self.site] connection in
+            guard let mark = try SiteMark.read(at: site, connection) else { return known }
+            return try (known ?? SiteBooks(name: mark.name)).reading(site.part, connection)
+        }
         switch site.part {
         case .auth, .mail, .dashboard, .gateway: break
         case .user: try await readUsers(database)
@@ -98,14 +102,15 @@ extension Books {
             }
             // By name: the first shard has a column more, and one prepared statement serves all schemas.
             let orders = try connection.query(
-                "SELECT id, user_id, status, total, currency, idempotency_key FROM orders ORDER BY id"
+                "SELECT id, user_id, status, total, currency, idempotency_key, reason FROM orders ORDER BY id"
             ).map { row in
                 let id = try row.decode("id", as: String.self)
                 return Order(
                     id: id, userID: try row.decode("user_id"), status: try row.decode("status"),
                     total: try row.decode("total"), currency: try row.decode("currency"),
                     idempotencyKey: try row.decode("idempotency_key"), lineTotal: totals[id] ?? 0,
-                    quantities: lines[id] ?? [:])
+                    quantities: lines[id] ?? [:],
+                    isDuplicate: OrderCopy.Stage(.cancelled, reason: try row.decode("reason")) == .duplicate)
             }
             let sagas = try connection.query("SELECT id, phase FROM apus_sagas ORDER BY id").map { row in
                 Saga(id: try row.decode("id"), phase: try row.decode("phase"))

@@ -49,6 +49,8 @@ struct Books: Sendable {
         let idempotencyKey: String?
         var lineTotal: Int64
         var quantities: Quantities
+        /// It was confirmed and then refunded, because another site had taken the same request.
+        var isDuplicate = false
     }
 
     struct Saga: Sendable, Equatable {
@@ -69,6 +71,8 @@ struct Books: Sendable {
     var damages: [Discrepancy] = []
     /// How many were being processed, in a shop that is running.
     var ordersLeftOut: Int?
+    /// Nil for a shop on its own.
+    var site: SiteBooks?
 }
 
 /// A place where two books, or a book and its own sum, disagree.

@@ -18,7 +18,7 @@ struct AuthRoutes: Sendable {
         router.post("/auth/logout") { request, context in try await logout(request, context) }
         router.get("/.well-known/jwks.json") { _, _ in
             try Response.json(
-                try await service.signingKeys.published(),
+                try await service.acceptedKeys(),
                 cacheControl: "public, max-age=\(JSONWebKeySet.maxAgeSeconds)")
         }
     }

@@ -22,6 +22,7 @@ struct AuthService: Sendable {
     private let revocationStore: any CoordinationStore
     private let cache: Cache<Bool>?
     private let verifyPassword: @Sendable (UserAPI.VerifyRequest) async throws -> String
+    private let sites: SiteSessions?
     private let throttle = Locked(LoginThrottle())
 
     /// - Parameters:
@@ -31,7 +32,7 @@ struct AuthService: Sendable {
     init(
         database: any SQLDatabase, revocations: any CoordinationStore, cache: Cache<Bool>? = nil,
         tunables: Tunables = .defaults,
-        clock: WallClock = .system, time: TimeSource = .continuous,
+        clock: WallClock = .system, time: TimeSource = .continuous, sites: SiteSessions? = nil,
         verifyPassword: @escaping @Sendable (UserAPI.VerifyRequest) async throws -> String
     ) {
         store = AuthStore(database: database)
@@ -41,7 +42,13 @@ struct AuthService: Sendable {
         self.tunables = tunables
         self.clock = clock
         self.time = time
+        self.sites = sites
         self.verifyPassword = verifyPassword
+    }
+
+    /// The keys whose tokens are good here: this site's, and those of the others.
+    func acceptedKeys() async throws -> JSONWebKeySet {
+        JSONWebKeySet(keys: try await signingKeys.published().keys + (sites?.keys() ?? []))
     }
 
     func authorizationServer(issuer: String) -> AuthorizationServer {
@@ -123,6 +130,8 @@ struct AuthService: Sendable {
 
     /// - Throws: as `logout`.
     func end(sessionID: String) async throws {
+        try await sites?.end(
+            sessionID, until: clock.milliseconds + AuthTunable.lifetimes(tunables).accessSeconds * 1000)
         guard let session = try await store.revoke(sessionID: sessionID, now: clock.milliseconds) else { return }
         do {
             try await publish(session)
@@ -144,6 +153,7 @@ struct AuthService: Sendable {
     }
 
     private func publish(_ session: Session) async throws {
+        try await sites?.end(session.id, until: session.accessExpiresAt)
         // A little longer than the tokens live, for clocks that are apart.
         let seconds = (session.accessExpiresAt - clock.milliseconds) / 1000 + 60
         if seconds > 0 { try await Revocations.publish(sessionID: session.id, seconds: seconds, to: revocationStore) }

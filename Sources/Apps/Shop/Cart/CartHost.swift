@@ -2,6 +2,7 @@ import ApusCache
 import ApusConsistency
 import ApusHosting
 import ApusRPC
+import ApusSites
 import ServiceLifecycle
 
 /// Builds an instance of the cart service.
@@ -9,10 +10,9 @@ enum CartHost {
     static func make(_ platform: ShopPlatform) -> ServiceHost {
         let verifier = TokenVerifier.make(platform)
         let client = platform.client
-        let replica = platform.settings.carts.map {
-            CartReplica(
-                database: platform.data.database, peers: $0.peers.map(\.connection), clock: platform.clock,
-                logger: platform.logger)
+        let peers = platform.site?.network.peers() ?? platform.settings.carts?.peers.map(\.connection)
+        let replica = peers.map {
+            CartReplica(database: platform.data.database, peers: $0, clock: platform.clock, logger: platform.logger)
         }
         let service = CartService(
             database: platform.data.database, clock: platform.clock,
@@ -24,6 +24,9 @@ enum CartHost {
         let routes = CartRoutes(service: service, verifier: verifier, door: platform.waitingRoom())
         var services = ([verifier.revocations, service.cache] as [(any Service)?]).compactMap { $0 }
         services += replica?.services(listeningAt: platform.settings.cartAddress(of: platform.instance)) ?? []
-        return platform.host(services: services, rpc: CartRPC.serving(service)) { routes.add(to: $0) }
+        let site = platform.site.flatMap { site in
+            replica.map { SitePart(replica: SiteReplica($0.store, of: .cart, at: site, logger: platform.logger)) }
+        }
+        return platform.host(services: services, rpc: CartRPC.serving(service), site: site) { routes.add(to: $0) }
     }
 }

@@ -85,6 +85,9 @@ struct ClusterCommand: AsyncParsableCommand {
     @OptionGroup(title: "Carts")
     var carts: CartOptions
 
+    @OptionGroup(title: "Sites")
+    var sites: SiteOptions
+
     @OptionGroup(title: "Control plane")
     var controlPlane: ControlPlaneOptions
 
@@ -112,7 +115,8 @@ struct ClusterCommand: AsyncParsableCommand {
             flags: .init(
                 host: host, port: port, publicURL: publicURL, data: data, logLevel: logLevel, corsOrigins: corsOrigins,
                 controlPlane: controlPlane.given, database: database.given, broker: events.broker, cache: caches.cache,
-                carts: carts.given, console: console, heal: healing.heal, playbooks: healing.playbooks, mesh: mesh.mesh),
+                carts: carts.given, site: sites.given, console: console, heal: healing.heal,
+                playbooks: healing.playbooks, mesh: mesh.mesh),
             apus: apus, environment: ProcessInfo.processInfo.environment)
     }
 }

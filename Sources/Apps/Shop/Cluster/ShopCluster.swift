@@ -60,6 +60,7 @@ struct ShopCluster: Sendable, Equatable {
         inherited["SHOP_CACHE"] = settings.cache
         inherited["SHOP_MESH"] = settings.isInMesh ? "1" : nil
         inherited.merge(settings.carts?.environment ?? [:]) { $1 }
+        inherited.merge(settings.site?.environment ?? [:]) { $1 }
         inherited["SHOP_FAULTS"] = settings.allowsFaults ? "1" : "0"
         let shared = ["run", "--data", data, "--log-level", settings.logLevel.rawValue]
         let run = ProcessCommand(programs.shop, shared, environment: inherited)

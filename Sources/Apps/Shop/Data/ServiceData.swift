@@ -22,6 +22,10 @@ struct ServiceData: Sendable {
             for part in ShopPart.stored where settings.parts.contains(part) {
                 opened[part] = try await open(site(of: part, settings), settings, logger: logger)
             }
+            // After all were checked, so that a refusal leaves no database marked.
+            if let site = settings.site {
+                for (part, data) in opened { try await SiteMark.write(site, of: part, to: data.database) }
+            }
             return opened
         } catch {
             for data in opened.values { data.close() }
@@ -54,6 +58,7 @@ struct ServiceData: Sendable {
     private static func open(_ site: DataSite, _ settings: RunSettings, logger: Logger) async throws -> ServiceData {
         do {
             try await site.migrate()
+            try await SiteMark.check(site, against: settings.site)
             let key = site.part.hasKey ? try await KeyFile(of: site.part, in: settings.keyFolder).key(for: site) : []
             var data = ServiceData(database: ServiceDatabase(site, logger: logger), key: key)
             if site.part == .order {

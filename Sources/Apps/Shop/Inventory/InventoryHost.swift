@@ -7,13 +7,14 @@ import ServiceLifecycle
 enum InventoryHost {
     static func make(_ platform: ShopPlatform) -> ServiceHost {
         let config = platform.config()
+        let shares = platform.site.map { StockShares(platform, at: $0) }
         let service = InventoryService(
             database: platform.data.database, tunables: Tunables(config),
-            clock: platform.clock)
+            clock: platform.clock, shares: shares)
         let catalogue = ShownCatalogue(of: service, caches: platform.caches)
         var services: [any Service] = [config] + service.upkeep(time: .continuous, logger: platform.logger)
         if let cache = catalogue.cache { services.append(cache) }
-        return platform.host(services: services, rpc: InventoryRPC.serving(service)) {
+        return platform.host(services: services, rpc: InventoryRPC.serving(service), site: shares?.part(of: platform)) {
             InventoryRoutes(service: service, catalogue: catalogue).add(to: $0)
         }
     }

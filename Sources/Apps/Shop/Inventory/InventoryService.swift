@@ -18,15 +18,21 @@ struct InventoryService: Sendable {
     let store: InventoryStore
     let clock: WallClock
     let tunables: Tunables
+    /// Nil for a shop on its own.
+    private let shares: StockShares?
 
-    init(database: any SQLDatabase, tunables: Tunables = .defaults, clock: WallClock = .system) {
+    init(
+        database: any SQLDatabase, tunables: Tunables = .defaults, clock: WallClock = .system,
+        shares: StockShares? = nil
+    ) {
+        self.shares = shares
         store = InventoryStore(database: database)
         self.tunables = tunables
         self.clock = clock
     }
 
     func products() async throws -> [Product] {
-        try await store.products()
+        shown(try await store.products())
     }
 
     /// Those of `ids` that exist.
@@ -37,8 +43,10 @@ struct InventoryService: Sendable {
             throw FieldErrors.fail("ids", "must have at most \(Self.maxLines) identifiers")
         }
         let ids = Set(ids.compactMap(Identifiers.productID)).sorted()
-        return ids.isEmpty ? [] : try await store.products(ids: ids)
+        return ids.isEmpty ? [] : shown(try await store.products(ids: ids))
     }
+
+    private func shown(_ products: [Product]) -> [Product] { shares?.shown(products) ?? products }
 
     /// - Throws: `Problem` 404.
     func product(_ id: String) async throws -> Product {
@@ -52,7 +60,11 @@ struct InventoryService: Sendable {
             throw FieldErrors.fail("available", "must be 0 to \(Self.maxStock)")
         }
         let id = try await product(request.productID).id
-        try await store.restock(id, available: request.available)
+        if let shares {
+            try await shares.restock(id, available: request.available)
+        } else {
+            try await store.restock(id, available: request.available)
+        }
         return try await product(id)
     }
 
@@ -83,11 +95,15 @@ struct InventoryService: Sendable {
         let lease = tunables[InventoryTunable.reservationSeconds] * 1000
         let terms = StockLine.Terms(
             maxLength: tunables[InventoryTunable.lineLength], patience: tunables[InventoryTunable.lineSeconds] * 1000)
-        return try Self.reservation(
-            of: request.orderID, token: token,
-            try await store.reserve(
+        while true {
+            let outcome = try await store.reserve(
                 request.lines, for: request.orderID, token: token.value, expiresAt: isTry ? nil : now + lease, now: now,
-                waiting: waits ? terms : nil))
+                waiting: waits ? terms : nil)
+            // The call's deadline bounds the turns.
+            guard case .outOfStock(let shortage) = outcome,
+                try await shares?.borrow(shortage.requested - shortage.available, of: shortage.productID) == true
+            else { return try Self.reservation(of: request.orderID, token: token, outcome) }
+        }
     }
 
     /// - Throws: `Problem`: 404 `no-reservation`, 409 as for `reserve`.

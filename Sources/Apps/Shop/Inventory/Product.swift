@@ -6,5 +6,5 @@ struct Product: Codable, Hashable, Sendable {
     let price: Money
     let currency: String
     /// Pieces that may still be reserved.
-    let available: Int64
+    var available: Int64
 }

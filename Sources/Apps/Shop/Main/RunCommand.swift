@@ -135,6 +135,9 @@ struct RunCommand: AsyncParsableCommand {
     @OptionGroup(title: "Carts")
     var carts: CartOptions
 
+    @OptionGroup(title: "Sites")
+    var sites: SiteOptions
+
     @OptionGroup(title: "Control plane")
     var controlPlane: ControlPlaneOptions
 
@@ -169,7 +172,7 @@ struct RunCommand: AsyncParsableCommand {
                 number: number,
                 logLevel: logLevel, corsOrigins: corsOrigins, controlPlane: controlPlane.given,
                 database: database.given, broker: events.broker, cache: caches.cache,
-                carts: carts.given, internalHost: internalHost,
+                carts: carts.given, site: sites.given, internalHost: internalHost,
                 internalPort: internalPort,
                 name: name, console: console, heal: healing.heal, playbooks: healing.playbooks, mesh: mesh.mesh),
             environment: ProcessInfo.processInfo.environment)

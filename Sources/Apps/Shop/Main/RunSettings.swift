@@ -28,6 +28,8 @@ struct RunSettings: Sendable, Equatable {
     var cache: String?
     /// Nil keeps the carts as plain rows.
     var carts: CartReplication?
+    /// Nil for a shop on its own.
+    var site: SiteChoice?
     /// Where the services listen, and what they register.
     var internalHost = "127.0.0.1"
     /// The first of `internalPorts`; 0 takes any free ones.
@@ -67,6 +69,7 @@ struct RunSettings: Sendable, Equatable {
         var broker: String?
         var cache: String?
         var carts = CartOptions.Given()
+        var site = SiteOptions.Given()
         var internalHost: String?
         var internalPort: String?
         var name: String?
@@ -105,6 +108,11 @@ struct RunSettings: Sendable, Equatable {
         try readBroker(flags.broker, environment)
         try readCache(flags.cache, environment)
         carts = try CartReplication(flags.carts, environment)
+        site = try SiteChoice(flags.site, environment)
+        if site != nil, let carts, carts.listen != nil || !carts.peers.isEmpty {
+            throw ValidationError(
+                "--site: sites share their carts by themselves; leave out --cart-listen and --cart-peers")
+        }
         if let (text, name) = Self.pick(flags.only, "--only", environment, "SHOP_ONLY") {
             parts = try Self.parts(text, from: name)
         }

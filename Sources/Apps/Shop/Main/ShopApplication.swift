@@ -7,6 +7,7 @@ import ApusMesh
 import ApusMessaging
 import ApusRPC
 import ApusSecurity
+import ApusSites
 import Foundation
 import Logging
 import ServiceLifecycle
@@ -24,6 +25,8 @@ struct ShopApplication: Sendable {
     private let caches: ShopCaches
     private let mesh: ShopMesh?
     private let gatewayMember: MeshMember?
+    private let site: ShopSite?
+    private let door: SiteDoor?
     private let tenancy: FolderTenancy?
     private let data: [ShopPart: ServiceData]
 
@@ -50,6 +53,21 @@ struct ShopApplication: Sendable {
         self.mesh = mesh
         gatewayMember = settings.parts.contains(.gateway) ? mesh?.member(.gateway) : nil
         let shared = mesh == nil ? PeerClient(ServiceClient(directory: directory), controls: controls) : nil
+        // In the mesh each instance calls under its own name.
+        let client = { [directory, controls] (member: MeshMember?) in
+            var calling = ServiceClientSettings()
+            if let member { calling.join(member) }
+            return shared ?? PeerClient(ServiceClient(directory: directory, settings: calling), controls: controls)
+        }
+        site = settings.site.map { ShopSite($0, logger: logger) }
+        if let site, settings.parts.contains(.gateway), settings.firstNumber <= settings.site?.doorCount ?? 0 {
+            door = .ofShop(
+                site, index: settings.firstNumber - 1, store: store, directory: directory,
+                client: client(gatewayMember),
+                logger: logger)
+        } else {
+            door = nil
+        }
         var gatewaySettings = GatewaySettings(host: settings.host, port: settings.port)
         gatewaySettings.maxConnections = WaitingRoom.maxRequests
         // In a rush, a connection that is closed for being idle is opened again a moment later.
@@ -66,16 +84,11 @@ struct ShopApplication: Sendable {
             for name in settings.names(of: part) {
                 let instance = ShopInstance(
                     part: part, id: name, host: settings.internalHost, port: settings.internalPort)
-                // In the mesh each instance calls under its own name.
                 let member = mesh?.member(part)
-                var calling = ServiceClientSettings()
-                if let member { calling.join(member) }
-                let client =
-                    shared ?? PeerClient(ServiceClient(directory: directory, settings: calling), controls: controls)
                 var platform = ShopPlatform(
-                    instance: instance, store: store, directory: directory, client: client, stored: data[part],
+                    instance: instance, store: store, directory: directory, client: client(member), stored: data[part],
                     clock: clock, logger: logger, controls: controls, settings: settings, publicURL: publicURL)
-                (platform.caches, platform.mesh) = (caches, member)
+                (platform.caches, platform.mesh, platform.site) = (caches, member, site)
                 if part == .mail, settings.hasEventLog {
                     let log = try await EventLog(of: instance, in: settings.data, store: store, logger: logger)
                     platform.eventLog = log
@@ -96,7 +109,9 @@ struct ShopApplication: Sendable {
         var services: [any Service] = [store, directory]
         services += controls.services + caches.services
         services += (mesh?.services ?? []) + (gatewayMember.map { [$0] } ?? [])
+        if let site { services.append(site.network) }
         services += members as [any Service]
+        if let door { services.append(door) }
         if let gateway {
             services.append(GatewayAfter(members: members, mesh: gatewayMember, directory: directory, gateway: gateway))
         }
@@ -139,6 +154,7 @@ struct ShopApplication: Sendable {
         // The one route that knows an `Idempotency-Key`; see `OrderRoutes`.
         GatewayRoute(.exact("/orders"), to: "order", methods: ["POST"], honoursIdempotencyKey: true),
         GatewayRoute(.prefix("/orders"), to: "order"),
+        GatewayRoute(.exact(ShopSite.path), to: "order", methods: ["GET", "HEAD"]),
     ]
 }
 

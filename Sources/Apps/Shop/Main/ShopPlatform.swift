@@ -31,6 +31,7 @@ struct ShopPlatform: Sendable {
     var pages: ShopPages?
     var caches = ShopCaches()
     var mesh: MeshMember?
+    var site: ShopSite?
 
     var data: ServiceData {
         guard let stored else { preconditionFailure("\(instance.service) has no database") }
@@ -66,7 +67,8 @@ struct ShopPlatform: Sendable {
     ///
     /// - Parameter services: what runs as long as it does; they start before the first request and stop after the last.
     func host(
-        services: [any Service] = [], rpc: RPCService? = nil, health: HealthRegistry = HealthRegistry(),
+        services: [any Service] = [], rpc: RPCService? = nil, site: SitePart? = nil,
+        health: HealthRegistry = HealthRegistry(),
         routes: (Router<ServiceContext>) throws -> Void
     ) rethrows -> ServiceHost {
         var settings = HostSettings()
@@ -82,12 +84,15 @@ struct ShopPlatform: Sendable {
             )
         }
         let faults = controls.faults.map { FaultMiddleware(service: instance.service, desk: $0) }
-        var rpc = rpc?.within(DatabaseProblems(logger: logger))
-        if let faults { rpc = rpc?.within(faults) }
+        var (services, rpc) = (services, rpc.map { [$0] } ?? [])
+        if let site { (services, rpc) = (services + site.services + [site.replica], rpc + site.rpc + site.replica.rpc) }
+        rpc = rpc.map { $0.within(DatabaseProblems(logger: logger)) }
+        if let faults { rpc = rpc.map { $0.within(faults) } }
         let host = try ServiceHost(
             instance.service, id: instance.id, store: store, settings: settings, health: health, logger: logger,
-            services: services, rpc: rpc.map { [$0] } ?? []
+            services: services, rpc: rpc
         ) { router in
+            if let site { router.add(middleware: SiteMiddleware(replica: site.replica)) }
             router.add(middleware: MirroredWrites())
             if let faults { router.add(middleware: faults) }
             router.add(middleware: DatabaseProblems(logger: logger))

@@ -1,9 +1,9 @@
 /// A sale: what was bought, at the prices of that moment, and how far it has come.
-struct Order: Sendable, Equatable {
+struct Order: Codable, Sendable, Equatable {
     enum Status: String, Sendable, Codable, CaseIterable {
         /// Accepted; its saga runs. Becomes `confirmed` or `cancelled`.
         case pending
-        /// Paid, and its goods have left the stock. Final.
+        /// Paid, and its goods have left the stock. Final, unless another site took the same request.
         case confirmed
         /// Nothing was sold: no money kept, no goods held, the cart given back. Final.
         case cancelled

@@ -55,6 +55,16 @@ struct OrderDesk: Sendable {
             open: open, limit: limit, next: places.max { $0.position < $1.position }, perSecond: ended, audit: audit)
     }
 
+    /// How full the fullest queue is, from 0 to 1.
+    func load() async throws -> Double {
+        var load = 0.0
+        for service in services {
+            load = max(
+                load, Double(try await service.open.queue().length) / Double(max(1, service.settings().maxPending)))
+        }
+        return min(load, 1)
+    }
+
     func outboxLength() async throws -> Int {
         var length = 0
         for service in services { length += try await Outbox.count(in: service.store.database) }

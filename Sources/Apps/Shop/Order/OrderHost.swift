@@ -21,7 +21,8 @@ enum OrderHost {
             for service in desk.services { service.coordinator.update(retryBudget: $0.retryBudget) }
         }
         let verifier = TokenVerifier.make(platform)
-        let routes = OrderRoutes(desk: desk, door: platform.waitingRoom()) {
+        let (door, sites) = (platform.waitingRoom(), platform.site.map { SiteOrders(platform, at: $0, desk: desk) })
+        let routes = OrderRoutes(desk: desk, door: door, sites: sites) {
             try await verifier.caller(of: $0, needing: .orders).userID
         }
         let brokers = try platform.eventBrokers()
@@ -33,9 +34,8 @@ enum OrderHost {
                 try await rush.wait(with: $0)
                 try await brokers.publish($0, to: $1)
             }
-            services += [
-                relay, AfterPeers(peers: OrderSaga.peers, directory: platform.directory, work: service.coordinator),
-            ]
+            let sagas = sites?.replica.delaying(service.coordinator) ?? service.coordinator
+            services += [relay, AfterPeers(peers: OrderSaga.peers, directory: platform.directory, work: sagas)]
         }
         let auditor = LiveAuditor(
             stores: desk.services.map(\.store), peers: .init(calling: platform.client), clock: platform.clock,
@@ -46,7 +46,10 @@ enum OrderHost {
             if OrderSettings(config).isAuditing { try await auditor.round() }
         }
         services.append(AfterPeers(peers: [.inventory, .payment], directory: platform.directory, work: rounds))
-        return platform.host(services: services, rpc: OrderRPC.serving(desk, auditor)) { routes.add(to: $0) }
+        let site = sites?.part(of: platform, door: door)
+        return platform.host(services: services, rpc: OrderRPC.serving(desk, auditor), site: site) {
+            routes.add(to: $0)
+        }
     }
 
     /// Each shard has a coordinator and a queue of its own, so that one that is away holds up no other.

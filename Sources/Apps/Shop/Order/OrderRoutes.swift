@@ -12,6 +12,8 @@ struct OrderRoutes: Sendable {
 
     let desk: OrderDesk
     let door: WaitingRoom
+    /// Nil for a shop on its own.
+    var sites: SiteOrders?
     /// Who calls, by the bearer token.
     let authenticate: @Sendable (Request) async throws -> String
 
@@ -19,6 +21,7 @@ struct OrderRoutes: Sendable {
         router.post("/orders") { request, context in try await place(request, context) }
         router.get("/orders") { request, _ in try await list(request) }
         router.get("/orders/:id") { request, context in try await show(request, context) }
+        if let site = sites?.site { router.get(RouterPath(ShopSite.path)) { _, _ in try Response.json(site.summary) } }
         router.get("/internal/orders/recent") { request, _ in
             let limit = try request.queryNumber("limit", in: 1...Self.maxRecent) ?? 20
             return try Response.json(try await desk.recent(limit: limit))
@@ -32,9 +35,12 @@ struct OrderRoutes: Sendable {
         guard let card = CardNumber(body.cardNumber) else {
             throw FieldErrors.fail("card_number", "must be a card number with a valid check digit")
         }
-        let placement = try await door.admit {
-            try await desk.service(of: user).place(user: user, card: card, key: key)
-        }
+        let placement =
+            if let sites {
+                try await sites.place(user: user, card: card, key: key, door: door)
+            } else {
+                try await door.admit { try await desk.service(of: user).place(user: user, card: card, key: key) }
+            }
         var response = try Response.json(
             OrderReceipt(placement.order, queue: placement.place), status: placement.isNew ? .created : .ok)
         response.headers[.location] = "/orders/\(placement.order.id)"
@@ -46,7 +52,13 @@ struct OrderRoutes: Sendable {
         let service = try desk.service(of: user)
         let most = service.settings().maxPage
         let limit = try request.queryNumber("limit", in: 1...most) ?? min(OrderSettings.defaultPage, most)
-        let page = try await service.orders(of: user, limit: limit, after: try request.queryValue("cursor"))
+        let cursor = try request.queryValue("cursor")
+        let page =
+            if let sites {
+                try await sites.orders(of: user, limit: limit, after: cursor)
+            } else {
+                try await service.orders(of: user, limit: limit, after: cursor)
+            }
         return try Response.json(
             OrderList(orders: page.orders.map { OrderView($0, steps: nil) }, nextCursor: page.next))
     }
@@ -54,9 +66,9 @@ struct OrderRoutes: Sendable {
     private func show(_ request: Request, _ context: ServiceContext) async throws -> Response {
         let user = try await authenticate(request)
         let wait = try request.queryNumber("wait_ms", in: 0...Self.maxWaitMilliseconds) ?? 0
-        return try Response.json(
-            try await desk.service(of: user).order(try context.identifier("id"), of: user, waiting: .milliseconds(wait))
-        )
+        let id = try context.identifier("id")
+        if let sites { return try Response.json(try await sites.order(id, of: user, waiting: .milliseconds(wait))) }
+        return try Response.json(try await desk.service(of: user).order(id, of: user, waiting: .milliseconds(wait)))
     }
 
     private static func idempotencyKey(of request: Request) throws -> IdempotencyKey? {

@@ -9,6 +9,12 @@ extension OrderService {
         let orders: [Order]
         /// The cursor of the next page; nil on the last one.
         let next: String?
+
+        /// - Parameter found: one more than `limit` tells that there is another page.
+        init(first limit: Int, of found: [Order]) {
+            orders = Array(found.prefix(limit))
+            next = found.count > limit ? orders.last?.id : nil
+        }
     }
 
     /// The user's orders, newest first.
@@ -17,15 +23,11 @@ extension OrderService {
     /// - Throws: `Problem` 400 for a cursor that no page had.
     func orders(of user: String, limit: Int, after cursor: String?) async throws -> Page {
         let last = try await last(of: cursor, user)
-        // One more than asked tells whether there is another page.
-        var orders = try await store.orders(of: user, before: last, limit: limit + 1)
-        guard orders.count > limit else { return Page(orders: orders, next: nil) }
-        orders.removeLast()
-        return Page(orders: orders, next: orders.last?.id)
+        return Page(first: limit, of: try await store.orders(of: user, before: last, limit: limit + 1))
     }
 
     /// The last order of the page before.
-    private func last(of cursor: String?, _ user: String) async throws -> String? {
+    func last(of cursor: String?, _ user: String) async throws -> String? {
         guard let cursor else { return nil }
         guard let id = Identifiers.recordID(cursor), try await store.order(id, of: user) != nil else {
             throw Problem.badRequest(

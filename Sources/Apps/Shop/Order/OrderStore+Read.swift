@@ -47,6 +47,12 @@ extension OrderStore {
         try attempt(connection.query(withLines(of: user, key: key)))
     }
 
+    /// With its Idempotency-Key.
+    static func find(_ id: String, in connection: any SQLConnection) throws -> (order: Order, key: String?)? {
+        let rows = try connection.query(withLines(where: "id = \(id)"))
+        return try order(rows).map { ($0, try rows[0].decode("idempotency_key")) }
+    }
+
     /// A row for each line of one order.
     private static func withLines(where condition: SQLQuery) -> SQLQuery {
         """

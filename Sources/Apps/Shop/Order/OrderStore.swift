@@ -110,6 +110,13 @@ struct OrderStore: Sendable {
         try end(id, as: .cancelled, reason: "COALESCE(reason, \(reason))", at: now, in: connection)
     }
 
+    /// Cancels an order that was confirmed, once its money and its goods are back.
+    func revoke(_ id: String, reason: String, at now: Int64) async throws {
+        try await database.transaction {
+            try Self.end(id, from: .confirmed, as: .cancelled, reason: "\(reason)", at: now, in: $0)
+        }
+    }
+
     /// Writes down that the order was refused, before anything is undone for it: it never goes forward again.
     func note(_ refusal: OrderRefusal, for id: String) async throws {
         try await database.execute(
@@ -128,12 +135,13 @@ struct OrderStore: Sendable {
     }
 
     private static func end(
-        _ id: String, as status: Order.Status, reason: SQLQuery, at now: Int64, in connection: any SQLConnection
+        _ id: String, from earlier: Order.Status = .pending, as status: Order.Status, reason: SQLQuery, at now: Int64,
+        in connection: any SQLConnection
     ) throws {
         let ended = try connection.queryOne(
             """
             UPDATE orders SET status = \(status.rawValue), reason = \(reason), ended_at = \(now)
-            WHERE id = \(id) AND status = 'pending' RETURNING user_id, total, currency, reason
+            WHERE id = \(id) AND status = \(earlier.rawValue) RETURNING user_id, total, currency, reason
             """)
         guard let ended else { return try expect(status, id, in: connection) }
         try OrderEvent(

@@ -47,9 +47,11 @@ struct OrderView: Encodable, Sendable {
     let createdAt: String
     let steps: [OrderStep]?
     let queue: OrderQueue.Place?
+    /// Its home, if the shop has sites.
+    var site: String?
 
     enum CodingKeys: String, CodingKey {
-        case id, status, reason, total, currency, lines, steps, queue
+        case id, status, reason, total, currency, lines, steps, queue, site
         case createdAt = "created_at"
     }
 

@@ -9,7 +9,8 @@ enum UserHost {
             database: platform.data.database, tunables: Tunables(config),
             clock: platform.clock)
         let routes = UserRoutes(service: service, verifier: verifier)
-        return platform.host(services: [config, verifier.revocations], rpc: UserRPC.serving(service)) {
+        let site = platform.site.map { SiteUsers(platform, at: $0).part(of: platform) }
+        return platform.host(services: [config, verifier.revocations], rpc: UserRPC.serving(service), site: site) {
             routes.add(to: $0)
         }
     }

@@ -1,0 +1,169 @@
+import ApusCRDT
+import ApusConsistency
+import ApusPrimitives
+import ApusSQL
+import Foundation
+
+/// The copies of the orders of all sites, this one's included.
+struct OrderCopies: Sendable {
+    /// What is left to do about one of this site's own orders.
+    enum Chore: String, SQLBindable {
+        /// It came back from another site: does this site still have it?
+        case check
+        /// An earlier order with its Idempotency-Key was confirmed, too.
+        case refund
+    }
+
+    static let migration = SQLMigration(
+        "copies", group: "shop-site",
+        statements: [
+            """
+            CREATE TABLE order_copies (
+                id TEXT PRIMARY KEY, home TEXT NOT NULL, user_id TEXT NOT NULL, idempotency_key TEXT, stage BIGINT NOT NULL,
+                chore TEXT, is_lost BIGINT NOT NULL, content BLOB NOT NULL)
+            """,
+            "CREATE INDEX order_copies_by_user ON order_copies (user_id, id)",
+            "CREATE INDEX order_copies_by_key ON order_copies (user_id, idempotency_key)",
+            "CREATE INDEX order_copies_pending ON order_copies (home, id) WHERE stage = 0",
+            "CREATE INDEX order_copies_with_chore ON order_copies (id) WHERE chore IS NOT NULL",
+            """
+            CREATE TABLE lost_lines (
+                order_id TEXT NOT NULL, product_id TEXT NOT NULL, quantity BIGINT NOT NULL, PRIMARY KEY (order_id, product_id))
+            """,
+        ])
+
+    let store: SiteRecords
+    private let database: any SQLDatabase
+    private let site: String
+
+    init(_ platform: ShopPlatform, at site: ShopSite) {
+        (database, self.site) = (platform.data.database, site.name)
+        store = platform.store(at: site) { _, value, incoming, change in
+            value.merge(incoming)
+            guard let copy = try Self.latest(of: value) else { return }
+            try Self.keep(copy, chore: copy.home == site.name ? .check : nil, at: site.name, change.connection)
+        }
+    }
+
+    /// Lets all sites have it, unless they have it at this stage or a later one.
+    func publish(_ copy: OrderCopy) async throws {
+        try await store.update(copy.order.id, .eventual) { [site] value, change in
+            guard try Self.keep(copy, chore: nil, at: site, change.connection) else { return }
+            value.set(try Self.encoded(copy), at: change.replica)
+        }
+    }
+
+    /// The user's orders that this site cannot read from its own books, newest first.
+    func foreign(of user: String, where condition: SQLQuery, limit: Int = 1) async throws -> [OrderCopy] {
+        try await copies(
+            "user_id = \(user) AND (home <> \(site) OR is_lost = 1) AND \(condition) ORDER BY id DESC LIMIT \(limit)")
+    }
+
+    func stages(of ids: [String]) async throws -> [String: OrderCopy.Stage] {
+        guard let first = ids.min(), let last = ids.max() else { return [:] }
+        var stages: [String: OrderCopy.Stage] = [:]
+        for row in try await database.query(
+            "SELECT id, stage FROM order_copies WHERE id BETWEEN \(first) AND \(last) AND home = \(site)")
+        {
+            stages[try row.decode(at: 0)] = OrderCopy.Stage(rawValue: try row.decode(at: 1))
+        }
+        return stages
+    }
+
+    /// The IDs of this site's orders whose end is not published, in order.
+    func pending() async throws -> Set<String> {
+        Set(
+            try await database.query("SELECT id FROM order_copies WHERE home = \(site) AND stage = 0").map {
+                try $0.decode(at: 0)
+            })
+    }
+
+    /// Up to `RowSweep.pageRows`, in the order of their IDs.
+    func copies(toDo chore: Chore, after id: String) async throws -> [OrderCopy] {
+        try await copies("chore IS NOT NULL AND chore = \(chore) AND id > \(id) ORDER BY id LIMIT \(RowSweep.pageRows)")
+    }
+
+    /// The earliest confirmed order with the user and key of `copy`.
+    func original(of copy: OrderCopy) async throws -> String? {
+        try await database.read { try Self.confirmed(like: copy, $0).first }
+    }
+
+    /// Ends the chore `check`, unless a later stage has arrived meanwhile.
+    func checked(_ copy: OrderCopy, isLost: Bool) async throws {
+        try await database.transaction { [site] connection in
+            let id = copy.order.id
+            try connection.execute(
+                "UPDATE order_copies SET chore = NULL WHERE id = \(id) AND stage = \(copy.stage.rawValue) AND chore = \(Chore.check)"
+            )
+            guard isLost else { return try Self.markDuplicates(of: copy, at: site, connection) }
+            try connection.execute("UPDATE order_copies SET is_lost = 1 WHERE id = \(id)")
+            // An order that may have been confirmed keeps its pieces.
+            for line in copy.order.lines where copy.stage != .cancelled && copy.stage != .duplicate {
+                try connection.execute(
+                    "INSERT INTO lost_lines VALUES (\(id), \(line.productID), \(line.quantity)) ON CONFLICT DO NOTHING")
+            }
+        }
+    }
+
+    /// The pieces of lost orders, by product.
+    func lostPieces() async throws -> Books.Quantities {
+        let rows = try await database.query(
+            "SELECT product_id, CAST(SUM(quantity) AS BIGINT) FROM lost_lines GROUP BY product_id")
+        return Dictionary(
+            uniqueKeysWithValues: try rows.map {
+                (try $0.decode(at: 0, as: String.self), try $0.decode(at: 1, as: Int64.self))
+            })
+    }
+
+    static func decoded(_ bytes: Bytes) throws -> OrderCopy {
+        try JSONDecoder().decode(OrderCopy.self, from: Data(bytes.array))
+    }
+
+    private static func encoded(_ copy: OrderCopy) throws -> Bytes { Bytes(try JSONEncoder().encode(copy)) }
+
+    private static func latest(of value: MVRegister<Bytes>) throws -> OrderCopy? {
+        try value.values.map(decoded).max { $0.stage < $1.stage }
+    }
+
+    private func copies(_ condition: SQLQuery) async throws -> [OrderCopy] {
+        try await database.query("SELECT content FROM order_copies WHERE \(condition)").map {
+            try Self.decoded($0.decode(at: 0))
+        }
+    }
+
+    /// - Returns: whether it is news.
+    @discardableResult
+    private static func keep(_ copy: OrderCopy, chore: Chore?, at site: String, _ connection: any SQLConnection) throws
+        -> Bool
+    {
+        let changed = try connection.execute(
+            """
+            INSERT INTO order_copies
+            VALUES (\(copy.order.id), \(copy.home), \(copy.order.userID), \(copy.key), \(copy.stage.rawValue), \(chore), 0, \(try encoded(copy)))
+            ON CONFLICT (id) DO UPDATE SET stage = excluded.stage, chore = excluded.chore, content = excluded.content
+            WHERE excluded.stage > order_copies.stage
+            """)
+        if changed == 1 { try markDuplicates(of: copy, at: site, connection) }
+        return changed == 1
+    }
+
+    private static func markDuplicates(of copy: OrderCopy, at site: String, _ connection: any SQLConnection) throws {
+        guard copy.stage == .confirmed else { return }
+        for id in try confirmed(like: copy, connection).dropFirst() {
+            try connection.execute(
+                "UPDATE order_copies SET chore = \(Chore.refund) WHERE id = \(id) AND home = \(site) AND chore IS NULL AND is_lost = 0"
+            )
+        }
+    }
+
+    /// Earliest first.
+    private static func confirmed(like copy: OrderCopy, _ connection: any SQLConnection) throws -> [String] {
+        guard let key = copy.key else { return [] }
+        return try connection.query(
+            """
+            SELECT id FROM order_copies
+            WHERE user_id = \(copy.order.userID) AND idempotency_key = \(key) AND stage = \(OrderCopy.Stage.confirmed.rawValue)
+            """
+        ).map { try $0.decode(at: 0, as: String.self) }.sorted()
+    }
+}

@@ -1,0 +1,43 @@
+/// An order as the sites tell each other of it. Only its home runs it.
+struct OrderCopy: Codable, Sendable, Equatable {
+    /// Of two copies of an order, that with the later stage counts. Stored: do not renumber.
+    enum Stage: Int64, Codable, Comparable {
+        case pending = 0
+        /// Its home was restored from a backup that does not have it.
+        case abandoned = 1
+        case cancelled = 2
+        case confirmed = 3
+        /// Another site had taken the same request, so this order was refunded.
+        case duplicate = 4
+
+        init(_ status: Order.Status, reason: String?) {
+            switch status {
+            case .pending: self = .pending
+            case .confirmed: self = .confirmed
+            case .cancelled: self = reason?.hasPrefix(OrderCopy.duplicateReason) == true ? .duplicate : .cancelled
+            }
+        }
+
+        static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
+    }
+
+    /// How the reason of a duplicate begins. Stored: do not reword.
+    static let duplicateReason = "Refunded, because the same request was also taken as order "
+
+    let home: String
+    let key: String?
+    private(set) var order: Order
+    private(set) var stage: Stage
+
+    init(_ order: Order, key: String?, home: String) {
+        (self.order, self.key, self.home, stage) = (order, key, home, Stage(order.status, reason: order.reason))
+    }
+
+    var abandoned: OrderCopy {
+        var copy = self
+        (copy.stage, copy.order.status) = (.abandoned, .cancelled)
+        copy.order.reason =
+            "The site \(home) lost this order before it was known to have ended. If you were charged, contact us."
+        return copy
+    }
+}

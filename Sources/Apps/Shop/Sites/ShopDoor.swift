@@ -1,0 +1,40 @@
+import ApusConsistency
+import ApusCoordination
+import ApusRPC
+import ApusResilience
+import ApusSites
+import Logging
+
+extension SiteDoor {
+    /// The door beside a gateway, which passes the calls of other sites on to the services of this one.
+    ///
+    /// - Parameter index: into the links of the site.
+    static func ofShop(
+        _ site: ShopSite, index: Int, store: any CoordinationStore, directory: ServiceDirectory, client: PeerClient,
+        logger: Logger
+    ) -> SiteDoor {
+        func passing<Input, Output>(_ method: RPCMethod<Input, Output>, to part: ShopPart) -> SiteMethod {
+            SiteMethod(method) { try await client.call(method, $0, of: part) }
+        }
+        let methods =
+            SiteReplica.stores.map { passing(SiteRecords.changesMethod(of: $0.name), to: $0.part) }
+            + [passing(SiteOrders.placeMethod, to: .order), passing(StockShares.askMethod, to: .inventory)]
+        let namespaces = ShopPart.services.filter { !$0.settings.isEmpty }.map(\.rawValue) + [LivePolicies.namespace]
+        return SiteDoor(
+            site.network, index: index, store: store, exposing: methods, mirroring: SiteMirror(settings: namespaces),
+            logger: logger
+        ) {
+            var states: [SiteReplica.State] = []
+            for (part, _) in SiteReplica.stores where !directory.instances(of: part.rawValue).isEmpty {
+                let state = try? await Deadline(after: SiteReplica.patience, from: TimeSource.continuous.now()).run {
+                    try await client.call(SiteReplica.state(of: part), NoContent(), of: part)
+                }
+                if let state { states.append(state) }
+            }
+            let takesPayments = !directory.instances(of: ShopPart.payment.rawValue).isEmpty
+            return SiteReport(
+                isReady: takesPayments && states.count(where: \.isReady) == SiteReplica.stores.count,
+                load: states.map(\.load).max() ?? 0, copies: states.map(\.progress))
+        }
+    }
+}

@@ -1,0 +1,70 @@
+import ApusConsistency
+import ApusSQL
+
+/// The one row that says which site a database belongs to. Under another name, or none, it would sell the stock of others.
+struct SiteMark: Sendable, Equatable {
+    let name: String
+    /// Whether it was first in the file when it became a site.
+    let isFirst: Bool
+
+    fileprivate static let migration = SQLMigration(
+        "mark", group: "shop-site",
+        statements: ["CREATE TABLE shop_site (name TEXT PRIMARY KEY, is_first BIGINT NOT NULL)"])
+
+    /// Nil for the data of a shop on its own.
+    static func read(at site: DataSite, _ connection: any SQLConnection) throws -> SiteMark? {
+        try site.tables(connection).contains("shop_site") ? read(connection) : nil
+    }
+
+    static func read(_ connection: any SQLConnection) throws -> SiteMark? {
+        try connection.queryOne("SELECT name, is_first FROM shop_site").map {
+            SiteMark(name: try $0.decode(at: 0), isFirst: try $0.decode(at: 1, as: Int64.self) != 0)
+        }
+    }
+
+    /// - Throws: `DataFailure` if the data cannot be that of `choice`.
+    static func check(_ site: DataSite, against choice: SiteChoice?) async throws {
+        try await site.database.read { connection in
+            if let mark = try read(at: site, connection) {
+                guard mark.name != choice?.name else { return }
+                throw DataFailure("\(site) has the data of the site \(mark.name); start it with --site \(mark.name)")
+            }
+            guard let choice, !choice.isFirst, let table = site.part.tableOfCustomers,
+                try connection.queryOne("SELECT 1 FROM \(raw: table) LIMIT 1") != nil
+            else { return }
+            throw DataFailure(
+                "\(site) has the data of a shop that is no site yet; list \(choice.name) first in \(choice.file), "
+                    + "or start it on an empty folder")
+        }
+    }
+
+    /// Adds the tables of a site, and the row unless it is there.
+    static func write(_ choice: SiteChoice, of part: ShopPart, to database: any SQLDatabase) async throws {
+        guard !part.siteMigrations.isEmpty else { return }
+        try await database.migrate(part.siteMigrations)
+        try await database.transaction { connection in
+            guard try read(connection) == nil else { return }
+            try connection.execute("INSERT INTO shop_site VALUES (\(choice.name), \(choice.isFirst ? 1 : 0))")
+        }
+    }
+}
+
+extension ShopPart {
+    /// What a database has in addition when the shop is a site.
+    var siteMigrations: [SQLMigration] {
+        let copies = [SiteMark.migration] + SiteRecords.migrations
+        return switch self {
+        case .user: copies + [SiteUsers.migration]
+        case .auth: copies
+        case .inventory: copies + [StockLedger.migration]
+        case .order: copies + [OrderCopies.migration]
+        case .cart, .payment: [SiteMark.migration]
+        case .mail, .dashboard, .gateway: []
+        }
+    }
+
+    /// The table that has rows once the service has had customers.
+    fileprivate var tableOfCustomers: String? {
+        [.user: "users", .cart: "carts", .inventory: "reservations", .order: "orders"][self]
+    }
+}

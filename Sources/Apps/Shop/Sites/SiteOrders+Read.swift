@@ -1,0 +1,46 @@
+import ApusPrimitives
+import ApusRPC
+import ApusResilience
+import ApusSQL
+
+extension SiteOrders {
+    /// As `OrderService.orders`, of all sites.
+    func orders(of user: String, limit: Int, after cursor: String?) async throws -> OrderService.Page {
+        let service = try desk.service(of: user)
+        var last: String?
+        if let id = cursor.flatMap(Identifiers.recordID) { last = try await copy(id, of: user)?.order.id }
+        if last == nil { last = try await service.last(of: cursor, user) }
+        let copied = try await copies.foreign(of: user, where: last.map { "id < \($0)" } ?? "1 = 1", limit: limit + 1)
+        let own = try await service.store.orders(of: user, before: last, limit: limit + 1)
+        let all = copied.map(\.order) + own.filter { order in !copied.contains { $0.order.id == order.id } }
+        return OrderService.Page(first: limit, of: all.sorted { $0.id > $1.id })
+    }
+
+    /// As `OrderService.order`. A copy has no steps.
+    func order(_ id: String, of user: String, waiting wait: Duration) async throws -> OrderView {
+        let (service, time) = (try desk.service(of: user), TimeSource.continuous)
+        let limit = time.now() + wait
+        if try await service.store.order(id, of: user) == nil, try await copy(id, of: user) == nil {
+            await replica.catchUp(with: site.reachable)
+        }
+        while let copy = try await copy(id, of: user) {
+            guard copy.stage == .pending, time.now() < limit else {
+                return OrderView(copy.order, steps: []).at(copy.home)
+            }
+            try await time.sleep(for: RowSweep.pause)
+        }
+        return try await service.order(id, of: user, waiting: max(.zero, limit - time.now())).at(site.name)
+    }
+
+    private func copy(_ id: String, of user: String) async throws -> OrderCopy? {
+        try await copies.foreign(of: user, where: "id = \(id)").first
+    }
+}
+
+extension OrderView {
+    fileprivate func at(_ site: String) -> OrderView {
+        var view = self
+        view.site = site
+        return view
+    }
+}

@@ -1,0 +1,111 @@
+import ApusRPC
+import ApusSQL
+import ApusSecurity
+import Logging
+import ServiceLifecycle
+
+/// Publishes this site's orders, and mends what a cut or a restore has left.
+extension SiteOrders {
+    func part(of platform: ShopPlatform, door: WaitingRoom) -> SitePart {
+        let publishing = desk.services.map { service in
+            let sweep = RowSweep(clock: platform.clock)
+            return platform.repeating("copying orders", every: RowSweep.pause) {
+                try await sweep.round { try await publish(after: $0, in: service.store) }
+                try await publishEnds(in: service.store)
+            }
+        }
+        let mending = platform.repeating("mending orders", every: .milliseconds(500)) {
+            try await each(.check, check)
+            try await each(.refund, refund)
+        }
+        let rpc = RPCService("shop.SiteOrders") { service in
+            service.on(Self.placeMethod) { request in
+                try await replica.admit()
+                return try await door.admit { try await take(request) }
+            }
+            service.on(Self.lostMethod) { _ in
+                guard replica.hasCaughtUp else { return nil }
+                try await each(.check, check)
+                return try await copies.lostPieces()
+            }
+        }
+        return SitePart(replica: replica, services: [copies.store, mending] + publishing, rpc: [rpc])
+    }
+
+    private func publish(after last: String, in store: OrderStore) async throws -> [String] {
+        let ids: [String] = try await store.database.query(
+            "SELECT id FROM orders WHERE id > \(last) ORDER BY id LIMIT \(RowSweep.pageRows)"
+        ).map { try $0.decode(at: 0) }
+        let published = try await copies.stages(of: ids)
+        try await publish(ids.filter { published[$0] == nil }, in: store)
+        return ids
+    }
+
+    private func publishEnds(in store: OrderStore) async throws {
+        let pending = try await copies.pending()
+        guard !pending.isEmpty else { return }
+        let ended = pending.subtracting(try await store.openIDs(upTo: .max)).sorted()
+        for start in stride(from: 0, to: ended.count, by: RowSweep.pageRows) {
+            try await publish(Array(ended[start...].prefix(RowSweep.pageRows)), in: store)
+        }
+    }
+
+    private func publish(_ ids: [String], in store: OrderStore) async throws {
+        try await withThrowingDiscardingTaskGroup { group in
+            for id in ids {
+                group.addTask {
+                    guard let (order, key) = try await store.database.read({ try OrderStore.find(id, in: $0) }) else {
+                        return
+                    }
+                    try await copies.publish(OrderCopy(order, key: key, home: site.name))
+                }
+            }
+        }
+    }
+
+    private func each(_ chore: OrderCopies.Chore, _ work: (OrderCopy) async throws -> Void) async throws {
+        var last = ""
+        while case let page = try await copies.copies(toDo: chore, after: last), let end = page.last {
+            for copy in page { try await work(copy) }
+            last = end.order.id
+        }
+    }
+
+    /// What other sites know of an order counts, if this site has forgotten it or has since decided otherwise.
+    private func check(_ copy: OrderCopy) async throws {
+        let id = copy.order.id
+        // A replica might not have it yet.
+        let own = try await desk.service(of: copy.order.userID).store.database.transaction {
+            try OrderStore.find(id, in: $0)?.order
+        }
+        let stage = own.map { OrderCopy.Stage($0.status, reason: $0.reason) }
+        if stage == .pending, copy.stage != .pending { return }
+        if let own, let stage, stage > copy.stage {
+            return try await copies.publish(OrderCopy(own, key: copy.key, home: site.name))
+        }
+        let isLost = own == nil || (stage == .cancelled && copy.stage == .confirmed)
+        if stage == .confirmed, copy.stage == .duplicate { try await refund(copy) }
+        try await copies.checked(copy, isLost: isLost)
+        guard isLost else { return }
+        logger.warning("an order that this site had lost came back from another site", metadata: ["order": "\(id)"])
+        if copy.stage == .pending { try await copies.publish(copy.abandoned) }
+    }
+
+    /// Its cart is not given back: the original has bought it.
+    private func refund(_ copy: OrderCopy) async throws {
+        let (order, service) = (copy.order, try desk.service(of: copy.order.userID))
+        guard let original = try await copies.original(of: copy), original != order.id else { return }
+        let state = OrderSagaState(
+            orderID: order.id, userID: order.userID, cartVersion: 0, lines: [], total: order.total,
+            currency: order.currency,
+            cardToken: "")
+        // Its saga has ended, and no coordinator may come after this.
+        let call = OrderPeers.Call(fencingToken: .max)
+        try await service.peers.refund(state, call)
+        try await service.peers.release(state, call)
+        try await service.store.revoke(
+            order.id, reason: "\(OrderCopy.duplicateReason)\(original).", at: service.clock.milliseconds)
+        try await publish([order.id], in: service.store)
+        logger.notice("refunded a duplicate order", metadata: ["order": "\(order.id)", "original": "\(original)"])
+    }
+}

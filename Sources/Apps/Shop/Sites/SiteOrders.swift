@@ -1,0 +1,147 @@
+import ApusPrimitives
+import ApusRPC
+import ApusResilience
+import ApusSQL
+import ApusSites
+import Logging
+
+/// The order service of a site: it passes an order on to its customer's home, and reads the orders of other sites from copies.
+struct SiteOrders: Sendable {
+    struct Request: Codable, Sendable {
+        let user: String
+        let card: String
+        let key: String?
+        /// The site that the customer called, where the cart may have changed last.
+        let origin: String
+    }
+
+    struct Reply: Codable, Sendable {
+        let copy: OrderCopy
+        let isNew: Bool
+        let place: OrderQueue.Place?
+    }
+
+    static let placeMethod = RPCMethod<Request, Reply>("shop.SiteOrders.Place")
+    /// The pieces of this site's orders that only other sites still had, by product; nil until it has caught up.
+    static let lostMethod = RPCMethod<NoContent, Books.Quantities?>("shop.SiteOrders.Lost", .idempotent)
+    /// More, and all are forgotten.
+    private static let maxHomes = 100_000
+
+    let desk: OrderDesk
+    let copies: OrderCopies
+    let replica: SiteReplica
+    let logger: Logger
+    private let client: PeerClient
+    private let homes = Locked<[String: String]>([:])
+
+    var site: ShopSite { replica.site }
+
+    init(_ platform: ShopPlatform, at site: ShopSite, desk: OrderDesk) {
+        (self.desk, client, logger) = (desk, platform.client, platform.logger)
+        copies = OrderCopies(platform, at: site)
+        replica = SiteReplica(copies.store, of: .order, at: site, logger: logger, load: { try await desk.load() }) {
+            [client] in
+            // Until then the inventory may count pieces that were sold after a backup.
+            guard !site.others.isEmpty else { return }
+            guard try await client.call(SiteReplica.state(of: .inventory), NoContent(), of: .inventory).isReady else {
+                throw site.notCaughtUp
+            }
+        }
+    }
+
+    /// - Throws: as `OrderService.place`; `Problem` 503 if the home does not answer.
+    func place(user: String, card: CardNumber, key: IdempotencyKey?, door: WaitingRoom) async throws
+        -> OrderService.Placement
+    {
+        let request = Request(user: user, card: card.digits, key: key?.text, origin: site.name)
+        guard let other = try await destination(of: request, key: key) else {
+            return try await door.admit { try await take(request).placement }
+        }
+        let reply: Reply
+        do {
+            reply = try await site.network.call(Self.placeMethod, request, at: other)
+        } catch let problem as Problem where problem.status < 500 || problem.extensions["policy"]?.isOfOrders == true {
+            throw problem
+        } catch {
+            try Task.checkCancellation()
+            throw Problem(
+                "home-site-unavailable", status: 503, title: "Home Site Unavailable",
+                detail:
+                    "The site \(other), which takes your orders, has not confirmed this one, and may have taken it. "
+                    + "Retry with the same Idempotency-Key."
+            ).retrying(after: .seconds(1))
+        }
+        try await copies.publish(reply.copy)
+        return reply.placement
+    }
+
+    /// Takes the order here, unless a site is known to have taken it.
+    func take(_ request: Request) async throws -> Reply {
+        let key = request.key.flatMap(IdempotencyKey.init)
+        guard Identifiers.isRecordID(request.user), let card = CardNumber(request.card), key?.text == request.key else {
+            throw Problem.badRequest("The user, the card or the key is malformed.")
+        }
+        let service = try desk.service(of: request.user)
+        if let key, try await service.store.order(of: request.user, key: key) == nil,
+            let copy = try await copy(of: request.user, key: key)
+        {
+            return Reply(copy: copy, isNew: false, place: nil)
+        }
+        // The books and the mail need the account.
+        _ = try await home(of: request.user)
+        if request.origin != site.name, try await !fetchCarts(from: [request.origin]) {
+            throw site.unavailable("cannot fetch the cart from \(request.origin)")
+        }
+        var placement: OrderService.Placement
+        do {
+            placement = try await service.place(user: request.user, card: card, key: key)
+        } catch let problem as Problem where problem.slug == "empty-cart" && !site.reachable.isEmpty {
+            // It may have been filled at another site a moment ago.
+            _ = try await fetchCarts(from: site.reachable)
+            placement = try await service.place(user: request.user, card: card, key: key)
+        }
+        return Reply(
+            copy: OrderCopy(placement.order, key: request.key, home: site.name), isNew: placement.isNew,
+            place: placement.place)
+    }
+
+    /// Nil is here. A repeated request goes where the first one went.
+    private func destination(of request: Request, key: IdempotencyKey?) async throws -> String? {
+        guard let other = site.site(of: request.user, home: try await home(of: request.user)) else { return nil }
+        guard let key else { return other }
+        guard try await desk.service(of: request.user).store.order(of: request.user, key: key) == nil else {
+            return nil
+        }
+        guard let copy = try await copy(of: request.user, key: key) else { return other }
+        return site.open.contains(copy.home) ? copy.home : nil
+    }
+
+    private func copy(of user: String, key: IdempotencyKey) async throws -> OrderCopy? {
+        try await copies.foreign(of: user, where: "idempotency_key = \(key.text)", limit: site.others.count + 1).last
+    }
+
+    private func fetchCarts(from sites: [String]) async throws -> Bool {
+        try await client.call(SiteReplica.catchUp(of: .cart), sites, of: .cart)
+    }
+
+    private func home(of user: String) async throws -> String {
+        if let home = homes.withLock({ $0[user] }) { return home }
+        guard let home = try await client.call(SiteUsers.homeMethod, user, of: .user) else {
+            throw site.unavailable("has no copy of this account yet")
+        }
+        homes.withLock { homes in
+            if homes.count >= Self.maxHomes { homes = [:] }
+            homes[user] = home
+        }
+        return home
+    }
+}
+
+extension SiteOrders.Reply {
+    fileprivate var placement: OrderService.Placement { .init(order: copy.order, isNew: isNew, place: place) }
+}
+
+extension JSONValue {
+    /// Whether this name of a policy is one by which the order service refuses new orders.
+    fileprivate var isOfOrders: Bool { if case .string(let name) = self { name.hasPrefix("order.") } else { false } }
+}

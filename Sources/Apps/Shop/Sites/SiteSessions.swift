@@ -1,0 +1,76 @@
+import ApusCRDT
+import ApusConsistency
+import ApusPrimitives
+import ApusSQL
+import ApusSecurity
+import Foundation
+
+/// Makes an access token good at every site, and a logout end it at every site. Private keys stay where they were made.
+struct SiteSessions: Sendable {
+    private static let (keysPrefix, endedPrefix) = ("keys/", "ended/")
+    /// How far the clocks of two sites may be apart, in milliseconds, for a logout to outlast the session's tokens.
+    private static let clockMargin: Int64 = 2 * 3_600_000
+
+    private let store: SiteRecords
+    private let site: ShopSite
+
+    init(_ platform: ShopPlatform, at site: ShopSite) {
+        self.site = site
+        store = platform.store(at: site) { key, value, incoming, change in
+            let isNew = value.values.isEmpty
+            value.merge(incoming)
+            guard isNew, key.hasPrefix(Self.endedPrefix), let until = value.values.first.flatMap({ Int64($0.text) })
+            else { return }
+            try Self.end(String(key.dropFirst(Self.endedPrefix.count)), until: until + Self.clockMargin, change)
+        }
+    }
+
+    func part(of platform: ShopPlatform, keys: SigningKeys) async throws -> SitePart {
+        // Before any site can fetch, so that one that has caught up knows the keys.
+        try await share(keys)
+        return SitePart(
+            replica: SiteReplica(store, of: .auth, at: site, logger: platform.logger),
+            services: [store, platform.repeating("sharing signing keys", every: .seconds(5)) { try await share(keys) }])
+    }
+
+    /// The public keys of the other sites.
+    func keys() async throws -> [JSONWebKeySet.Key] {
+        var keys: [JSONWebKeySet.Key] = []
+        for other in site.others {
+            keys += try Self.keys(in: await store.value(of: Self.keysPrefix + other, .eventual).value)
+        }
+        return keys
+    }
+
+    /// Tells the other sites that a session has ended, also if it began at one of them.
+    ///
+    /// - Parameter until: when its last access token expires, in milliseconds since 1970.
+    func end(_ sessionID: String, until: Int64) async throws {
+        try await store.update(Self.endedPrefix + sessionID, .eventual) { value, change in
+            guard value.values.isEmpty else { return }
+            value.set(Bytes(String(until)), at: change.replica)
+            try Self.end(sessionID, until: until + Self.clockMargin, change)
+        }
+    }
+
+    private func share(_ keys: SigningKeys) async throws {
+        let (key, own) = (Self.keysPrefix + site.name, try await keys.published())
+        guard try Self.keys(in: await store.value(of: key, .eventual).value) != own.keys else { return }
+        let bytes = Bytes(try JSONEncoder().encode(own))
+        try await store.update(key, .eventual) { $0.set(bytes, at: $1.replica) }
+    }
+
+    private static func keys(in value: MVRegister<Bytes>) throws -> [JSONWebKeySet.Key] {
+        try value.values.flatMap { try JSONDecoder().decode(JSONWebKeySet.self, from: Data($0.array)).keys }
+    }
+
+    /// A session of another site gets a row without a user, which is published and deleted like any other.
+    private static func end(_ id: String, until: Int64, _ change: SiteRecords.Change) throws {
+        try change.connection.execute(
+            """
+            INSERT INTO sessions (id, user_id, created_at, expires_at, access_expires_at, generation, revoked_at, is_published)
+            VALUES (\(id), '', \(change.milliseconds), \(until), \(until), 0, \(change.milliseconds), 0)
+            ON CONFLICT (id) DO UPDATE SET revoked_at = COALESCE(sessions.revoked_at, excluded.revoked_at)
+            """)
+    }
+}

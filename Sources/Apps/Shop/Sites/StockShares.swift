@@ -1,0 +1,215 @@
+import ApusCRDT
+import ApusChannels
+import ApusConsistency
+import ApusPrimitives
+import ApusRPC
+import ApusResilience
+import ApusSQL
+import ApusSiteHealth
+import ApusSites
+import ServiceLifecycle
+
+/// Moves stock between the sites: towards those that run low, and at once for an order that lacks pieces.
+final class StockShares: Sendable {
+    typealias Entries = ORMap<String, PNCounter>
+
+    struct Request: Codable, Sendable {
+        struct Shelf: Codable, Sendable {
+            let available: Int64
+            /// All that has arrived from the site that is asked. While more is on its way, it gives nothing.
+            let received: Int64
+            let wanted: Int64
+        }
+
+        let site: String
+        /// By product.
+        let shelves: [String: Shelf]
+    }
+
+    struct Reply: Codable, Sendable {
+        /// What is left there, by product.
+        var available: [String: Int64] = [:]
+        var hasPiecesOnTheirWay = false
+    }
+
+    static let askMethod = RPCMethod<Request, Reply>("shop.StockShares.Ask", .idempotent)
+    private static let pause = Duration.seconds(1)
+    /// After the other sites had none of a product, orders do not ask again for so long.
+    private static let dryPause = Duration.milliseconds(500)
+
+    private let store: CRDTStore<Entries>
+    private let site: ShopSite
+    private let database: any SQLDatabase
+    private let client: PeerClient
+    /// What each site last said it has.
+    private let elsewhere = Locked<[String: [String: Int64]]>([:])
+    /// By product: when the last borrowing ended, and what it returned.
+    private let borrowings = Locked<[String: (ended: MonotonicTime, succeeded: Bool)]>([:])
+    private let turn = Semaphore(permits: 1)
+    private let isSettled = Locked(false)
+
+    init(_ platform: ShopPlatform, at site: ShopSite) {
+        (self.site, database, client) = (site, platform.data.database, platform.client)
+        store = platform.store(at: site) { product, entries, incoming, change in
+            entries.merge(incoming)
+            try StockLedger(entries).apply(to: product, at: site.name, change.connection)
+        }
+    }
+
+    func part(of platform: ShopPlatform) -> SitePart {
+        let replica = SiteReplica(
+            store, of: .inventory, at: site, logger: platform.logger, prepare: { try await self.settle() })
+        let rounds =
+            site.others.map { other in
+                platform.repeating("levelling stock with \(other)", every: Self.pause) { [self] in
+                    if site.reachable.contains(other) { _ = try await ask(other) }
+                }
+            } + [platform.repeating("settling stock", every: Self.pause) { try await self.settle() }]
+        let rpc = RPCService("shop.StockShares") { $0.on(Self.askMethod) { try await self.answer($0) } }
+        return SitePart(replica: replica, services: [store] + rounds.map(replica.delaying), rpc: [rpc])
+    }
+
+    /// With what the sites that answer have available, too.
+    func shown(_ products: [Product]) -> [Product] {
+        let (known, reachable) = (elsewhere.withLock { $0 }, site.reachable)
+        return products.map { product in
+            var product = product
+            for other in reachable { product.available += known[other]?[product.id] ?? 0 }
+            return product
+        }
+    }
+
+    /// Sets what this site has available.
+    func restock(_ product: String, available: Int64) async throws {
+        guard isSettled.withLock({ $0 }) else { throw site.notCaughtUp }
+        try await change(product) { [site] _, row, _ in (site.name, available - row.available) }
+    }
+
+    /// Fetches pieces for an order from other sites.
+    ///
+    /// - Returns: whether to try again: pieces have arrived, or a site that may have them has not answered yet.
+    func borrow(_ wanted: Int64, of product: String) async throws -> Bool {
+        let time = TimeSource.continuous
+        let began = time.now()
+        return try await turn.withPermit {
+            if let last = borrowings.withLock({ $0[product] }) {
+                if last.succeeded, last.ended > began { return true }
+                if !last.succeeded, time.now() - last.ended < Self.dryPause { return false }
+            }
+            let (known, view) = (elsewhere.withLock { $0 }, site.network.view)
+            let lenders = site.reachable.filter { view[$0]?.condition != .starting }
+            var (succeeded, isInDoubt) = (false, false)
+            for other in lenders.sorted(by: { known[$0]?[product] ?? 0 > known[$1]?[product] ?? 0 }) where !succeeded {
+                do { succeeded = try await ask(other, for: [product: wanted]) } catch { isInDoubt = true }
+            }
+            if isInDoubt, !succeeded { try await time.sleep(for: Self.dryPause) }
+            succeeded = succeeded || isInDoubt
+            borrowings.withLock { $0[product] = (time.now(), succeeded) }
+            return succeeded
+        }
+    }
+
+    /// - Parameter wanted: by product; empty levels all products.
+    /// - Returns: whether pieces have arrived.
+    private func ask(_ other: String, for wanted: [String: Int64] = [:]) async throws -> Bool {
+        let (products, ledgers) = try await database.read { (try Books.products(in: $0), try StockLedger.read($0)) }
+        var shelves: [String: Request.Shelf] = [:]
+        for product in products where wanted.isEmpty ? !site.isDraining : wanted[product.id] != nil {
+            shelves[product.id] = Request.Shelf(
+                available: product.available, received: ledgers[product.id]?.given(by: other, to: site.name) ?? 0,
+                wanted: wanted[product.id] ?? 0)
+        }
+        let request = Request(site: site.name, shelves: shelves)
+        return try await Deadline(after: SiteReplica.patience, from: TimeSource.continuous.now()).run { [self] in
+            let reply = try await site.network.call(Self.askMethod, request, at: other)
+            elsewhere.withLock { $0[other] = reply.available }
+            guard reply.hasPiecesOnTheirWay else { return false }
+            for peer in site.network.peers() where peer.name == other { try await store.catchUp(with: peer) }
+            return true
+        }
+    }
+
+    private func answer(_ request: Request) async throws -> Reply {
+        guard site.others.contains(request.site) else { throw FieldErrors.fail("site", "must be another site") }
+        guard isSettled.withLock({ $0 }) else { return Reply() }
+        let (products, ledgers) = try await database.read { (try Books.products(in: $0), try StockLedger.read($0)) }
+        let (giver, taker, isLeaving) = (site.name, request.site, site.isDraining)
+        var reply = Reply()
+        for product in products {
+            reply.available[product.id] = product.available
+            guard let shelf = request.shelves[product.id], let ledger = ledgers[product.id] else { continue }
+            let gift: @Sendable (StockLedger, Books.Product) -> Int64 = { ledger, row in
+                ledger.given(by: giver, to: taker) > shelf.received
+                    ? 0
+                    : StockLedger.pieces(
+                        toGive: row.available, to: shelf.available, wanted: shelf.wanted, isLeaving: isLeaving)
+            }
+            if ledger.given(by: giver, to: taker) > shelf.received { reply.hasPiecesOnTheirWay = true }
+            guard gift(ledger, product) > 0 else { continue }
+            reply.hasPiecesOnTheirWay = true
+            reply.available[product.id] = try await change(product.id) { ledger, row, _ in
+                (StockLedger.gift(from: giver, to: taker), gift(ledger, row))
+            }
+        }
+        return reply
+    }
+
+    /// Writes off the pieces of orders that a restore has lost, and enters this site into each product's ledger.
+    private func settle() async throws {
+        guard
+            let lost = site.others.isEmpty ? [:] : try await client.call(SiteOrders.lostMethod, NoContent(), of: .order)
+        else { throw site.notCaughtUp }
+        let (products, ledgers, known) = try await database.read {
+            (try Books.products(in: $0), try StockLedger.read($0), try StockLedger.lost($0))
+        }
+        for product in products {
+            let (ledger, gone) = (ledgers[product.id], max(lost[product.id] ?? 0, known[product.id] ?? 0))
+            if let ledger, ledger.entries[site.name] != nil, ledger.share(of: site.name) - gone == product.initial {
+                continue
+            }
+            try await change(product.id) { [name = site.name] ledger, row, connection in
+                try connection.execute(
+                    """
+                    INSERT INTO lost_stock VALUES (\(row.id), \(gone))
+                    ON CONFLICT (product_id) DO UPDATE SET pieces = excluded.pieces WHERE excluded.pieces > lost_stock.pieces
+                    """)
+                guard ledger.entries[name] == nil, try SiteMark.read(connection)?.isFirst == true else {
+                    return (name, 0)
+                }
+                // An empty site that is listed first by mistake must not bring in the catalogue again.
+                return (name, ledger.supply == 0 || row.reserved + row.sold > 0 ? row.initial : 0)
+            }
+        }
+        isSettled.withLock { $0 = true }
+    }
+
+    /// Adds to one entry of a product's ledger, in one transaction with the product's row.
+    ///
+    /// - Returns: what is available then.
+    @discardableResult
+    private func change(
+        _ product: String,
+        _ decide:
+            @escaping @Sendable (StockLedger, Books.Product, any SQLConnection) throws -> (entry: String, pieces: Int64)
+    ) async throws -> Int64 {
+        try await store.update(product, .eventual) { [site] entries, change in
+            func row() throws -> Books.Product {
+                guard let row = try Books.products(in: change.connection).first(where: { $0.id == product }) else {
+                    throw InventoryService.noSuchProduct
+                }
+                return row
+            }
+            let ledger = StockLedger(entries)
+            let (entry, pieces) = try decide(ledger, row(), change.connection)
+            if pieces != 0 || ledger.entries[entry] == nil {
+                entries.update(entry) { $0.add(pieces, at: change.replica) }
+            }
+            try StockLedger(entries).apply(to: product, at: site.name, change.connection)
+            return try row().available
+        }.value
+    }
+}
+
+extension StockLedger {
+    fileprivate init(_ entries: StockShares.Entries) { self.init(entries: entries.values.mapValues(\.value)) }
+}

@@ -1,0 +1,104 @@
+import AsyncHTTPClient
+import Foundation
+import NIOHTTP1
+import TestSupport
+import Testing
+
+@testable import shop
+
+/// Three shops on the loopback that are the sites a, b and c.
+struct LiveSites {
+    let folder: TemporaryDirectory
+    let a: LiveShop
+    let b: LiveShop
+    let c: LiveShop
+
+    var all: [LiveShop] { [a, b, c] }
+
+    /// Starts none of them.
+    ///
+    /// - Parameter environments: further variables, by site.
+    init(environments: [String: [String: String]] = [:]) async throws {
+        folder = try TemporaryDirectory()
+        var (shops, text) = ([LiveShop](), "key: sites.key\nsites:\n")
+        for (name, link) in zip(["a", "b", "c"], try await freePorts(3)) {
+            let shop = try await LiveShop(
+                arguments: ["--site", name, "--sites", folder.file("sites.yaml")],
+                environment: environments[name] ?? [:])
+            text += "  - {name: \(name), url: '\(shop.url)', link: '127.0.0.1:\(link)'}\n"
+            shops.append(shop)
+        }
+        (a, b, c) = (shops[0], shops[1], shops[2])
+        try text.write(toFile: folder.file("sites.yaml"), atomically: true, encoding: .utf8)
+        try await ForeignProgram([BuiltProgram.url("apus").path, "site", "key", folder.file("sites.key")]).run()
+    }
+
+    /// Returns when each sees all as up.
+    func start() async throws {
+        for shop in all where !shop.isRunning { try await shop.start() }
+        for shop in all { try await shop.sees(["up", "up", "up"]) }
+    }
+
+    /// Stops them.
+    ///
+    /// - Returns: what the audit of all has printed.
+    @discardableResult func audit(databaseOfB: String? = nil) async throws -> String {
+        for shop in all { #expect(try await shop.stop() == 0, "\(shop.log)") }
+        let result = try await LiveShop.run([
+            "audit", "--data", a.data, "--with", databaseOfB ?? b.data, "--with", c.data,
+        ])
+        #expect(result.status == 0, "\(result.output)")
+        return result.output
+    }
+}
+
+extension LiveShop {
+    struct SiteSummary: Decodable {
+        struct Entry: Decodable { let condition: String }
+
+        let minority: Bool
+        let sites: [Entry]
+    }
+
+    func siteSummary() async throws -> SiteSummary {
+        try await Customer.untilAnswered { try await Customer.call(.shared, .GET, url + "/site") }.decode()
+    }
+
+    func sees(_ conditions: [String]) async throws {
+        try await eventually { try await siteSummary().sites.map(\.condition) == conditions }
+    }
+
+    /// For the others, it is as good as cut off.
+    func freeze(_ isFrozen: Bool) {
+        if let processID { _ = Foundation.kill(processID, isFrozen ? SIGSTOP : SIGCONT) }
+    }
+}
+
+extension Customer {
+    /// The same session at another site.
+    func at(_ shop: LiveShop) -> Customer {
+        var customer = self
+        customer.doors = Doors([shop.url])
+        return customer
+    }
+
+    /// Orders what is in the cart, and waits for the end.
+    func checkOut(key: String) async throws -> Seen {
+        let placed: Placed = try await Self.untilAnswered {
+            try await order(card: TestCard.approves.rawValue, key: key)
+        }.decode()
+        var seen: Seen?
+        try await eventually {
+            seen = try await Self.untilAnswered { try await get("/orders/\(placed.id)?wait_ms=2000") }.decode()
+            return seen?.status != "pending"
+        }
+        return try #require(seen)
+    }
+
+    func buy(_ quantity: Int, _ product: String, key: String) async throws -> Seen {
+        // A site may not have the keys of another yet.
+        let added = try await Self.untilAnswered(also: [401]) { try await add(product, quantity: quantity) }
+        try #require(added.status == 200, "\(added.text)")
+        return try await checkOut(key: key)
+    }
+}

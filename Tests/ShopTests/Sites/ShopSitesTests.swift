@@ -1,0 +1,100 @@
+import AsyncHTTPClient
+import Foundation
+import NIOHTTP1
+import TestSupport
+import Testing
+
+@testable import shop
+
+extension LiveTests {
+    struct ShopSitesTests {
+        /// There are ten.
+        private static let print = "first-light-print"
+
+        @Test(.timeLimit(.minutes(5)))
+        func `a released shop, one on PostgreSQL and one with shards in the mesh are one shop`() async throws {
+            let url = try await PostgresServer.shared.newDatabase()
+            let sites = try await LiveSites(environments: [
+                "b": ["SHOP_DATABASE": url], "c": ["SHOP_ORDER_SHARDS": "3", "SHOP_MESH": "1"],
+            ])
+            try await LiveShop.unpackFirstRelease(to: sites.a.data)
+            let file = sites.folder.file("sites.yaml")
+            try await LiveShop.expect(
+                1, "list b first", "--port", "0", "--data", sites.a.data, "--site", "b", "--sites", file)
+            try await LiveShop.expect(64, "has no site 'd'; it has a, b, c", "--site", "d", "--sites", file)
+            try await LiveShop.expect(64, "--site: needs --sites", "--site", "a")
+            try await sites.start()
+
+            let eve = try await Customer("eve", client: .shared, url: sites.c.url)
+            let first = try await eve.at(sites.a).buy(9, Self.print, key: "first")
+            #expect(first.status == "confirmed" && first.site == "c")
+            #expect(try await eve.at(sites.b).checkOut(key: "first").id == first.id)
+            #expect(try await eve.at(sites.b).order(card: TestCard.declines.rawValue, key: "first").status == 422)
+            #expect(try await eve.at(sites.b).buy(2, Self.print, key: "second").reason?.contains("Not enough") == true)
+            for shop in sites.all {
+                try await eventually { try await eve.at(shop).orders().map(\.status) == ["cancelled", "confirmed"] }
+                try await eventually {
+                    try await eve.at(shop).get("/products/\(Self.print)").decode(Product.self).available == 1
+                }
+            }
+
+            #expect(try await eve.at(sites.b).logOut().status == 204)
+            for shop in sites.all { try await eventually { try await eve.at(shop).get("/cart").status == 401 } }
+            #expect(try await eve.refresh().status == 401)
+            try await LiveShop.expect(0, "verified", "move", "--from", sites.a.data, "--to", sites.folder.file("moved"))
+            #expect(try await !sites.audit(databaseOfB: url).contains("only a has it"))
+            try await LiveShop.expect(
+                2, "the site b is missing", "audit", "--data", sites.a.data, "--with", sites.c.data)
+            try await LiveShop.expect(1, "start it with --site c", "--port", "0", "--data", sites.c.data)
+        }
+
+        @Test(.timeLimit(.minutes(5)))
+        func `what both sides of a cut take counts once, and a restored site sells nothing again`() async throws {
+            let sites = try await LiveSites()
+            try await sites.start()
+            let ada = try await Customer("ada", client: .shared, url: sites.a.url)
+            #expect(try await ada.add("nest-box", quantity: 2).status == 200)
+            for shop in [sites.b, sites.c] {
+                try await eventually {
+                    (try? await ada.at(shop).get("/cart").decode(Customer.Cart.self))?.lines.count == 1
+                }
+                try await eventually { try await ada.at(shop).get("/users/me").status == 200 }
+            }
+
+            for shop in [sites.b, sites.c] { shop.freeze(true) }
+            try await eventually { try await sites.a.siteSummary().minority }
+            let original = try await ada.checkOut(key: "once")
+            let older = try await Customer("twin", client: .shared, url: sites.a.url)
+            sites.a.freeze(true)
+            for shop in [sites.b, sites.c] { shop.freeze(false) }
+            for shop in [sites.b, sites.c] { try await shop.sees(["down", "up", "up"]) }
+            let duplicate = try await ada.at(sites.b).checkOut(key: "once")
+            let younger = try await Customer("twin", client: .shared, url: sites.b.url)
+            #expect([original.status, duplicate.status] == ["confirmed", "confirmed"] && original.id != duplicate.id)
+            sites.a.freeze(false)
+            for shop in sites.all {
+                try await eventually { try await ada.at(shop).orders().map(\.status) == ["cancelled", "confirmed"] }
+                try await eventually { try await younger.at(shop).get("/users/me").text.contains("twin+") }
+                try await eventually { try await older.at(shop).get("/users/me").text.contains("twin@") }
+            }
+            #expect(try await ada.orders().first?.reason?.contains(original.id) == true)
+
+            try await sites.start()
+            let backup = sites.folder.file("backup")
+            try await LiveShop.expect(0, "verified", "backup", "--data", sites.a.data, "--to", backup)
+            let lost = try await ada.buy(8, Self.print, key: "lost")
+            #expect(lost.status == "confirmed" && lost.site == "a")
+            try await eventually {
+                try await ada.at(sites.b).orders().first.map { [$0.id, $0.status] } == [lost.id, "confirmed"]
+            }
+            try await sites.a.kill()
+            try FileManager.default.removeItem(atPath: sites.a.data)
+            try await LiveShop.expect(0, "verified", "restore", "--from", backup, "--data", sites.a.data)
+            try await sites.start()
+            #expect(try await ada.checkOut(key: "lost").id == lost.id)
+            #expect(try await ada.buy(2, Self.print, key: "last").status == "confirmed")
+            #expect(try await ada.buy(1, Self.print, key: "too-many").status == "cancelled")
+            #expect(try await sites.audit().contains("order \(lost.id) (confirmed"))
+        }
+    }
+}

@@ -1,0 +1,83 @@
+import Testing
+
+@testable import shop
+
+/// Of ten mugs a has given four to b, and each has sold three; each test spoils one thing.
+struct SitesAuditTests {
+    private func books(of site: String, initial: Int64) -> Books {
+        var books = Books(
+            products: [.init(id: "mug", initial: initial, available: initial - 3, reserved: 0, sold: 3)],
+            orders: [order(site.uppercased(), key: site)])
+        books.site = SiteBooks(
+            name: site, ledgers: ["mug": StockLedger(entries: ["a": 10, "b": 0, "a>b": 4])],
+            copies: ["A": copy("A", home: "a"), "B": copy("B", home: "b")])
+        return books
+    }
+
+    private func order(_ id: String, key: String, status: String = "confirmed", pieces: Int64 = 3) -> Books.Order {
+        Books.Order(
+            id: id, userID: "ada", status: status, total: 3, currency: "EUR", idempotencyKey: key, lineTotal: 3,
+            quantities: ["mug": pieces])
+    }
+
+    private func copy(_ id: String, home: String) -> OrderCopy {
+        let line = OrderLine(productID: "mug", name: "Mug", unitPrice: 1, quantity: 3, total: 3)
+        let order = Order(
+            id: id, userID: "ada", status: .confirmed, total: 3, currency: "EUR", lines: [line], createdAt: 0)
+        return OrderCopy(order, key: id, home: home)
+    }
+
+    private func audit(_ spoil: (_ a: inout Books, _ b: inout Books) -> Void) throws -> [String] {
+        var (a, b) = (books(of: "a", initial: 6), books(of: "b", initial: 4))
+        spoil(&a, &b)
+        let audit = try SitesAudit([("a", a), ("b", b)])
+        return audit.discrepancies().map(\.description) + audit.notes
+    }
+
+    @Test func `right books have no findings`() throws {
+        #expect(try audit { _, _ in } == [])
+    }
+
+    @Test func `a piece that is sold twice is found`() throws {
+        #expect(
+            try audit { a, _ in a.orders = [order("A", key: "a", pieces: 8)] } == [
+                "product mug: is oversold: 11 were ordered of 10"
+            ])
+        #expect(
+            try audit { a, _ in a = books(of: "a", initial: 7) } == [
+                "product mug at a: its share is 6, but it counts 7"
+            ])
+    }
+
+    @Test func `a gift that its giver has forgotten is found`() throws {
+        let found = try audit { a, _ in
+            a = books(of: "a", initial: 10)
+            a.site?.ledgers["mug"]?.entries["a>b"] = nil
+        }
+        #expect(found == ["product mug at b: counts 4, but the sites have given it only 0"])
+    }
+
+    @Test func `a key with confirmed orders at two sites is found`() throws {
+        #expect(
+            try audit { _, b in b.orders = [order("B", key: "a")] } == [
+                "order B: has the same Idempotency-Key 'a' as order A"
+            ])
+    }
+
+    @Test func `a copy must agree with its order`() throws {
+        #expect(try audit { _, b in b.orders = [] }.contains("order B: is known at a, but not at its home b"))
+        let cancelled = order("B", key: "b", status: "cancelled")
+        #expect(
+            try audit { _, b in b.orders = [cancelled] }.contains(
+                "order B: is confirmed at a, and cancelled at its home b"))
+    }
+
+    @Test func `a lost order must be written off, and one without a copy is named`() throws {
+        let lost = try audit { a, _ in
+            a.site?.copies["L"] = copy("L", home: "a")
+            a.site?.lost = ["L"]
+        }
+        #expect(lost == ["product mug at a: lost orders bought 3, but only 0 are written off"])
+        #expect(try audit { a, _ in a.site?.copies["B"] = nil } == ["order B: only b has it yet"])
+    }
+}

@@ -1,0 +1,43 @@
+import ApusPrimitives
+import TestSupport
+import Testing
+
+@testable import shop
+
+struct StockLedgerTests {
+    /// Each site knows the entries of the others as of any moment of the past.
+    @Test(arguments: Search.seeds(50, of: 1...5_000))
+    func `sites that hear of each other late sell every piece once`(seed: UInt64) throws {
+        var random = SeededRandom(seed: seed)
+        let names = ["a", "b", "c"]
+        var ledgers = [StockLedger(entries: ["a": 100]), StockLedger(), StockLedger()]
+        var (sold, sent): ([Int64], [StockLedger]) = ([0, 0, 0], ledgers)
+        func available(_ site: Int) -> Int64 { ledgers[site].share(of: names[site]) - sold[site] }
+        for _ in 0..<400 {
+            let (site, other) = (Int.random(in: 0..<3, using: &random), Int.random(in: 0..<3, using: &random))
+            switch Int.random(in: 0..<3, using: &random) {
+            case 0: sold[site] += min(available(site), .random(in: 0...2, using: &random))
+            case 1 where site != other:
+                ledgers[site].entries[StockLedger.gift(from: names[site], to: names[other]), default: 0] +=
+                    StockLedger.pieces(
+                        toGive: available(site), to: available(other), wanted: .random(in: 0...5, using: &random),
+                        isLeaving: Int.random(in: 0..<10, using: &random) == 0)
+                sent.append(ledgers[site])
+            default:
+                ledgers[site].entries.merge(sent.randomElement(using: &random)?.entries ?? [:], uniquingKeysWith: max)
+            }
+            try #require(available(site) >= 0 && (0..<3).map { available($0) + sold[$0] }.reduce(0, +) <= 100)
+        }
+        for site in 0..<3 { for ledger in sent { ledgers[site].entries.merge(ledger.entries, uniquingKeysWith: max) } }
+        #expect((0..<3).map { available($0) + sold[$0] }.reduce(0, +) == 100)
+    }
+
+    @Test func `levelling comes to rest`() {
+        for (one, other) in (0...40).flatMap({ one in (0...40).map { (Int64(one), Int64($0)) } }) {
+            let gift = StockLedger.pieces(toGive: one, to: other, wanted: 0, isLeaving: false)
+            guard gift > 0 else { continue }
+            #expect(StockLedger.pieces(toGive: one - gift, to: other + gift, wanted: 0, isLeaving: false) == 0)
+            #expect(StockLedger.pieces(toGive: other + gift, to: one - gift, wanted: 0, isLeaving: false) == 0)
+        }
+    }
+}
