@@ -12,7 +12,10 @@ enum CartHost {
         let client = platform.client
         let peers = platform.site?.network.peers() ?? platform.settings.carts?.peers.map(\.connection)
         let replica = peers.map {
-            CartReplica(database: platform.data.database, peers: $0, clock: platform.clock, logger: platform.logger)
+            CartReplica(
+                database: platform.data.database, peers: $0,
+                settings: platform.site == nil ? CRDTStoreSettings() : SiteReplica.settings(of: .cart),
+                clock: platform.clock, logger: platform.logger)
         }
         let service = CartService(
             database: platform.data.database, clock: platform.clock,

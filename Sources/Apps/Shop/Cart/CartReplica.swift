@@ -33,11 +33,14 @@ struct CartReplica: Sendable {
     private let database: any SQLDatabase
     private let logger: Logger
 
-    init(database: any SQLDatabase, peers: [CRDTPeer], clock: WallClock, time: TimeSource = .continuous, logger: Logger)
-    {
+    init(
+        database: any SQLDatabase, peers: [CRDTPeer], settings: CRDTStoreSettings = CRDTStoreSettings(),
+        clock: WallClock, time: TimeSource = .continuous, logger: Logger
+    ) {
         (self.database, self.logger) = (database, logger)
         store = CRDTStore(
-            "carts", database: database, peers: peers, time: time, milliseconds: { clock.milliseconds }, logger: logger,
+            "carts", database: database, peers: peers, settings: settings, time: time,
+            milliseconds: { clock.milliseconds }, logger: logger,
             merging: { userID, pieces, incoming, change in
                 let book = CartBook(connection: change.connection, userID: userID)
                 try pieces.adopt(book.load(), at: change.replica)

@@ -56,6 +56,15 @@ final class SiteReplica: Service {
         fetch = { try await store.catchUp(with: $0) }
     }
 
+    static func settings(of part: ShopPart) -> CRDTStoreSettings {
+        var settings = CRDTStoreSettings()
+        // Whoever needs an account, a cart or stock at once fetches it; an order that is not copied yet can be lost.
+        settings.interval = .milliseconds(part == .order ? 200 : part == .inventory ? 2_000 : 500)
+        // A call to a site that does not answer probes fails without traffic.
+        settings.maxInterval = .seconds(1)
+        return settings
+    }
+
     static func state(of part: ShopPart) -> RPCMethod<NoContent, State> {
         RPCMethod("shop.Site.\(part.rawValue).State", .safe)
     }
@@ -145,7 +154,8 @@ extension ShopPlatform {
     func store<Value>(at site: ShopSite, merging: @escaping CRDTStore<Value>.Merge) -> CRDTStore<Value> {
         CRDTStore(
             SiteReplica.stores.first { $0.part == instance.part }?.name ?? instance.service, database: data.database,
-            peers: site.network.peers(), milliseconds: { [clock] in clock.milliseconds }, logger: logger,
+            peers: site.network.peers(), settings: SiteReplica.settings(of: instance.part),
+            milliseconds: { [clock] in clock.milliseconds }, logger: logger,
             merging: merging)
     }
 }

@@ -38,7 +38,7 @@ struct SiteUsers: Sendable {
 
     func part(of platform: ShopPlatform) -> SitePart {
         let sweep = RowSweep(clock: platform.clock)
-        let copying = platform.repeating("copying users", every: RowSweep.pause) {
+        let copying = platform.repeating("copying users", every: RowSweep.pause * 2) {
             try await sweep.round { try await publish(after: $0) }
         }
         let rpc = RPCService("shop.SiteUsers") { $0.on(Self.homeMethod) { try await home(of: $0) } }
