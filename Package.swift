@@ -278,11 +278,15 @@ house.platform(
         "RPC", "Hosting", "Identity",
     ],
     using: [.lifecycle, .logging, .metrics, .nioCore, .nioPosix])
+house.system("CDatagrams", folder: "Platform")
+house.platform(
+    "DNS", on: ["Primitives", "Channels", "Patterns", "SiteHealth", "Text", "Config", "CDatagrams"],
+    using: [.lifecycle, .logging, .nioCore, .nioPosix])
 house.platform(
     "Dialects",
     on: [
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "GRPC", "Coordination", "RPC", "Hosting",
-        "Config",
+        "Config", "DNS",
     ],
     using: [
         .asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1,
@@ -360,7 +364,7 @@ house.app(
         "KV", "Coordination", "Messaging", "Hosting", "Config", "Dialects", "Console", "RabbitMQ", "ConfigBus", "HTTP",
         "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement", "Patterns", "Alerting", "OTLP", "TelemetryStore",
         "Anomaly", "Deployment", "Kubernetes", "Healing", "Healer", "Security", "Identity", "Authorization", "Mesh",
-        "Sidecar", "SQL", "Postgres", "Sharding",
+        "Sidecar", "SQL", "Postgres", "Sharding", "SiteHealth", "Sites", "DNS",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,
@@ -527,9 +531,13 @@ house.tests(
     "Dialects",
     on: [
         "Primitives", "Resilience", "KV", "Observability", "GRPC", "Coordination", "RPC", "Hosting", "Config",
-        "Dialects",
+        "Dialects", "DNS",
     ],
     support: ["TestSupport"], using: [.hummingbird, .lifecycle, .logging, .nioCore, .nioPosix])
+house.tests(
+    "DNS",
+    on: ["apus", "Primitives", "Channels", "SiteHealth", "Coordination", "Consistency", "Config", "Sites", "DNS"],
+    support: ["TestSupport"], using: [.logging, .nioCore])
 house.tests(
     "TelemetryStore", on: ["Primitives", "PromQL", "Observability", "Storage", "TelemetryStore"],
     support: ["TestSupport"], using: [.logging])

@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusDNS
 import ApusPrimitives
 import ApusRPC
 import ApusResilience

@@ -13,7 +13,7 @@ struct ApusCommand: AsyncParsableCommand {
             """,
         subcommands: [
             ServerCommand.self, DialectsCommand.self, GatewayCommand.self, SidecarCommand.self, CtlCommand.self,
-            BrokerCommand.self,
+            BrokerCommand.self, DNSCommand.self,
             ConsoleCommand.self, TopCommand.self, TraceCommand.self, LogsCommand.self, BenchCommand.self,
             LearnCommand.self, RulesCommand.self, AnomalyCommand.self, UpCommand.self, PsCommand.self,
             ScaleCommand.self, RestartCommand.self, StopCommand.self, StartCommand.self, ChaosCommand.self,

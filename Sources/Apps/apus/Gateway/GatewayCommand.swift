@@ -59,7 +59,7 @@ struct GatewayCommand: AsyncParsableCommand {
             }
         }
 
-        private static func level(_ text: String) throws -> Logger.Level {
+        static func level(_ text: String) throws -> Logger.Level {
             guard let level = Logger.Level(rawValue: text == "warn" ? "warning" : text) else {
                 throw ValidationError("expected debug, info, warning or error")
             }

@@ -1,10 +1,12 @@
 import ApusCoordination
+import ApusDNS
 import ApusPrimitives
-import Foundation
 import NIOCore
 
 /// The registry under Consul's names: `[tag.]name.service[.datacenter].domain` and `_name._tag[.service].domain`.
-final class DNSZone: Sendable {
+///
+/// Its records have a time to live of zero, so that no cache keeps a dead instance or the lack of a live one.
+final class DNSZone: DNSResponder {
     private struct Target {
         let instance: ServiceInstance
         /// Nil if its host is a name.
@@ -29,20 +31,11 @@ final class DNSZone: Sendable {
         datacenter = settings.datacenter.lowercased()
     }
 
-    /// Nil for a message that gets no response.
-    func respond(to message: ByteBuffer, isDatagram: Bool) -> ByteBuffer? {
-        guard let query = DNSQuery(message) else { return nil }
-        return answer(query, limit: isDatagram ? Self.datagramAnswers : Self.maximumAnswers).encoded(
-            for: query, isDatagram: isDatagram)
-    }
-
-    private func answer(_ query: DNSQuery, limit: Int) -> DNSResponse {
+    func answer(_ query: DNSQuery, from source: ClientAddress, isDatagram: Bool) -> DNSResponse? {
         if let fault = query.fault { return DNSResponse(code: fault) }
-        guard let domain = domains.first(where: { query.labels.suffix($0.labels.count) == $0.labels[...] }) else {
-            return DNSResponse(code: .refused)
-        }
+        guard let domain = domains.first(where: query.name.isWithin) else { return DNSResponse(code: .refused) }
         guard catalog.isReady else { return DNSResponse(code: .serverFailure) }
-        var labels = Array(query.labels.dropLast(domain.labels.count))
+        var labels = query.name.labels.dropLast(domain.labels.count).map { $0.lowercased() }
         if labels.isEmpty && query.type == .authority { return DNSResponse(answers: [.authority(of: domain)]) }
         if labels.last == datacenter { labels.removeLast() }
         var response = DNSResponse(code: .noSuchName)
@@ -50,6 +43,7 @@ final class DNSZone: Sendable {
             response = DNSResponse(
                 answers: [DNSRecord.address(address)].filter { query.type == $0.kind || query.type == .any })
         } else if case let targets = targets(labels), !targets.isEmpty {
+            let limit = isDatagram ? Self.datagramAnswers : Self.maximumAnswers
             response = Self.records(of: targets, type: query.type, domain: domain, limit: limit)
         } else if Self.isAboveNames(labels) {
             response.code = .success
@@ -98,7 +92,7 @@ final class DNSZone: Sendable {
     }
 
     /// From a random one on, since most clients take the first.
-    private static func records(of targets: [Target], type: DNSRecord.Kind?, domain: DNSName, limit: Int) -> DNSResponse
+    private static func records(of targets: [Target], type: DNSRecord.Kind, domain: DNSName, limit: Int) -> DNSResponse
     {
         var (response, seen) = (DNSResponse(), Set<DNSRecord>())
         let first = Int.random(in: targets.indices)
@@ -121,15 +115,13 @@ final class DNSZone: Sendable {
         if type != .service, targets.allSatisfy({ $0.address == nil }),
             let alias = DNSName(targets[first].instance.host)
         {
-            response.answers = [DNSRecord(kind: .alias, data: ByteBuffer(bytes: alias.bytes))]
+            response.answers = [.alias(of: alias)]
         }
         return response
     }
 
     private static func address(_ host: String) -> [UInt8]? {
-        var bytes = [UInt8](repeating: 0, count: 16)
-        if inet_pton(AF_INET, host == "localhost" ? "127.0.0.1" : host, &bytes) == 1 { return Array(bytes.prefix(4)) }
-        return inet_pton(AF_INET6, host, &bytes) == 1 ? bytes : nil
+        ClientAddress.bytes(of: host == "localhost" ? "127.0.0.1" : host)
     }
 
     private static func hex(_ address: [UInt8]) -> String { ByteBuffer(bytes: address).hexDump(format: .compact) }

@@ -1,5 +1,6 @@
 public import ApusConfig
 public import ApusCoordination
+import ApusDNS
 public import ApusHosting
 import ApusObservability
 import ApusPrimitives
@@ -45,7 +46,9 @@ public struct DialectServer: Service {
         var random = SystemRandomNumberGenerator()
         let id = "\(ULID(unixMilliseconds: UInt64(clamping: Registration.now), using: &random))"
         var services: [any Service] = [catalog, HealthMonitor(context, serverID: id)] + dialects.flatMap(\.services)
-        dns = settings.dnsPort.map { DNSServer(context, port: $0) }
+        dns = settings.dnsPort.map {
+            DNSServer(DNSZone(catalog: catalog, settings: settings), host: settings.dnsHost, port: $0)
+        }
         if let dns { services.append(dns) }
         host = ServiceHost(
             Self.serviceName, id: id, store: store, settings: settings.hosting, logger: logger, services: services

@@ -1,0 +1,102 @@
+import ApusDNS
+import ApusObservability
+import ApusSiteHealth
+import ApusSites
+import ArgumentParser
+import Foundation
+import Logging
+import ServiceLifecycle
+import UnixSignals
+
+struct DNSCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "dns", abstract: "An authoritative DNS server that sends clients to a healthy site near them.",
+        discussion: """
+              apus dns --zone example.com.zone --listen 127.0.0.1:5353
+              apus dns --sites sites.yaml --site lisbon --listen 10.1.0.5:53 --name shop.example.com
+              apus dns --config dns.yaml
+            """, subcommands: [Run.self, Check.self, Explain.self], defaultSubcommand: Run.self)
+
+    struct Run: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Serve zones and steered names, and follow the changes of their files.",
+            discussion: "SIGHUP has the files read again. SIGTERM and SIGINT stop it.")
+
+        @OptionGroup var arguments: DNSArguments
+        @Option(help: "debug, info, warning or error.", transform: GatewayCommand.Run.level) var logLevel = Logger.Level
+            .info
+
+        func run() async throws {
+            guard arguments.config != "-" else {
+                throw ValidationError("the standard input cannot be followed; give a file")
+            }
+            ApusObservability.bootstrap(service: "apus", instance: "dns", logLevel: logLevel)
+            let logger = Logger(label: "apus.dns")
+            FileLimit.raise()
+            let hangups = await UnixSignalsSequence(trapping: .sighup)
+            let server = try AuthoritativeServer(arguments.options, logger: logger)
+            let network = try DNSArguments.network(of: server.initial, logger: logger)
+            try await withThrowingTaskGroup { group in
+                defer { group.cancelAll() }
+                group.addTask { for await _ in hangups { server.requestReload() } }
+                if let network { group.addTask { await server.follow { network.view } } }
+                group.addTask {
+                    let lines = server.initial.summary + (try await server.boundEndpoints).map { "listening on \($0)" }
+                    try FileHandle.standardOutput.write(contentsOf: Data((lines.joined(separator: "\n") + "\n").utf8))
+                }
+                try await ServiceGroup(
+                    services: (network.map { [$0] } ?? []) + [server], gracefulShutdownSignals: [.sigterm, .sigint],
+                    logger: logger
+                ).run()
+            }
+        }
+    }
+
+    struct Check: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Say what is wrong with the files, without serving them.")
+
+        @OptionGroup var arguments: DNSArguments
+        @Flag(help: "Fail on warnings too.") var strict = false
+
+        func run() throws {
+            let content = try DNSContent(arguments.options)
+            for warning in content.warnings { print("warning: \(warning)") }
+            if strict, !content.warnings.isEmpty { throw ExitCode.failure }
+            for line in content.summary { print("ok: \(line)") }
+        }
+    }
+
+    struct Explain: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Probe the sites as a server here would, and say where a client would be sent, and why.")
+
+        /// For a quorum's word on each site.
+        private static let patience = Duration.seconds(5)
+
+        @Argument(help: ArgumentHelp("A steered name.", valueName: "name")) var asked: String
+        @Option(help: "The IP address of the client or its resolver.") var client: String?
+        @OptionGroup var arguments: DNSArguments
+
+        func run() async throws {
+            let address = client.flatMap(ClientAddress.init)
+            if let client, address == nil { throw ValidationError("--client: '\(client)' is not an IP address") }
+            var options = arguments.options
+            if options.configuration == nil, options.names.isEmpty { options.names = [asked] }
+            let content = try DNSContent(options)
+            var view = SiteView(sites: [], hasMajority: false)
+            // A mistyped name is reported before the wait.
+            _ = try content.explain(asked, client: address, view: view)
+            if let network = try DNSArguments.network(of: content, logger: PolicyOptions.silent) {
+                async let _ = network.run()
+                let end = ContinuousClock.now + Self.patience
+                repeat {
+                    try await Task.sleep(for: .milliseconds(50))
+                    view = network.view
+                } while ContinuousClock.now < end
+                    && view.sites.contains { $0.condition == .unknown || $0.latency == nil }
+            }
+            for line in try content.explain(asked, client: address, view: view) { print(line) }
+        }
+    }
+}

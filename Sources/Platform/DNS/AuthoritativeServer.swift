@@ -1,0 +1,100 @@
+import ApusChannels
+import ApusPrimitives
+package import ApusSiteHealth
+package import Logging
+import NIOPosix
+import ServiceLifecycle
+
+/// The server of `apus dns`: answers from its files, follows their changes, and steers names by the health of sites.
+package final class AuthoritativeServer: Service {
+    /// How old the view behind an answer may be.
+    private static let viewInterval = Duration.milliseconds(100)
+    /// A file is read when it has changed and then stayed the same for so long: an editor may still be writing.
+    private static let fileInterval = Duration.milliseconds(500)
+
+    /// What was read at the start; its addresses and sites stay as they are.
+    package let initial: DNSContent
+    private let options: DNSOptions
+    private let logger: Logger
+    private let responder: AuthoritativeResponder
+    private let servers: [DNSServer]
+    private let files: Locked<(read: WatchedFiles.Stamps, isRequested: Bool)>
+
+    /// Reads the files.
+    ///
+    /// - Throws: as `DNSContent.init`.
+    package init(_ options: DNSOptions, logger: Logger) throws {
+        let watched = WatchedFiles()
+        let content = try DNSContent(options, files: watched)
+        let responder = AuthoritativeResponder(content, time: .continuous)
+        (self.options, self.logger, initial, self.responder) = (options, logger, content, responder)
+        files = Locked((watched.stamps, false))
+        servers = content.endpoints.map { endpoint in
+            let sharesPort = content.endpoints.contains { !$0.isIPv6 && $0.port == endpoint.port }
+            return DNSServer(
+                responder, host: endpoint.host, port: endpoint.port, isIPv6Only: endpoint.isIPv6 && sharesPort)
+        }
+        for warning in content.warnings { logger.warning("\(warning)") }
+    }
+
+    /// Waits until it listens.
+    ///
+    /// - Throws: why it cannot.
+    package var boundEndpoints: [DNSEndpoint] {
+        get async throws {
+            var endpoints = initial.endpoints
+            for index in endpoints.indices { endpoints[index].port = try await servers[index].boundPort.value }
+            return endpoints
+        }
+    }
+
+    /// Has the files read again within a second, whether they look changed or not.
+    package func requestReload() { files.withLock { $0.isRequested = true } }
+
+    /// Steers by `view` until it is cancelled. Without this, no site is known to be up.
+    package func follow(_ view: () -> SiteView) async {
+        repeat {
+            responder.update(view: view())
+        } while (try? await TimeSource.continuous.sleep(for: Self.viewInterval)) != nil
+    }
+
+    package func run() async throws {
+        try await withThrowingDiscardingTaskGroup { group in
+            for server in servers { group.addTask { try await server.run() } }
+            group.addTask { try? await cancelWhenGracefulShutdown { try await self.followFiles() } }
+        }
+    }
+
+    private func followFiles() async throws {
+        var before = files.withLock { $0.read }
+        while true {
+            try await TimeSource.continuous.sleep(for: Self.fileInterval)
+            before = try await NIOThreadPool.singleton.runIfActive { [before] in
+                let (read, isRequested) = self.files.withLock { $0 }
+                let now = WatchedFiles.stamps(of: read.keys)
+                if isRequested || (now != read && now == before) { self.reload() }
+                return now
+            }
+        }
+    }
+
+    private func reload() {
+        files.withLock { $0.isRequested = false }
+        let watched = WatchedFiles()
+        do {
+            var content = try DNSContent(options, files: watched)
+            if content.endpoints != initial.endpoints || content.localSite != initial.localSite
+                || content.sitesFile != initial.sitesFile
+            {
+                logger.warning("'listen', 'site' and 'sites' take effect at the next start")
+                content.localSite = initial.localSite
+            }
+            responder.update(content: content)
+            for warning in content.warnings { logger.warning("\(warning)") }
+            logger.info("The files were read again")
+        } catch {
+            logger.error("The files have an error, so the answers stay as they were: \(error)")
+        }
+        files.withLock { $0.read = watched.stamps }
+    }
+}

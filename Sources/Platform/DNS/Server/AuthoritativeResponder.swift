@@ -1,0 +1,50 @@
+import ApusChannels
+import ApusPrimitives
+import ApusSiteHealth
+
+/// Answers from the latest files and the latest view.
+final class AuthoritativeResponder: DNSResponder {
+    private struct State {
+        var authority: DNSAuthority
+        var random = SeededRandom(seed: .random(in: 0...UInt64.max))
+        var limiter = ResponseLimiter()
+    }
+
+    private let time: TimeSource
+    private let state: Locked<State>
+
+    init(_ content: DNSContent, time: TimeSource) {
+        self.time = time
+        state = Locked(State(authority: DNSAuthority(content, view: SiteView(sites: [], hasMajority: false))))
+    }
+
+    /// The new answers are made and the old ones freed outside the lock, so that queries do not wait for either.
+    func update(content: DNSContent? = nil, view: SiteView? = nil) {
+        var isDone = false
+        while !isDone {
+            let old = state.withLock { $0.authority }
+            guard content != nil || view != old.view else { return }
+            let new = DNSAuthority(content ?? old.content, view: view ?? old.view)
+            state.withLock { state in
+                isDone = state.authority === old
+                if isDone { state.authority = new }
+            }
+        }
+    }
+
+    func answer(_ query: DNSQuery, from source: ClientAddress, isDatagram: Bool) -> DNSResponse? {
+        let (authority, luck) = state.withLock { ($0.authority, $0.random.next()) }
+        if isDatagram, let limit = authority.content.rateLimit {
+            let now = time.now()
+            switch state.withLock({ $0.limiter.admit(source, limit: limit, at: now) }) {
+            case .answer: break
+            case .drop: return nil
+            case .truncate:
+                var response = DNSResponse(code: query.fault ?? .success)
+                response.isTruncated = true
+                return response
+            }
+        }
+        return authority.answer(query, from: source, luck: luck)
+    }
+}

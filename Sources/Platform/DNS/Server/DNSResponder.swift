@@ -1,0 +1,28 @@
+package import NIOCore
+
+/// What a `DNSServer` serves. It is called on the threads that read the sockets, and must not wait.
+package protocol DNSResponder: Sendable {
+    /// Nil: the query is dropped.
+    func answer(_ query: DNSQuery, from source: ClientAddress, isDatagram: Bool) -> DNSResponse?
+}
+
+extension DNSResponder {
+    /// Nil for a message that gets no response.
+    package func respond(to message: ByteBuffer, from source: ClientAddress = .unspecified, isDatagram: Bool)
+        -> ByteBuffer?
+    {
+        var encoder = DNSEncoder()
+        return respond(to: message, from: source, isDatagram: isDatagram, into: &encoder) ? encoder.message : nil
+    }
+
+    /// - Returns: whether there is a response.
+    func respond(to message: ByteBuffer, from source: ClientAddress, isDatagram: Bool, into encoder: inout DNSEncoder)
+        -> Bool
+    {
+        guard let query = DNSQuery(message), let response = answer(query, from: source, isDatagram: isDatagram) else {
+            return false
+        }
+        encoder.encode(response, for: query, isDatagram: isDatagram)
+        return true
+    }
+}

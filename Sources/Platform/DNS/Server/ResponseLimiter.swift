@@ -1,0 +1,29 @@
+import ApusPrimitives
+
+/// Bounds the datagrams sent to one network, so that queries with a forged source cannot flood it.
+struct ResponseLimiter {
+    enum Verdict {
+        case answer
+        /// An empty response that sends a real client to TCP, and is no larger than the query.
+        case truncate
+        case drop
+    }
+
+    /// A network takes the place of another with the same hash, which then begins anew.
+    static let places = 1 << 16
+    private static let networkBits = (ipv4: ClientAddress.mappedBits + 24, ipv6: 56)
+
+    private var counts: [(key: Int, second: Int32, count: UInt32)] = []
+
+    /// - Parameter limit: responses a second.
+    mutating func admit(_ source: ClientAddress, limit: Int, at now: MonotonicTime) -> Verdict {
+        if counts.isEmpty { counts = Array(repeating: (0, 0, 0), count: Self.places) }
+        let hostBits = 128 - (source.isIPv4 ? Self.networkBits.ipv4 : Self.networkBits.ipv6)
+        let key = ((source.bits >> hostBits) << hostBits).hashValue
+        let (place, second) = (key & (Self.places - 1), Int32(truncatingIfNeeded: now.nanoseconds / 1_000_000_000))
+        if counts[place].key != key || counts[place].second != second { counts[place] = (key, second, 0) }
+        counts[place].count &+= 1
+        let excess = Int(counts[place].count) - limit
+        return excess <= 0 ? .answer : excess % 2 == 1 ? .truncate : .drop
+    }
+}

@@ -1,0 +1,97 @@
+/// Where clients are, by their address. Of several networks that contain one, the smallest counts.
+struct NetworkTable: Sendable {
+    /// Clients that are sent to the same sites.
+    struct Region: Sendable, Equatable {
+        /// Where it is defined, for explanations.
+        let origin: String
+        /// Names of sites, the nearest first; those of which nothing is known are left out.
+        let sites: [String]
+    }
+
+    /// A range of addresses in CIDR notation.
+    struct Network: Hashable {
+        let first: UInt128
+        /// Of 128.
+        let bits: Int
+
+        var last: UInt128 { first | UInt128.max >> bits }
+    }
+
+    struct Match {
+        var region: Region?
+        /// Which of the two addresses was found.
+        var address: ClientAddress?
+        /// All client subnets that agree in so many of their 128 bits have the same match (RFC 7871, 7.2.1).
+        var scopeBits = 0
+    }
+
+    private let regions: [Region]
+    /// Each lasts until the next begins; together they cover all addresses.
+    private var ranges: [(first: UInt128, region: Int?)] = [(0, nil)]
+
+    /// - Parameter networks: distinct, each with its index in `regions`.
+    init(regions: [Region] = [], networks: [(network: Network, region: Int)] = []) {
+        self.regions = regions
+        guard !networks.isEmpty else { return }
+        // So that no network of IPv6 contains those of IPv4.
+        let ipv4 = Network(first: ClientAddress(ipv4: 0).bits, bits: ClientAddress.mappedBits)
+        var entries: [(network: Network, region: Int?)] = networks.map { ($0.network, $0.region) }
+        if !networks.contains(where: { $0.network == ipv4 }) { entries.append((ipv4, nil)) }
+        var open: [(network: Network, region: Int?)] = []
+        func close(before address: UInt128) {
+            while let inner = open.last, inner.network.last < address {
+                open.removeLast()
+                begin(at: inner.network.last + 1, open.last?.region)
+            }
+        }
+        for entry in entries.sorted(by: { ($0.network.first, $0.network.bits) < ($1.network.first, $1.network.bits) }) {
+            close(before: entry.network.first)
+            open.append(entry)
+            begin(at: entry.network.first, entry.region)
+        }
+        close(before: .max)
+    }
+
+    private mutating func begin(at address: UInt128, _ region: Int?) {
+        if ranges.last?.first == address { ranges.removeLast() }
+        if ranges.isEmpty || ranges[ranges.count - 1].region != region { ranges.append((address, region)) }
+    }
+
+    /// By the client's subnet if there is one and the table has it, else by the resolver's address.
+    func locate(subnet: ClientAddress?, resolver: ClientAddress) -> Match {
+        var match = Match()
+        if let subnet {
+            let index = range(of: subnet)
+            // The shortest prefix that has neither the address before the range nor the one after it.
+            let before = index == 0 ? 0 : (subnet.bits ^ (ranges[index].first - 1)).leadingZeroBitCount + 1
+            let after = index + 1 == ranges.count ? 0 : (subnet.bits ^ ranges[index + 1].first).leadingZeroBitCount + 1
+            match.scopeBits = max(before, after)
+            if let region = ranges[index].region { (match.region, match.address) = (regions[region], subnet) }
+        }
+        if match.region == nil, let region = ranges[range(of: resolver)].region {
+            (match.region, match.address) = (regions[region], resolver)
+        }
+        return match
+    }
+
+    private func range(of address: ClientAddress) -> Int {
+        var (low, high) = (0, ranges.count)
+        while high - low > 1 {
+            let middle = (low + high) / 2
+            if ranges[middle].first <= address.bits { low = middle } else { high = middle }
+        }
+        return low
+    }
+}
+
+extension NetworkTable.Network {
+    /// A single address is a network too. Nil if bits are set after the prefix, which is usually a slip.
+    init?(_ text: String) {
+        let parts = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
+        let width: UInt8 = text.contains(":") ? 128 : 32
+        guard let address = ClientAddress(String(parts[0])), let length = parts.count == 2 ? UInt8(parts[1]) : width,
+            length <= width, address.bits.trailingZeroBitCount >= width - length
+        else { return nil }
+        self.init(first: address.bits, bits: 128 - Int(width - length))
+    }
+}

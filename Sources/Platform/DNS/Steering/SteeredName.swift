@@ -1,0 +1,63 @@
+import Foundation
+
+/// A name whose addresses are those of a site that is chosen for each query.
+struct SteeredName: Sendable {
+    /// How one is chosen among the healthy sites.
+    enum Method: String, Sendable {
+        /// The nearest to the client by the table of networks; for other clients, as `latency`.
+        case distance
+        /// The nearest to this server.
+        case latency
+        /// At random, in proportion to the weights.
+        case weight
+        /// At random, in proportion to the weights times the capacity that is left.
+        case load
+        /// The first.
+        case failover
+    }
+
+    /// What a server answers whose own site lives, but has no majority.
+    enum CutOffAnswer: Sendable { case others, all, local }
+
+    let name: DNSName
+    /// Not empty, and each has an address.
+    var sites: [SteeredSite]
+    var method = Method.distance
+    /// In seconds.
+    var timeToLive: UInt32 = 5
+    /// From this load to 1, a growing share of a site's clients goes to the next site that is below it.
+    var maximumLoad = 0.9
+    var whenCutOff = CutOffAnswer.others
+}
+
+/// What steering needs to know of a site.
+package struct SteeredSite: Sendable {
+    /// In degrees.
+    package typealias Location = (latitude: Double, longitude: Double)
+
+    let name: String
+    /// Of 4 or 16 bytes.
+    let addresses: [[UInt8]]
+    let location: Location?
+    var weight: Int
+
+    /// - Parameter addresses: IP addresses; anything else is left out.
+    package init(name: String, addresses: [String], location: Location? = nil, weight: Int = 100) {
+        var seen = Set<[UInt8]>()
+        self.addresses = addresses.compactMap(ClientAddress.bytes).filter { seen.insert($0).inserted }
+        (self.name, self.location, self.weight) = (name, location, weight)
+    }
+
+    /// The names of those that have a location, by their distance on a great circle.
+    static func nearest(_ sites: [SteeredSite], to place: Location) -> [String] {
+        let radians = Double.pi / 180
+        let closeness = sites.compactMap { site in
+            site.location.map { there in
+                let (from, to) = (place.latitude * radians, there.latitude * radians)
+                let turn = (place.longitude - there.longitude) * radians
+                return (name: site.name, cosine: sin(from) * sin(to) + cos(from) * cos(to) * cos(turn))
+            }
+        }
+        return closeness.sorted { $0.cosine > $1.cosine }.map(\.name)
+    }
+}

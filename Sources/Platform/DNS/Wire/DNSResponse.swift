@@ -1,0 +1,27 @@
+/// The answer to a `DNSQuery`.
+package struct DNSResponse {
+    package enum Code: UInt16, Sendable {
+        case success, formatError, serverFailure, noSuchName, notImplemented, refused
+        case badVersion = 16
+    }
+
+    static let responseFlag: UInt16 = 0x8000
+    static let opcodeMask: UInt16 = 0x7800
+
+    package var code: Code
+    package var answers: [DNSRecord]
+    package var authorities: [DNSRecord] = []
+    package var additionals: [DNSRecord] = []
+    /// It names the servers of a zone below, and has no authority of its own but for aliases that led there.
+    var isReferral = false
+    /// How many of `additionals`, from the first on, the client cannot do without (RFC 9471).
+    var glueCount = 0
+    /// Sends the client to TCP even though everything fits.
+    var isTruncated = false
+    /// How many of the 128 bits of the client subnet's address the answers depend on.
+    var scopeBits = 0
+
+    package init(code: Code = .success, answers: [DNSRecord] = []) {
+        (self.code, self.answers) = (code, answers)
+    }
+}

@@ -1,0 +1,104 @@
+import ApusSiteHealth
+
+/// What the server answers, given its files and one view of the sites (RFC 1034, 4.3.2).
+final class DNSAuthority: Sendable {
+    /// A longer chain of aliases is left to the resolver.
+    static let maximumAliases = 16
+    private static let explainingLabel = Array("_why".utf8)[...]
+
+    let content: DNSContent
+    let view: SiteView
+    private let plans: [SteeringPlan]
+
+    init(_ content: DNSContent, view: SiteView) {
+        (self.content, self.view) = (content, view)
+        plans = content.names.map { SteeringPlan($0, local: content.localSite, view: view) }
+    }
+
+    /// - Parameter luck: a random number, which decides where sites share a name.
+    func answer(_ query: DNSQuery, from source: ClientAddress, luck: UInt64) -> DNSResponse {
+        if let fault = query.fault { return DNSResponse(code: fault) }
+        if query.type.isMeta, query.type != .any {
+            return DNSResponse(code: query.type == .options ? .formatError : .notImplemented)
+        }
+        if query.type == .text, content.explains, let response = explanation(for: query, from: source) {
+            return response
+        }
+        var (response, name) = (DNSResponse(), query.name)
+        while let zone = zone(of: name, type: query.type) {
+            guard let node = zone.node(for: name) else {
+                (response.code, response.authorities) = (.noSuchName, zone.denial)
+                return response
+            }
+            // The parent's side of a cut has the DS record (RFC 4035, 3.1.4.1).
+            if let cut = node.cut, cut != name || query.type != .delegationSigner,
+                let servers = zone.nodes[cut]?[.nameServer]
+            {
+                (response.authorities, response.isReferral) = (servers.records.map { $0.named(cut) }, true)
+                (response.additionals, response.glueCount) = (servers.additionals, servers.glueCount)
+                return response
+            }
+            guard query.type != .alias, query.type != .any, let alias = node[.alias]?.records.first,
+                let target = alias.target
+            else {
+                finish(&response, at: node, named: name, in: zone, for: query, from: source, luck: luck)
+                return response
+            }
+            response.answers.append(alias.named(name))
+            guard response.answers.count < Self.maximumAliases, !response.answers.contains(where: { $0.name == target })
+            else { return response }
+            name = target
+        }
+        if response.answers.isEmpty { response.code = .refused }
+        return response
+    }
+
+    /// Why a steered name gets its addresses, in lines for a person; nil for any other name.
+    func explain(_ name: DNSName, type: DNSRecord.Kind?, subnet: ClientAddress?, source: ClientAddress) -> [String]? {
+        guard let index = zone(of: name, type: .ipv4)?.node(for: name)?.steered else { return nil }
+        let found = content.networks.locate(subnet: subnet, resolver: source)
+        return plans[index].explain(type ?? plans[index].firstType, client: found.address, region: found.region)
+    }
+
+    private func finish(
+        _ response: inout DNSResponse, at node: AuthoritativeZone.Node, named name: DNSName, in zone: AuthoritativeZone,
+        for query: DNSQuery, from source: ClientAddress, luck: UInt64
+    ) {
+        var (records, denial): ([DNSRecord], _) = ([], zone.denial)
+        if let index = node.steered, query.type == .ipv4 || query.type == .ipv6 || query.type == .any {
+            let plan = plans[index]
+            let found =
+                plan.name.method == .distance
+                ? content.networks.locate(subnet: query.subnet?.address, resolver: source) : NetworkTable.Match()
+            records = plan.records(query.type == .any ? plan.firstType : query.type, region: found.region, luck: luck)
+            if records.isEmpty {
+                // The site that has such an address may be back soon.
+                denial[0].timeToLive = min(denial[0].timeToLive, plan.name.timeToLive)
+            } else {
+                response.scopeBits = found.scopeBits
+            }
+        } else if let set = query.type == .any ? node.sets.first : node[query.type] {
+            // One set answers ANY (RFC 8482, 4.1).
+            records = set.records
+            response.additionals = set.additionals
+        }
+        if records.isEmpty {
+            response.authorities = denial
+        } else {
+            response.answers = response.answers.isEmpty ? records : response.answers + records.map { $0.named(name) }
+        }
+    }
+
+    private func zone(of name: DNSName, type: DNSRecord.Kind) -> AuthoritativeZone? {
+        if type == .delegationSigner, let parent = name.parent.flatMap(content.zone) { return parent }
+        return content.zone(of: name)
+    }
+
+    private func explanation(for query: DNSQuery, from source: ClientAddress) -> DNSResponse? {
+        guard query.name.firstLabel == Self.explainingLabel, let name = query.name.parent,
+            let lines = explain(name, type: nil, subnet: query.subnet?.address, source: source)
+        else { return nil }
+        let strings = lines.map { Array($0.utf8.prefix(Int(UInt8.max))) }
+        return DNSResponse(answers: strings.map { DNSRecord(kind: .text, data: [UInt8($0.count)] + $0) })
+    }
+}
