@@ -23,7 +23,7 @@ SOAK_SECONDS ?= 240
 # How long the thread sanitizer watches.
 TSAN_SECONDS ?= 20
 
-.PHONY: help run run-cluster flash-sale profile-orders package test prove prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-gateway bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql bench-shards bench-transactions smoke soak format lint tidy clean
+.PHONY: help run run-cluster flash-sale profile-orders package test prove prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-dns bench-gateway bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql bench-shards bench-transactions smoke soak format lint tidy clean
 
 help:
 	@echo 'make run      build and start the order platform;  PORT=8080 CONSOLE=auto DATA=shop-data CONFIGURATION=debug'
@@ -38,7 +38,7 @@ help:
 	@echo 'make attack   attack three members of the control plane, as root;  ATTACK_SECONDS=300 SEED=1'
 	@echo 'make resilience-figures  simulate overload and faults with the policies and without'
 	@echo 'make tsan     run channels and their like under the thread sanitizer;  TSAN_SECONDS=20'
-	@echo 'make bench    compare with the peers (Go, go-resiliency, grpc-go, hashicorp/raft, the disk), side by side on this machine; make bench-cache, bench-channels, bench-gateway, bench-grpc, bench-kv, bench-log, bench-mesh, bench-messages, bench-orders, bench-raft, bench-resilience, bench-rpc, bench-sql, bench-shards, bench-transactions  only one table'
+	@echo 'make bench    compare with the peers (Go, go-resiliency, grpc-go, hashicorp/raft, the disk), side by side on this machine; make bench-cache, bench-channels, bench-dns, bench-gateway, bench-grpc, bench-kv, bench-log, bench-mesh, bench-messages, bench-orders, bench-raft, bench-resilience, bench-rpc, bench-sql, bench-shards, bench-transactions  only one table'
 	@echo 'make bench-anomaly NAB=FOLDER  score the anomaly detectors on the Numenta Anomaly Benchmark'
 	@echo 'make bench-healing  twelve faults with and without the healer, used-up connections, and quiet days;  SEED=1'
 	@echo 'make soak     a long, steady load on the control plane and on etcd, one after the other;  SOAK_SECONDS=240'
@@ -119,7 +119,7 @@ tsan:
 	fi; \
 	timeout 300 "$$stress" $(TSAN_SECONDS)
 
-bench: bench-cache bench-channels bench-gateway bench-grpc bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql \
+bench: bench-cache bench-channels bench-dns bench-gateway bench-grpc bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql \
 	bench-shards bench-transactions
 
 # NAB names a clone of numenta/NAB, or a folder with its data/, windows.json and profiles.json. Only the cores are built.
@@ -139,6 +139,11 @@ bench-cache:
 bench-channels:
 	@scripts/prepare bench
 	Benchmarks/channels.py
+
+# `apus dns` beside NSD.
+bench-dns:
+	@scripts/prepare bench
+	Benchmarks/dns.py
 
 bench-gateway:
 	@scripts/prepare bench
