@@ -364,7 +364,7 @@ house.app(
         "KV", "Coordination", "Messaging", "Hosting", "Config", "Dialects", "Console", "RabbitMQ", "ConfigBus", "HTTP",
         "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement", "Patterns", "Alerting", "OTLP", "TelemetryStore",
         "Anomaly", "Deployment", "Kubernetes", "Healing", "Healer", "Security", "Identity", "Authorization", "Mesh",
-        "Sidecar", "SQL", "Postgres", "Sharding", "SiteHealth", "Sites", "DNS",
+        "Sidecar", "SQL", "Postgres", "Sharding", "Consistency", "SiteHealth", "Sites", "DNS",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,
@@ -464,6 +464,14 @@ house.tests(
     "Cache", on: ["Primitives", "Channels", "Resilience", "KV", "Coordination", "Messaging", "Cache", "Redis"],
     support: ["TestSupport"], using: [.lifecycle, .logging], except: ["Stores/peer.py"])
 house.support("ConsistencyConformance", on: ["Primitives", "Consistency", "TestSupport"])
+house.tests("SiteHealth", on: ["Primitives", "SiteHealth"], support: ["TestSupport"], using: [.heap])
+house.tests(
+    "Sites",
+    on: [
+        "apus", "Primitives", "Resilience", "KV", "CRDT", "SiteHealth", "SQL", "Coordination", "RPC", "Consistency",
+        "Config",
+        "Sites", "Etcd",
+    ], support: ["TestSupport"], using: [.lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix])
 house.tests("CRDT", on: ["Primitives", "CRDT"], support: ["TestSupport"])
 house.tests(
     "Consistency",

@@ -127,6 +127,25 @@ struct CRDTStoreTests {
         #expect(try await places.elements("kept", at: 1) == [39])
     }
 
+    @Test func `progress names what was updated here until a peer has it, also after a restart`() async throws {
+        let places = try await Sets(3) { $0.pageKeys = 50 }
+        for key in 0..<105 { try await places.insert(1, "k\(key)", at: 0) }
+        var progress = try await places[0].progress()
+        #expect(progress.uncopiedCount == 105 && progress.uncopied == (0..<100).map { "k\($0)" })
+        #expect(progress.peers == [.init(name: "place 1"), .init(name: "place 2")])
+        for _ in 0..<2 { try await places.fetch(1, from: 0) }
+        #expect(try await places[0].progress().uncopiedCount == 0)
+        #expect(try await places[1].progress().uncopiedCount == 0)
+        try await places.fetch(0, from: 1)
+        places.time.advance(by: .seconds(7))
+        #expect(try await places[0].progress().peers.map(\.age) == [.seconds(7), nil])
+        #expect(places[0].caughtUpPeers == ["place 1"])
+        try await places.insert(2, "k3", at: 0)
+        places.restart(0)
+        progress = try await places[0].progress()
+        #expect(progress.uncopied == ["k3"] && places[0].caughtUpPeers.isEmpty)
+    }
+
     @Test func `the list of writers is bounded`() async throws {
         let places = try await Sets(1)
         for number in 0..<Int64(SessionToken.maxSources + 5) {

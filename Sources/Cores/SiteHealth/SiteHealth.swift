@@ -18,7 +18,7 @@ public struct SiteHealth: Sendable {
     /// The position of this process's site.
     let local: Int?
     let timing: SiteTiming
-    let started: MonotonicTime
+    var started: MonotonicTime
     var signs: [DoorID: Sign] = [:]
     var trips: [DoorID: RoundTrips] = [:]
     /// The doors of this process.
@@ -40,6 +40,9 @@ public struct SiteHealth: Sendable {
         dampers = sites.map { _ in FlapDamper() }
         view = SiteView(sites: sites.map { SiteStatus(name: $0.name) })
     }
+
+    /// The probes begin later than this was made: silence counts from now.
+    public mutating func start(at now: MonotonicTime) { (started, echo) = (now, max(echo, now)) }
 
     /// Sets what a door of this process says from now on; nil when it has closed.
     public mutating func announce(_ state: DoorState?, door: DoorID, at now: MonotonicTime) {

@@ -62,7 +62,10 @@ public final class SiteNetwork: Service {
     /// - Throws: `SiteError` `.invalidRequest` if the map lacks the local site.
     public func run() async throws {
         if let local { _ = try map.site(named: local) }
-        state.withLock { $0.probingSince = time.now() }
+        state.withLock { state in
+            state.probingSince = time.now()
+            state.health.start(at: time.now())
+        }
         defer { state.withLock { $0.probingSince = nil } }
         try await ending { [self] in
             try await withThrowingDiscardingTaskGroup { group in

@@ -9,7 +9,7 @@ final class DoorLink: Sendable {
     private static let suspectAfter = Duration.seconds(2)
 
     let door: DoorID
-    private let address: SiteAddress
+    let address: SiteAddress
     private let key: SiteKey
     /// The last is the current one; the others finish their calls.
     private let connections = Locked<[LinkConnection]>([])

@@ -1,0 +1,56 @@
+import ApusPrimitives
+
+/// The order in which a `SiteClient` tries gateways: those that work, then those of a minority, then those that have failed; and
+/// among equals the nearest.
+struct GatewayRanking: Sendable {
+    enum Outcome: Sendable {
+        case answered
+        /// Its site is cut off or draining.
+        case reluctant
+        case failed
+    }
+
+    private struct Entry: Sendable {
+        var samples: [Duration] = []
+        /// The good probes that it needs to be trusted again.
+        var debt = 0
+        var isReluctant = false
+
+        var latency: Duration? { samples.isEmpty ? nil : samples.sorted()[(samples.count - 1) / 2] }
+        var tier: Int { debt > 0 ? 2 : isReluctant ? 1 : 0 }
+    }
+
+    private static let maxSamples = 5
+    private static let debtOfFailure = 2
+
+    /// Positions in the client's list, the best first.
+    private(set) var order: [Int]
+    private var entries: [Entry]
+
+    init(count: Int) {
+        (order, entries) = (Array(0..<count), Array(repeating: Entry(), count: count))
+    }
+
+    /// Whether the best has answered a probe, and nothing speaks against it.
+    var hasFavourite: Bool { order.first.map { entries[$0].tier == 0 && entries[$0].latency != nil } ?? false }
+
+    /// - Parameter probeTime: nil for a request, whose time is mostly the service's.
+    mutating func note(_ outcome: Outcome, of gateway: Int, probeTime: Duration? = nil) {
+        if outcome == .failed {
+            entries[gateway].debt = Self.debtOfFailure
+        } else {
+            entries[gateway].isReluctant = outcome == .reluctant
+            entries[gateway].debt = probeTime == nil ? 0 : max(0, entries[gateway].debt - 1)
+            if let probeTime {
+                entries[gateway].samples = entries[gateway].samples.suffix(Self.maxSamples - 1) + [probeTime]
+            }
+        }
+        let best = order[0]
+        func rank(_ gateway: Int) -> (Int, Duration, Int) {
+            // Sites of about the same distance must not take turns: a user's requests should meet the same data.
+            let latency = entries[gateway].latency.map { gateway == best ? $0 * 0.8 - .milliseconds(2) : $0 }
+            return (entries[gateway].tier, latency ?? .seconds(Int32.max), gateway)
+        }
+        order.sort { rank($0) < rank($1) }
+    }
+}

@@ -1,0 +1,114 @@
+import ApusConsistency
+import ApusPrimitives
+import ApusResilience
+import ApusSiteHealth
+
+extension SiteOperator {
+    private static let pollInterval = Duration.milliseconds(100)
+
+    /// Starts or ends a drill, and waits for its effect. It stays in force when the wait runs out.
+    ///
+    /// - Parameters:
+    ///   - drill: nil returns the site to service.
+    ///   - force: also if no site would be up afterwards.
+    ///   - patience: how long to wait; see `DrillReport.waitingFor`.
+    /// - Throws: `SiteError`: `.invalidRequest`, `.unreachable` if the site takes no order, `.refused`; `CancellationError`.
+    public func run(
+        _ drill: SiteDrill?, at site: String, force: Bool = false, patience: Duration = .seconds(60)
+    ) async throws -> DrillReport {
+        _ = try map.site(named: site)
+        return try await withLinks { links in
+            let (before, answering) = await survey(links)
+            guard let status = before[site]?.status else {
+                throw SiteError(
+                    .unreachable, "\(site) cannot be reached: \((before[site]?.failures ?? []).joined(separator: "; "))"
+                )
+            }
+            if let drill, !force, let reason = before.refusal(of: drill, at: site) { throw SiteError(.refused, reason) }
+            let time = TimeSource.continuous
+            let start = time.now()
+            _ = try await call(DoorMethods.drill, .init(drill: drill), anyOf: answering.filter { $0.door.site == site })
+            let ordered = time.now()
+            var report = DrillReport(site: site, drill: drill, previousDrillMilliseconds: status.drillMilliseconds)
+            (report.delayed, report.uncopied) = (status.report.uncopied, status.report.uncopied)
+            while true {
+                let sinceOrder = time.now() - ordered
+                report.take(await survey(answering).survey, sinceOrder: sinceOrder, elapsed: time.now() - start)
+                if report.waitingFor.isEmpty || time.now() - start >= patience { return report }
+                try await time.sleep(for: Self.pollInterval)
+            }
+        }
+    }
+}
+
+extension DrillReport {
+    /// - Parameter sinceOrder: when the survey began.
+    fileprivate mutating func take(_ survey: SiteSurvey, sinceOrder: Duration, elapsed: Duration) {
+        guard let status = survey[site]?.status else {
+            lost = survey[site]?.lastReport?.report.uncopied ?? uncopied
+            return waitingFor = ["\(site) no longer answers"]
+        }
+        (lost, uncopied) = ([], status.report.uncopied)
+        if drill == .fail { delayed = uncopied }
+        let disagreeing = survey.disagreeing(with: drill, at: site)
+        agreedMilliseconds = disagreeing.isEmpty ? agreedMilliseconds ?? elapsed.milliseconds : nil
+        var copying: [String] = []
+        switch drill {
+        case .fail: return waitingFor = disagreeing
+        case .drain:
+            copying = uncopied.map { "\(site) has \($0.count) uncopied in \($0.store)" }
+            // Requests still arrive until the others have seen it.
+            if copying.isEmpty, !disagreeing.isEmpty { return waitingFor = disagreeing }
+        case nil: copying = survey.lagging(around: site, by: sinceOrder)
+        }
+        copiedMilliseconds = copying.isEmpty ? copiedMilliseconds ?? elapsed.milliseconds : nil
+        waitingFor = disagreeing + copying
+    }
+}
+
+extension SiteSurvey {
+    /// The sites that answer and do not play dead.
+    private var living: [(name: String, status: DoorStatus)] {
+        sites.compactMap { site in site.status.flatMap { $0.drill == .fail ? nil : (site.name, $0) } }
+    }
+
+    /// Why the drill would leave no site up; nil if it would not.
+    fileprivate func refusal(of drill: SiteDrill, at site: String) -> String? {
+        let others = sites.filter { $0.name != site }
+        guard others.contains(where: { $0.condition == .up && $0.status?.drill == nil }) else {
+            return "no other site is up"
+        }
+        let left = others.count { [.up, .starting, .draining].contains($0.condition) && $0.status?.drill != .fail }
+        return drill == .fail && left <= sites.count / 2
+            ? "\(left) of \(sites.count) sites would be left, which is no majority" : nil
+    }
+
+    /// Who does not yet see what the drill leads to. Sites without a majority can only see silence.
+    fileprivate func disagreeing(with drill: SiteDrill?, at site: String) -> [String] {
+        let hasQuorum = living.count > sites.count / 2
+        let expected: SiteCondition =
+            switch drill {
+            case .drain: .draining
+            case .fail: hasQuorum ? .down : .unknown
+            case nil: hasQuorum ? .up : .minority
+            }
+        let witnesses = living.filter { !hasQuorum || $0.status.view.hasMajority || $0.name == site }
+        let seen = witnesses.map { (name: $0.name, condition: $0.status.view[site]?.condition ?? .unknown) }
+        if hasQuorum, witnesses.isEmpty { return ["no site has a majority"] }
+        return seen.filter { $0.condition != expected && (hasQuorum || drill != .fail || $0.condition != .down) }
+            .map { "\($0.name) sees \(site) as \($0.condition.rawValue)" }
+    }
+
+    /// The stores in which the site and a living other one have not read each other to the end within `time`.
+    fileprivate func lagging(around site: String, by time: Duration) -> [String] {
+        let names = living.map(\.name)
+        return living.flatMap { name, status in
+            status.report.copies.flatMap { copy in
+                copy.peers.filter {
+                    names.contains($0.name) && [name, $0.name].contains(site) && $0.age ?? time >= time
+                }
+                .map { "\(name) has not caught up with \($0.name) in \(copy.store)" }
+            }
+        }
+    }
+}

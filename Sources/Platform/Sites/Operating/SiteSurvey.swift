@@ -1,0 +1,63 @@
+import ApusPrimitives
+public import ApusSiteHealth
+
+/// What the doors of all sites have told an operator.
+public struct SiteSurvey: Sendable, Codable {
+    public struct Entry: Sendable, Codable {
+        public var name: String
+        /// As the sites with a majority see it; without any, as it sees itself.
+        public var condition: SiteCondition
+        /// From its first door that answered; nil if none did.
+        public var status: DoorStatus?
+        /// Why, for each door that did not answer.
+        public var failures: [String]
+        /// Of a site that did not answer: the latest report that another has kept.
+        public var lastReport: DoorStatus.LastReport?
+    }
+
+    /// A difference between clocks above this is warned of.
+    public static let clockTolerance = Duration.seconds(1)
+
+    /// In the order of the file.
+    public var sites: [Entry]
+    /// Wrong clocks, broken links and site files that differ.
+    public var warnings: [String]
+
+    public subscript(name: String) -> Entry? { sites.first { $0.name == name } }
+
+    init(names: [String], statuses: [String: DoorStatus], failures: [String: [String]]) {
+        let all = names.compactMap { statuses[$0] }
+        sites = names.map { name in
+            let others = names.filter { $0 != name }.compactMap { statuses[$0]?.view }.filter(\.hasMajority)
+            let words = (others + [statuses[name]?.view].compactMap(\.self)).compactMap { $0[name]?.condition }
+            let kept = all.flatMap(\.lastReports).filter { $0.site == name }
+            return Entry(
+                name: name, condition: words.first { $0 != .unknown } ?? .unknown, status: statuses[name],
+                failures: failures[name] ?? [],
+                lastReport: statuses[name] == nil ? kept.min { $0.ageMilliseconds < $1.ageMilliseconds } : nil)
+        }
+        warnings = []
+        warnings = sites.flatMap(warnings(of:))
+    }
+
+    private func warnings(of site: Entry) -> [String] {
+        guard let status = site.status else { return [] }
+        var warnings = site.failures.map { "a door of \(site.name) is unreachable: \($0)" }
+        let names = status.view.sites.map(\.name)
+        if names.sorted() != sites.map(\.name).sorted() {
+            warnings.append("\(site.name) has another site file, with \(names.joined(separator: ", "))")
+        }
+        for other in status.view.sites where other.name != site.name && status.drill != .fail {
+            let answers = self[other.name]?.status.map { $0.drill != .fail } ?? false
+            if !other.isReachable, answers {
+                warnings.append(
+                    "\(site.name) does not reach \(other.name)" + (status.failures[other.name].map { ": \($0)" } ?? ""))
+            }
+            if let offset = other.clockOffset, offset > Self.clockTolerance {
+                warnings.append(
+                    "the clock of \(other.name) is \(Int(offset.seconds.rounded())) s ahead of that of \(site.name)")
+            }
+        }
+        return warnings
+    }
+}

@@ -1,0 +1,88 @@
+import ApusPrimitives
+import NIOCore
+import NIOPosix
+
+/// Stands before a port of the loopback: it keeps what passes, and can fall silent or change a byte.
+final class LinkRelay: Sendable {
+    struct State {
+        /// Connections that meet the silence stay silent, as those do whose TCP is backing off.
+        var isSilent = false
+        /// Changes the last byte of answers of at least this size.
+        var damagesFrom = Int.max
+        /// For each connection, what its caller has sent.
+        var requests: [[UInt8]] = []
+        var answers: [[UInt8]] = []
+
+        /// The sizes of the doors' larger frames.
+        func pages(above size: Int) -> [Int] {
+            answers.flatMap { bytes in
+                var (buffer, sizes) = (ByteBuffer(bytes: bytes), [Int]())
+                while let length = buffer.readInteger(as: UInt32.self), buffer.readSlice(length: 9 + Int(length)) != nil
+                {
+                    sizes.append(Int(length))
+                }
+                return sizes.filter { $0 > size }
+            }
+        }
+    }
+
+    private final class Pump: ChannelInboundHandler {
+        typealias InboundIn = ByteBuffer
+
+        let other: any Channel
+        let pass: (inout [UInt8]) -> Bool
+
+        init(to other: any Channel, pass: @escaping (inout [UInt8]) -> Bool) { (self.other, self.pass) = (other, pass) }
+
+        func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+            var bytes = [UInt8](buffer: unwrapInboundIn(data))
+            if pass(&bytes) { other.writeAndFlush(ByteBuffer(bytes: bytes), promise: nil) }
+        }
+
+        func channelInactive(context: ChannelHandlerContext) { other.close(promise: nil) }
+    }
+
+    let state: Locked<State>
+    private let server: any Channel
+
+    var port: Int { server.localAddress?.port ?? 0 }
+
+    init(to port: Int) async throws {
+        let state = Locked(State())
+        self.state = state
+        server = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+            .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
+            .childChannelInitializer { caller in
+                ClientBootstrap(group: caller.eventLoop).connect(host: "127.0.0.1", port: port)
+                    .flatMapThrowing { try Self.join(caller, $0, state) }
+            }.bind(host: "127.0.0.1", port: 0).get()
+    }
+
+    deinit { server.close(promise: nil) }
+
+    private static func join(_ caller: any Channel, _ door: any Channel, _ state: Locked<State>) throws {
+        var isDead = false
+        let number = state.withLock { state in
+            state.requests.append([])
+            state.answers.append([])
+            return state.requests.count - 1
+        }
+        try caller.pipeline.syncOperations.addHandler(
+            Pump(to: door) { bytes in
+                state.withLock { state in
+                    isDead = isDead || state.isSilent
+                    state.requests[number] += bytes
+                }
+                return !isDead
+            })
+        try door.pipeline.syncOperations.addHandler(
+            Pump(to: caller) { bytes in
+                state.withLock { state in
+                    isDead = isDead || state.isSilent
+                    if bytes.count >= state.damagesFrom { bytes[bytes.count - 1] ^= 1 }
+                    state.answers[number] += bytes
+                }
+                return !isDead
+            })
+    }
+}
