@@ -3,6 +3,7 @@ import contextlib
 import os
 import re
 import shutil
+import signal
 import socket
 import struct
 import subprocess
@@ -16,6 +17,9 @@ import dns.query
 PROGRAM = sys.argv[1]
 SAMPLE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "example.test.zone")
 PATIENCE = 60
+
+# The thread of a test blocks most signals, and NSD would inherit that and never stop.
+signal.pthread_sigmask(signal.SIG_SETMASK, [])
 
 
 def same(found, expected, what=""):

@@ -77,7 +77,7 @@ struct DNSContentTests {
     @Test func `the manual's file is read`() throws {
         let page = try #require(PageSamples.blocks(of: "docs/dns.md", from: "```yaml", to: "```").first)
         let zone = DNSFixture.start.replacing("example.test", with: "example.com")
-        #expect(try DNSFixture.content(page, files: ["example.com.zone": zone]).summary.count == 4)
+        #expect(try DNSFixture.content(page, files: ["example.com.zone": zone]).summary.count == 5)
     }
 
     @Test(arguments: [
@@ -96,6 +96,7 @@ struct DNSContentTests {
         ("networks: {from: [10.0.0.1, 10.0.0.1/32], sites: oslo}", "this network is already in dns.yaml:3"),
         ("networks: {from: 10.0.0.0/8, location: [91, 0]}", "networks.location[0]: expected a number from -90"),
         ("listen: 10.0.0.5:65536", "dns.yaml:3: listen: expected an IP address with a port"),
+        ("rateLimit:", "dns.yaml:3: rateLimit: has no value"),
         ("zones: [z, z]", "z: the zone example.test. is given twice"),
         ("zones: missing", "missing: cannot be read: No such file or directory"),
         ("zones: .", "cannot be read: Is a directory"),

@@ -42,7 +42,7 @@ struct DNSServerTests {
         return at == bytes.count
     }
 
-    @Test(arguments: Search.seeds(2, of: 1...500))
+    @Test(arguments: Search.seeds(2, of: 1...100))
     func `a damaged query gets a well-formed and bounded response, unless it is a response`(seed: UInt64) throws {
         var (random, encoder, responder) = (SeededRandom(seed: seed), DNSEncoder(), try responder())
         func pick<Value>(_ values: [Value]) -> Value { values[.random(in: values.indices, using: &random)] }

@@ -13,7 +13,7 @@ struct DNSCommand: AsyncParsableCommand {
         commandName: "dns", abstract: "An authoritative DNS server that sends clients to a healthy site near them.",
         discussion: """
               apus dns --zone example.com.zone --listen 127.0.0.1:5353
-              apus dns --sites sites.yaml --site lisbon --listen 10.1.0.5:53 --name shop.example.com
+              apus dns --sites sites.yaml --site lisbon --name shop.example.com
               apus dns --config dns.yaml
             """, subcommands: [Run.self, Check.self, Explain.self], defaultSubcommand: Run.self)
 

@@ -17,6 +17,7 @@ extension DNSContent {
         let fields = try options.configuration.map { path in
             files.watch(path)
             let document = try PolicyNode.document(at: path)
+            try document.refuseNulls()
             return try PolicyFields(document, allowing: keys)
         }
         try readEndpoints(options, fields)
