@@ -20,10 +20,14 @@ SEED ?= 1
 # How long the control plane and etcd are soaked, each.
 SOAK_SECONDS ?= 240
 
+# How many edge nodes are simulated, and for how long.
+EDGE_NODES ?= 5000
+EDGE_SECONDS ?= 600
+
 # How long the thread sanitizer watches.
 TSAN_SECONDS ?= 20
 
-.PHONY: help run run-cluster flash-sale profile-orders package test prove prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-dns bench-gateway bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql bench-shards bench-transactions smoke soak format lint tidy clean
+.PHONY: help run run-cluster flash-sale profile-orders package test prove prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-dns bench-edge bench-gateway bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql bench-shards bench-transactions smoke soak format lint tidy clean
 
 help:
 	@echo 'make run      build and start the order platform;  PORT=8080 CONSOLE=auto DATA=shop-data CONFIGURATION=debug'
@@ -40,6 +44,7 @@ help:
 	@echo 'make tsan     run channels and their like under the thread sanitizer;  TSAN_SECONDS=20'
 	@echo 'make bench    compare with the peers (Go, go-resiliency, grpc-go, hashicorp/raft, the disk), side by side on this machine; make bench-cache, bench-channels, bench-dns, bench-gateway, bench-grpc, bench-kv, bench-log, bench-mesh, bench-messages, bench-orders, bench-raft, bench-resilience, bench-rpc, bench-sql, bench-shards, bench-transactions  only one table'
 	@echo 'make bench-anomaly NAB=FOLDER  score the anomaly detectors on the Numenta Anomaly Benchmark'
+	@echo 'make bench-edge  a fleet of edge nodes through updates and failures;  EDGE_NODES=5000 EDGE_SECONDS=600 CONFIGURATION=debug'
 	@echo 'make bench-healing  twelve faults with and without the healer, used-up connections, and quiet days;  SEED=1'
 	@echo 'make soak     a long, steady load on the control plane and on etcd, one after the other;  SOAK_SECONDS=240'
 	@echo 'make smoke    place orders with curl, as docs/shop.md does'
@@ -82,6 +87,7 @@ prove:
 	scripts/build --build-tests
 	@APUS_PROVE=1 scripts/test
 	scripts/simulate $(if $(APUS_SEED),--seed $(APUS_SEED),--seeds $(PROVE_SEEDS))
+	$(MAKE) bench-edge
 	$(MAKE) prove-package
 
 prove-package: package
@@ -144,6 +150,13 @@ bench-channels:
 bench-dns:
 	@scripts/prepare bench
 	Benchmarks/dns.py
+
+# Needs three open files for each node.
+bench-edge:
+	@scripts/prepare
+	scripts/build --configuration $(CONFIGURATION) --product apus
+	scripts/build --configuration $(CONFIGURATION) --product edge-fleet
+	@"$$(swift build --configuration $(CONFIGURATION) --show-bin-path)/edge-fleet" --nodes $(EDGE_NODES) --seconds $(EDGE_SECONDS) --seed $(SEED)
 
 bench-gateway:
 	@scripts/prepare bench

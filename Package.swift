@@ -176,6 +176,7 @@ house.core("SiteHealth", on: ["Primitives"])
 house.core("Bcrypt", on: ["Primitives"])
 house.core("Anomaly", on: ["Primitives"])
 house.core("Healing", on: ["Primitives", "Anomaly"])
+house.core("Fleet", on: ["Primitives"])
 
 house.platform("Text", on: [])
 house.platform(
@@ -323,6 +324,12 @@ house.platform(
         "Primitives", "KV", "PromQL", "Healing", "Observability", "Coordination", "RPC", "Config", "Deployment",
         "Alerting", "TelemetryStore", "Console",
     ], using: [.lifecycle, .logging])
+house.platform(
+    "Device", on: ["Primitives", "Channels", "Resilience", "Fleet", "Storage"],
+    using: [.crypto, .deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
+house.platform(
+    "Edge", on: ["Primitives", "Channels", "Resilience", "KV", "Fleet", "Coordination", "Device"],
+    using: [.lifecycle, .logging, .nioPosix])
 
 house.adapter(
     "Etcd", on: ["Primitives", "Channels", "Resilience", "KV", "GRPC", "EtcdAPI", "Coordination"],
@@ -364,7 +371,7 @@ house.app(
         "KV", "Coordination", "Messaging", "Hosting", "Config", "Dialects", "Console", "RabbitMQ", "ConfigBus", "HTTP",
         "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement", "Patterns", "Alerting", "OTLP", "TelemetryStore",
         "Anomaly", "Deployment", "Kubernetes", "Healing", "Healer", "Security", "Identity", "Authorization", "Mesh",
-        "Sidecar", "SQL", "Postgres", "Sharding", "Consistency", "SiteHealth", "Sites", "DNS",
+        "Sidecar", "SQL", "Postgres", "Sharding", "Consistency", "SiteHealth", "Sites", "DNS", "Fleet", "Device", "Edge",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,
@@ -382,6 +389,7 @@ house.example(
 house.example("Greeter", product: "greeter", on: ["GRPC"], using: [.protobuf])
 house.example("Messages", product: "messages", on: ["Messaging", "RabbitMQ"], using: [.lifecycle, .logging])
 house.example("Notes", product: "notes", on: ["Primitives", "Consistency", "Cassandra"])
+house.example("Vehicle", product: "vehicle", on: ["Resilience", "Device"])
 house.example("Channels", product: "channels", on: ["Primitives", "Channels"])
 
 house.support("TestSupport", on: ["Primitives", "Channels"], using: [.nioCore, .nioPosix, .nioSSL])
@@ -622,6 +630,19 @@ house.tests(
     support: ["TestSupport"],
     using: [.crypto, .heap, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .swiftASN1, .x509], except: ["Programs"]
 )
+house.support(
+    "EdgeSimulation", on: ["Primitives", "Resilience", "Fleet", "Device"], using: [.nioCore])
+house.program(
+    "EdgeFleet", product: "edge-fleet",
+    on: ["Primitives", "Resilience", "Observability", "Storage", "Edge", "EdgeSimulation", "TestSupport"],
+    using: [.argumentParser, .logging])
+house.tests("Fleet", on: ["Primitives", "Resilience", "Fleet", "Device"], support: ["EdgeSimulation", "TestSupport"])
+house.tests(
+    "Edge",
+    on: [
+        "apus", "vehicle", "edge-fleet", "Primitives", "Resilience", "KV", "Fleet", "Storage", "Coordination", "Device",
+        "Edge",
+    ], support: ["EdgeSimulation", "DiskSimulation", "TestSupport"], using: [.logging])
 house.tests("Tidy", on: [], support: ["TestSupport"])
 
 let package = Package(

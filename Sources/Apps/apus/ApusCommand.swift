@@ -17,7 +17,7 @@ struct ApusCommand: AsyncParsableCommand {
             ConsoleCommand.self, TopCommand.self, TraceCommand.self, LogsCommand.self, BenchCommand.self,
             LearnCommand.self, RulesCommand.self, AnomalyCommand.self, UpCommand.self, PsCommand.self,
             ScaleCommand.self, RestartCommand.self, StopCommand.self, StartCommand.self, ChaosCommand.self,
-            MeshCommand.self, ShardsCommand.self, SiteCommand.self,
+            MeshCommand.self, ShardsCommand.self, SiteCommand.self, EdgeCommand.self,
         ])
 
     static func main() async {

@@ -1,0 +1,129 @@
+import ApusEdge
+import ArgumentParser
+import Foundation
+
+/// How an operator reaches the fleet.
+struct EdgeOperatorOptions: ParsableArguments {
+    @Option(help: ArgumentHelp("An operator's.", valueName: "file")) var credential = "operator.key"
+    @OptionGroup var list: CenterList
+
+    var fleet: EdgeOperator {
+        get throws { try EdgeOperator(centers: list.addresses, credential: EdgeCredential(contentsOf: credential)) }
+    }
+}
+
+extension EdgeCommand {
+    struct Status: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Show the nodes, the settings and the rollout.")
+
+        @OptionGroup var options: EdgeOperatorOptions
+        @Flag(help: "As JSON.") var json = false
+
+        func run() async throws {
+            let status = try await options.fleet.status()
+            guard !json else { return print(String(decoding: try JSONEncoder().encode(status), as: UTF8.self)) }
+            let census = status.census
+            let models = census.models.sorted(by: <).map {
+                "\($0.value) on \($0.key == 0 ? "no model" : "model \($0.key)")"
+            }
+            let rows = [
+                ("centers", ["\(status.centers)"]),
+                (
+                    "nodes",
+                    ["\(census.nodes) connected, \(census.current) up to date, \(census.fullDisks) with a full disk"]
+                ),
+                ("devices", ["\(census.devices) connected"]),
+                (
+                    "reports",
+                    ["\(status.reports) arrived; at the nodes \(census.queued) waiting, \(census.dropped) dropped"]
+                ),
+                ("stable", [status.stable.map { "model \($0)" } ?? "none"]),
+                ("trial", status.trial.map { ["model \($0): \(status.finding ?? "")"] } ?? []),
+                ("running", models),
+                ("refused", census.refusals.sorted(by: <).map { "by \($0.value): \($0.key)" }),
+                ("troubles", census.troubles),
+                ("settings", status.settings.sorted(by: <).map { "\($0.key)=\($0.value)" }),
+                ("history", status.history.suffix(10)),
+            ]
+            for (title, lines) in rows {
+                for (place, line) in lines.enumerated() {
+                    print((place == 0 ? title : "").padding(toLength: 10, withPad: " ", startingAt: 0) + line)
+                }
+            }
+        }
+    }
+
+    struct Change: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "set", abstract: "Change settings of all nodes and devices, in one step.")
+
+        @Argument(help: ArgumentHelp("Settings and their new values.", valueName: "name=value")) var pairs: [String] =
+            []
+        @Option(help: ArgumentHelp("A setting to remove; can be repeated.", valueName: "name")) var remove: [String] =
+            []
+        @OptionGroup var options: EdgeOperatorOptions
+
+        func run() async throws {
+            var changes = [String: String?](remove.map { ($0, nil) }) { $1 }
+            for pair in pairs {
+                guard let sign = pair.unicodeScalars.firstIndex(of: "=") else {
+                    throw ValidationError("'\(pair)' is not NAME=VALUE")
+                }
+                changes[String(pair.unicodeScalars[..<sign])] = String(pair.unicodeScalars[sign...].dropFirst())
+            }
+            guard !changes.isEmpty else { throw ValidationError("give NAME=VALUE, or --remove NAME") }
+            try await options.fleet.set(changes)
+        }
+    }
+
+    struct Put: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Store a value that devices read through the tiers.")
+
+        @Argument(help: "What devices ask for.") var key: String
+        @Argument(help: "Its value.") var value: String?
+        @Flag(help: "Remove the key instead.") var remove = false
+        @OptionGroup var options: EdgeOperatorOptions
+
+        func run() async throws {
+            guard remove == (value == nil) else { throw ValidationError("give either a value or --remove") }
+            try await options.fleet.put(key, value.map { Array($0.utf8) })
+        }
+    }
+
+    struct Reports: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Print the reports that are kept, as lines of JSON.",
+            discussion: "An event is printed as text if it is UTF-8, and in Base64 otherwise.")
+
+        private struct Line: Encodable {
+            let cursor: Int
+            let device, id: String
+            var event, eventBase64: String?
+            var outcome: EdgeSample?
+        }
+
+        @Option(help: ArgumentHelp("Go on after the last line of an earlier run.", valueName: "cursor")) var after = 0
+        @OptionGroup var options: EdgeOperatorOptions
+
+        func run() async throws {
+            let (fleet, encoder) = (try options.fleet, JSONEncoder())
+            encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+            var page = try await fleet.reports(after: after)
+            while !page.reports.isEmpty {
+                if page.hasGap {
+                    try FileHandle.standardError.write(contentsOf: Data("Earlier reports are no longer kept.\n".utf8))
+                }
+                for report in page.reports {
+                    let id = "\(String(report.stream, radix: 16))-\(report.sequence)"
+                    var line = Line(cursor: page.cursor, device: report.device, id: id, outcome: report.sample)
+                    if case .event(let bytes) = report.content {
+                        line.event = String(validating: bytes, as: UTF8.self)
+                        if line.event == nil { line.eventBase64 = Data(bytes).base64EncodedString() }
+                    }
+                    print(String(decoding: try encoder.encode(line), as: UTF8.self))
+                }
+                page = try await fleet.reports(after: page.cursor)
+            }
+        }
+    }
+}

@@ -1,0 +1,110 @@
+import ApusCoordination
+import ApusEdge
+import ApusEtcd
+import ApusObservability
+import ArgumentParser
+import Foundation
+import Logging
+import ServiceLifecycle
+import UnixSignals
+
+extension EdgeCommand {
+    struct Node: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Run an edge node.")
+        private static let usual = EdgeNode.Settings()
+
+        @Option(help: ArgumentHelp("From `apus edge enroll node`.", valueName: "file")) var credential: String
+        @OptionGroup var above: CenterList
+        @Option(help: ArgumentHelp("Where devices connect; port 0 picks a free one.", valueName: "host:port"))
+        var listen = usual.listen
+        @Option(help: ArgumentHelp("For the queue, the settings and the models.", valueName: "folder"))
+        var dataDir = "edge-node"
+        @Option(help: "The bound of the queue of reports.") var queueBytes = usual.uplink.maxQueueBytes
+        @Option(help: "What a full queue does: refuse, or drop-oldest.") var overflow = usual.uplink.overflow.rawValue
+        @Option(help: "The bound of the cache.") var cacheBytes = usual.uplink.maxCacheBytes
+        @Option(help: "How often devices ask for changes.") var syncInterval = EdgeSpan(usual.syncInterval)
+
+        func run() async throws {
+            var settings = Self.usual
+            guard let overflow = QueueOverflow(rawValue: overflow) else {
+                throw ValidationError("--overflow: '\(overflow)' is not refuse or drop-oldest")
+            }
+            (settings.listen, settings.syncInterval, settings.uplink.overflow) = (listen, syncInterval.value, overflow)
+            (settings.uplink.maxQueueBytes, settings.uplink.maxCacheBytes) = (queueBytes, cacheBytes)
+            let logger = EdgeCommand.startLogging("edge")
+            let node = try EdgeNode(
+                centers: above.addresses, credential: EdgeCredential(contentsOf: credential), folder: dataDir,
+                settings: settings, logger: logger)
+            try await EdgeCommand.serve([node], as: "edge node", at: listen, logger: logger) { try await node.port }
+        }
+    }
+
+    struct Center: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Run a center: alone on a folder, or with others on a control plane.")
+        private static let usual = CenterSettings()
+
+        @Option(help: ArgumentHelp("From `apus edge keys`.", valueName: "file")) var credential = "center.key"
+        @Option(
+            help: ArgumentHelp("Where nodes and operators connect; port 0 picks a free one.", valueName: "host:port"))
+        var listen = usual.listen
+        @Option(help: ArgumentHelp("Its own store, without --endpoints (edge-center).", valueName: "folder"))
+        var dataDir: String?
+        @Option(help: "Of the fleet's keys in the store.") var prefix = usual.prefix
+        @Option(help: "How often nodes send their health and ask for changes.")
+        var syncInterval = EdgeSpan(usual.syncInterval)
+        @Option(help: "New connections a second.") var admissionRate = usual.admissionRate
+        @Option(help: "Connections at one time.") var maxNodes = usual.maxNodes
+        @Option(help: "How long a value is fresh, in all tiers.") var ttl = EdgeSpan(usual.readPolicy.ttl)
+        @Option(help: "How long it is served after that when no fresh one can be had.")
+        var maxStale = EdgeSpan(usual.readPolicy.maxStale)
+        @Option(help: "The most bytes of reports that the store keeps.") var reportBytes = usual.maxReportBytes
+        @OptionGroup(title: "Control plane (only with --endpoints)") var connection: GlobalOptions
+
+        func run() async throws {
+            guard dataDir == nil || connection.endpoints == nil else {
+                throw ValidationError("--data-dir and --endpoints are two places for the same state; give one")
+            }
+            var settings = Self.usual
+            (settings.listen, settings.prefix, settings.syncInterval) = (listen, prefix, syncInterval.value)
+            (settings.admissionRate, settings.maxNodes, settings.maxReportBytes) = (
+                admissionRate, maxNodes, reportBytes
+            )
+            settings.readPolicy = ReadPolicy(ttl: ttl.value, maxStale: maxStale.value)
+            let (logger, credential) = (
+                EdgeCommand.startLogging("edge-center"), try EdgeCredential(contentsOf: credential)
+            )
+            let store: any CoordinationStore & Service =
+                connection.endpoints == nil
+                ? try EmbeddedStore(directory: dataDir ?? "edge-center", logger: logger)
+                : EtcdStore(try DialectOptions.client(connection, logger: logger), logger: logger)
+            let center = try EdgeCenter(store: store, credential: credential, settings: settings, logger: logger)
+            try await EdgeCommand.serve([store, center], as: "center", at: listen, logger: logger) {
+                try await center.port
+            }
+        }
+    }
+
+    /// For a disk that hangs.
+    private static let shutdownLimit = Duration.seconds(15)
+
+    private static func startLogging(_ service: String) -> Logger {
+        ApusObservability.bootstrap(service: service, logLevel: .notice)
+        return Logger(label: "apus.edge")
+    }
+
+    private static func serve(
+        _ services: [any Service], as name: String, at address: String, logger: Logger,
+        port: @Sendable () async throws -> Int
+    ) async throws {
+        FileLimit.raise()
+        var configuration = ServiceGroupConfiguration(
+            services: services, gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
+        configuration.maximumGracefulShutdownDuration = shutdownLimit
+        configuration.maximumCancellationDuration = shutdownLimit
+        let host = address.split(separator: ":", omittingEmptySubsequences: false).dropLast().joined(separator: ":")
+        async let _ = FileHandle.standardOutput.write(
+            contentsOf: Data("The \(name) listens at \(host):\(port())\n".utf8))
+        try await ServiceGroup(configuration: configuration).run()
+    }
+}

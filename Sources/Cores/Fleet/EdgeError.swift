@@ -1,0 +1,29 @@
+/// What went wrong on a device, an edge node or a center.
+public struct EdgeError: Error, Equatable, CustomStringConvertible {
+    /// The kind of an error; later versions may add more.
+    public struct Code: RawRepresentable, Hashable, Sendable {
+        public let rawValue: String
+
+        public init(rawValue: String) { self.rawValue = rawValue }
+
+        /// The input is wrong; trying again does not help.
+        public static let invalid = Code(rawValue: "invalid")
+        /// The credential does not allow it.
+        public static let denied = Code(rawValue: "denied")
+        /// The next tier is out of reach or has no answer; try again later.
+        public static let unavailable = Code(rawValue: "unavailable")
+        /// The queue is at its bound and took nothing; try again when reports have left.
+        public static let queueFull = Code(rawValue: "queueFull")
+        /// The disk has no room and took nothing; what was acknowledged before is safe.
+        public static let diskFull = Code(rawValue: "diskFull")
+        /// The folder is in use or damaged, or its disk has failed.
+        public static let storage = Code(rawValue: "storage")
+    }
+
+    public let code: Code
+    public let message: String
+
+    public init(_ code: Code, _ message: String) { (self.code, self.message) = (code, message) }
+
+    public var description: String { message }
+}

@@ -1,0 +1,22 @@
+/// The rules for names and keys.
+package enum EdgeName {
+    package static let maxNameBytes = 63
+    package static let maxKeyBytes = 256
+
+    /// Of a device, a node or an operator.
+    package static func check(_ name: String) throws(EdgeError) {
+        guard (1...maxNameBytes).contains(name.utf8.count),
+            name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-._".contains($0)) })
+        else {
+            throw EdgeError(
+                .invalid, "'\(name)' is not a name: use 1 to \(maxNameBytes) ASCII letters, digits, '-', '.' and '_'")
+        }
+    }
+
+    /// Of a setting or a value.
+    package static func check(key: String) throws(EdgeError) {
+        guard (1...maxKeyBytes).contains(key.utf8.count) else {
+            throw EdgeError(.invalid, "a key has 1 to \(maxKeyBytes) bytes, not \(key.utf8.count)")
+        }
+    }
+}

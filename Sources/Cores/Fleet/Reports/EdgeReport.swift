@@ -1,0 +1,66 @@
+package import ApusPrimitives
+
+/// What a device tells the center.
+public struct EdgeReport: Hashable, Sendable {
+    public enum Content: Hashable, Sendable {
+        /// Anything of up to `maxEventBytes`.
+        case event([UInt8])
+        /// Trains the next model, and judges the one on trial.
+        case outcome(EdgeSample)
+    }
+
+    public static let maxEventBytes = 16 * 1024
+
+    /// The name in the device's credential.
+    public let device: String
+    /// Random, and new at each start of the device: one that was cloned or restored repeats no identifier.
+    public let stream: UInt64
+    /// Counts from 1 within the stream.
+    public let sequence: Int
+    public let content: Content
+
+    package init(device: String, stream: UInt64, sequence: Int, content: Content) throws(EdgeError) {
+        try EdgeName.check(device)
+        switch content {
+        case .outcome(let sample): try EdgeSample.check(sample.features)
+        case .event(let bytes):
+            guard bytes.count <= Self.maxEventBytes else {
+                throw EdgeError(.invalid, "an event has at most \(Self.maxEventBytes) bytes, not \(bytes.count)")
+            }
+        }
+        (self.device, self.stream, self.sequence, self.content) = (device, stream, sequence, content)
+    }
+
+    package init(bytes: [UInt8]) throws {
+        var reader = ByteReader(bytes)
+        try self.init(
+            device: reader.readString(), stream: reader.read(), sequence: reader.readCount(),
+            content: reader.readFlag()
+                ? .outcome(EdgeSample(reader.readFloats(), isAlarm: reader.readFlag())) : .event(reader.readBlob()))
+    }
+
+    package var bytes: [UInt8] { ByteWriter.bytes(write) }
+
+    package var sample: EdgeSample? { if case .outcome(let sample) = content { sample } else { nil } }
+
+    private func write(to writer: inout ByteWriter) {
+        writer.write(device)
+        writer.write(stream)
+        writer.write(count: sequence)
+        writer.write(flag: sample != nil)
+        switch content {
+        case .event(let bytes): writer.write(blob: bytes)
+        case .outcome(let sample):
+            writer.write(floats: sample.features)
+            writer.write(flag: sample.isAlarm)
+        }
+    }
+
+    package static func list(from reader: inout ByteReader) throws -> [EdgeReport] {
+        try reader.readList { try EdgeReport(bytes: $0.readBlob()) }
+    }
+
+    package static func write(_ reports: [EdgeReport], to writer: inout ByteWriter) {
+        writer.write(list: reports) { $1.write(blob: $0.bytes) }
+    }
+}

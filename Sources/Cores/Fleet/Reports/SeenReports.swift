@@ -1,0 +1,86 @@
+package import ApusPrimitives
+
+/// Which reports have arrived, as runs of sequence numbers: a device that moves between nodes is heard out of order.
+///
+/// At its bounds it forgets, so that a very late repeat passes; it never takes a new report for an old one.
+package struct SeenReports: Sendable {
+    private struct Stream {
+        var runs: [ClosedRange<Int>] = []
+        var used = 0
+    }
+
+    /// Of all streams; encoded, they fit into one request to the control plane.
+    package static let maxRuns = 50_000
+    package static let maxRunsOfStream = 64
+
+    private var streams: [UInt64: Stream] = [:]
+    private var clock = 0
+    package private(set) var runCount = 0
+
+    package init() {}
+
+    package func contains(_ report: EdgeReport) -> Bool {
+        streams[report.stream]?.runs.contains { $0.contains(report.sequence) } ?? false
+    }
+
+    /// Those that have not arrived before, each once.
+    package func new(among reports: [EdgeReport]) -> [EdgeReport] {
+        var taken = Set<[UInt64]>()
+        return reports.filter { !contains($0) && taken.insert([$0.stream, UInt64($0.sequence)]).inserted }
+    }
+
+    /// - Returns: whether it is new.
+    @discardableResult
+    package mutating func insert(_ report: EdgeReport) -> Bool {
+        guard !contains(report) else { return false }
+        var runs = streams[report.stream]?.runs ?? []
+        runCount -= runs.count
+        var (low, high) = (report.sequence, report.sequence)
+        var place = runs.firstIndex { $0.lowerBound > high } ?? runs.count
+        if place < runs.count, runs[place].lowerBound == high + 1 { high = runs.remove(at: place).upperBound }
+        if place > 0, runs[place - 1].upperBound == low - 1 {
+            place -= 1
+            low = runs.remove(at: place).lowerBound
+        }
+        runs.insert(low...high, at: place)
+        if runs.count > Self.maxRunsOfStream { runs.removeFirst() }
+        (runCount, clock) = (runCount + runs.count, clock + 1)
+        streams[report.stream] = Stream(runs: runs, used: clock)
+        if runCount > Self.maxRuns { forgetOldest() }
+        return true
+    }
+
+    private var oldestFirst: [(key: UInt64, value: Stream)] { streams.sorted { $0.value.used < $1.value.used } }
+
+    /// A tenth at a time, to pay for the sorting.
+    private mutating func forgetOldest() {
+        for (id, stream) in oldestFirst where runCount > Self.maxRuns / 10 * 9 {
+            (streams[id], runCount) = (nil, runCount - stream.runs.count)
+        }
+    }
+
+    package init(from reader: inout ByteReader) throws {
+        let list = try reader.readList { reader in
+            let id = try reader.read(UInt64.self)
+            let runs = try reader.readList { reader in
+                let low = try reader.readCount()
+                return low...low + (try reader.readCount())
+            }
+            return (id, runs)
+        }
+        for (id, runs) in list {
+            (runCount, clock) = (runCount + runs.count, clock + 1)
+            streams[id] = Stream(runs: runs, used: clock)
+        }
+    }
+
+    package func write(to writer: inout ByteWriter) {
+        writer.write(list: oldestFirst) { stream, writer in
+            writer.write(stream.key)
+            writer.write(list: stream.value.runs) { run, writer in
+                writer.write(count: run.lowerBound)
+                writer.write(count: run.count - 1)
+            }
+        }
+    }
+}

@@ -1,0 +1,68 @@
+/// The health of the connected nodes, in sums. Each center counts its own, and all are added.
+public struct FleetCensus: Equatable, Sendable, Codable {
+    /// The most entries of `troubles`, and of each table.
+    public static let maxListed = 20
+
+    public private(set) var nodes = 0
+    /// Nodes with the latest settings.
+    public private(set) var current = 0
+    public private(set) var devices = 0
+    /// Reports that wait in the nodes' queues.
+    public private(set) var queued = 0
+    /// Reports that full queues of nodes have dropped since they started.
+    public private(set) var dropped = 0
+    public private(set) var fullDisks = 0
+    /// Nodes by the version that judges there; 0 is none.
+    public private(set) var models: [Int: Int] = [:]
+    /// Nodes by what they have refused.
+    public private(set) var refusals: [String: Int] = [:]
+    /// Some of the nodes with a full disk or a refusal, as `name: what`.
+    public private(set) var troubles: [String] = []
+    /// The trial that the groups are about.
+    package private(set) var running: Int
+    package var trial = TrialGroup()
+    package var rest = TrialGroup()
+
+    package init(running: Int) { self.running = running }
+
+    package mutating func count(_ node: String, _ health: NodeHealth, in state: FleetState) {
+        nodes += 1
+        if health[.generation] >= state.copy.generation { current += 1 }
+        (devices, queued) = (devices + Self.bounded(health[.devices]), queued + Self.bounded(health[.queued]))
+        (dropped, fullDisks) = (dropped + Self.bounded(health[.dropped]), fullDisks + min(health[.diskIsFull], 1))
+        let active = max(health[.stable], health[.trial])
+        Self.add(1, for: active, to: &models)
+        if let refusal = health.refusal { Self.add(1, for: refusal.description, to: &refusals) }
+        if troubles.count < Self.maxListed,
+            let trouble = health[.diskIsFull] > 0 ? "its disk is full" : health.refusal?.description
+        {
+            troubles.append("\(node): \(trouble)")
+        }
+        guard state.trial != nil else { return }
+        let isChosen = state.chooses(node)
+        var group = TrialGroup()
+        (group.heard, group.refusing) = (1, health[.refusedVersion] == running ? 1 : 0)
+        if health[.tallyTrial] == running, active == (isChosen ? running : state.copy.stable?.version) {
+            group.addNode(outcomes: health[.outcomes], errors: health[.errors])
+        }
+        if isChosen { trial.add(group) } else { rest.add(group) }
+    }
+
+    package mutating func add(_ other: FleetCensus) {
+        (nodes, current, devices) = (nodes + other.nodes, current + other.current, devices + other.devices)
+        (queued, dropped, fullDisks) = (queued + other.queued, dropped + other.dropped, fullDisks + other.fullDisks)
+        for (key, count) in other.models.sorted(by: <) { Self.add(count, for: key, to: &models) }
+        for (key, count) in other.refusals.sorted(by: <) { Self.add(count, for: key, to: &refusals) }
+        troubles = Array((troubles + other.troubles).sorted().prefix(Self.maxListed))
+        guard other.running == running else { return }
+        trial.add(other.trial)
+        rest.add(other.rest)
+    }
+
+    /// No node can make a sum overflow.
+    private static func bounded(_ count: Int) -> Int { min(count, 1 << 36) }
+
+    private static func add<Key>(_ count: Int, for key: Key, to table: inout [Key: Int]) {
+        if table.count < maxListed || table[key] != nil { table[key, default: 0] += count }
+    }
+}

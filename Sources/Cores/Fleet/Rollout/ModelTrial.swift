@@ -1,0 +1,75 @@
+/// The judge of one trial. What it remembers is shared by all centers.
+package struct ModelTrial: Equatable, Sendable, Codable {
+    package enum Verdict: Equatable {
+        case undecided
+        case promote(String)
+        case takeBack(String)
+    }
+
+    /// Each look at the outcomes may err in 0.05 % of the cases, so all of them in 1 %.
+    static let maxLooks = 20
+    /// Of the trial's nodes, so many more than of the rest may be missing.
+    static let maxMissing = 0.25
+
+    package let plan: TrialPlan
+    /// What the last look has found.
+    package private(set) var finding = "waiting for outcomes"
+    /// The most nodes that each group has had.
+    private var peakTrial = 0
+    private var peakRest = 0
+    private var looks = 0
+    /// Outcomes on trial that the next look needs.
+    private var nextLook = 0.0
+    private var hasLookedAfterMinimum = false
+
+    init(_ plan: TrialPlan) { self.plan = plan }
+
+    /// An outage of a center or of the network takes nodes from both groups, and says nothing about the model.
+    package func isSilent(_ census: FleetCensus) -> Bool {
+        Self.missing(census.trial, of: peakTrial) - Self.missing(census.rest, of: peakRest) > Self.maxMissing
+    }
+
+    /// - Parameters:
+    ///   - age: how long the trial has run.
+    ///   - silentFor: how long `isSilent` has held.
+    mutating func judge(_ census: FleetCensus, age: Duration, silentFor: Duration) -> Verdict {
+        let (trial, rest) = (census.trial, census.rest)
+        (peakTrial, peakRest) = (max(peakTrial, trial.enrolled, trial.heard), max(peakRest, rest.enrolled, rest.heard))
+        if trial.refusing * 2 > max(trial.heard, peakTrial / 2) {
+            return .takeBack("\(trial.refusing) of its \(trial.heard) nodes have refused it")
+        }
+        if isSilent(census), silentFor >= plan.silence {
+            return .takeBack(
+                "its nodes went silent: \(trial.heard) of \(peakTrial) answer, and \(rest.heard) of \(peakRest) others")
+        }
+        // The nodes that are left do not speak for those that the model may have stopped.
+        let mayPromote = age >= plan.minDuration && Self.missing(trial, of: peakTrial) <= Self.maxMissing
+        if isDue(trial, rest, mayPromote: mayPromote) {
+            let excess = trial.excess(over: rest)
+            (looks, nextLook) = (looks + 1, trial.outcomes * 1.25)
+            hasLookedAfterMinimum = hasLookedAfterMinimum || mayPromote
+            finding =
+                "\(Self.percent(trial.errorRate)) wrong on \(trial.nodes) nodes, \(Self.percent(rest.errorRate)) on "
+                + "\(rest.nodes) others; the excess is \(Self.percent(excess.lowerBound)) to \(Self.percent(excess.upperBound))"
+            if excess.lowerBound > 0 { return .takeBack("it is worse: \(finding)") }
+            if excess.upperBound < plan.margin, mayPromote { return .promote("it is not worse: \(finding)") }
+        }
+        return age >= plan.maxDuration || looks == Self.maxLooks ? .takeBack("still undecided: \(finding)") : .undecided
+    }
+
+    private func isDue(_ trial: TrialGroup, _ rest: TrialGroup, mayPromote: Bool) -> Bool {
+        guard min(trial.nodes, rest.nodes) >= plan.minNodes,
+            min(trial.outcomes, rest.outcomes) >= Double(plan.minOutcomes)
+        else { return false }
+        if mayPromote { return !hasLookedAfterMinimum || trial.outcomes >= nextLook }
+        // The early looks are further apart, and leave half for later.
+        return looks < Self.maxLooks / 2 && trial.outcomes >= nextLook * 1.6
+    }
+
+    private static func missing(_ group: TrialGroup, of peak: Int) -> Double {
+        let peak = max(peak, group.enrolled, group.heard)
+        return peak == 0 ? 0 : 1 - Double(group.heard) / Double(peak)
+    }
+
+    private static func percent(_ share: Double) -> String { "\((share * 1_000).rounded() / 10) %" }
+}

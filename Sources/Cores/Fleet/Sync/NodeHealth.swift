@@ -1,0 +1,47 @@
+package import ApusPrimitives
+
+/// What a node or a device says about itself. It travels as the fields that changed since the last time on a connection.
+package struct NodeHealth: Equatable, Sendable {
+    package enum Field: Int, CaseIterable {
+        case generation, stable, trial, declinesModels, refusedVersion, refusalReason
+        case queued, dropped, diskIsFull, devices
+        /// The trial during which `outcomes` and `errors` were counted.
+        case tallyTrial, outcomes, errors
+    }
+
+    private static let fieldCount = Field.allCases.count
+
+    private var values = [Int](repeating: 0, count: fieldCount)
+
+    package init() {}
+
+    package subscript(field: Field) -> Int {
+        get { values[field.rawValue] }
+        set { values[field.rawValue] = newValue }
+    }
+
+    package var refusal: ModelRefusal? {
+        get {
+            ModelRefusal.Reason(rawValue: self[.refusalReason]).map {
+                ModelRefusal(version: self[.refusedVersion], reason: $0)
+            }
+        }
+        set { (self[.refusedVersion], self[.refusalReason]) = (newValue?.version ?? 0, newValue?.reason.rawValue ?? 0) }
+    }
+
+    package func write(since old: NodeHealth, to writer: inout ByteWriter) {
+        let changed = values.indices.filter { values[$0] != old.values[$0] }
+        writer.write(count: changed.reduce(0) { $0 | 1 << $1 })
+        for place in changed { writer.write(count: values[place]) }
+    }
+
+    /// Skips the fields of later versions.
+    package mutating func update(from reader: inout ByteReader) throws {
+        var changed = try reader.readCount()
+        while changed != 0 {
+            let (place, value) = (changed.trailingZeroBitCount, try reader.readCount())
+            if place < Self.fieldCount { values[place] = value }
+            changed &= changed - 1
+        }
+    }
+}

@@ -1,0 +1,142 @@
+public import ApusFleet
+import ApusStorage
+import Crypto
+import Foundation
+
+/// Who somebody is in a fleet, the secret that proves it, and the public key that models are signed with.
+///
+/// Each secret is derived from the center's and a name, so nothing is registered, and one secret tells nothing of
+/// another. A node can check the secrets of devices, and no others. Only the first operator has the key that signs.
+public struct EdgeCredential: Sendable, Codable, CustomStringConvertible {
+    public enum Role: String, Sendable, Codable, CaseIterable {
+        case center, `operator`, node, device
+    }
+
+    private static let keyBytes = 32
+    private static let maxFileBytes = 4096
+
+    public let role: Role
+    public let name: String
+    private let secret: Data
+    private let modelKey: Data
+    private var deviceKey: Data?
+    private var signingKey: Data?
+
+    /// `role/name`, without any secret.
+    public var description: String { "\(role)/\(name)" }
+
+    /// The keys of a new fleet.
+    public static func newFleet() -> (center: EdgeCredential, operator: EdgeCredential) {
+        let signing = Curve25519.Signing.PrivateKey()
+        let center = EdgeCredential(
+            .center, "center", SymmetricKey(size: .bits256).withUnsafeBytes { Data($0) }, signing)
+        var first = EdgeCredential(.operator, "first", derive("operator/first", from: center.secret), signing)
+        first.signingKey = signing.rawRepresentation
+        return (center, first)
+    }
+
+    private init(_ role: Role, _ name: String, _ secret: Data, _ signing: Curve25519.Signing.PrivateKey) {
+        self.init(role, name, secret, modelKey: signing.publicKey.rawRepresentation)
+    }
+
+    private init(_ role: Role, _ name: String, _ secret: Data, modelKey: Data) {
+        (self.role, self.name, self.secret, self.modelKey) = (role, name, secret, modelKey)
+    }
+
+    /// Reads what `write(to:)` wrote.
+    ///
+    /// - Throws: `EdgeError` `.invalid`.
+    public init(contentsOf path: String) throws(EdgeError) {
+        let bytes: [UInt8]
+        do {
+            bytes = try DiskFile(path, .read).read(at: 0, count: Self.maxFileBytes)
+        } catch {
+            throw EdgeError(.invalid, "cannot \(error)")
+        }
+        guard let read = try? JSONDecoder().decode(Self.self, from: Data(bytes)),
+            (try? EdgeName.check(read.name)) != nil,
+            [read.secret, read.modelKey, read.deviceKey, read.signingKey].allSatisfy({
+                $0?.count ?? 32 == Self.keyBytes
+            })
+        else { throw EdgeError(.invalid, "\(path) is not a credential; `apus edge keys` and `enroll` make them") }
+        self = read
+    }
+
+    /// Writes a new file that only its owner can read.
+    ///
+    /// - Throws: `EdgeError` `.invalid` if the file exists; `.storage`.
+    public func write(to path: String) throws(EdgeError) {
+        let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
+        guard descriptor >= 0 else {
+            throw EdgeError(.invalid, "cannot \(DiskError(operation: "create", path: path, number: errno))")
+        }
+        close(descriptor)
+        do {
+            let (file, encoder) = (try DiskFile(path, .readWrite), JSONEncoder())
+            encoder.outputFormatting = [.prettyPrinted, .sortedKeys]
+            try file.write(Array(try encoder.encode(self)) + [10], at: 0)
+            try file.sync()
+        } catch {
+            unlink(path)
+            throw EdgeError(.storage, "cannot \(error)")
+        }
+    }
+
+    /// A center issues credentials to operators, nodes and devices, a node to devices. A device's is valid at every node.
+    ///
+    /// - Throws: `EdgeError` `.invalid` for a bad name; `.denied`.
+    public func issue(_ role: Role, named name: String) throws(EdgeError) -> EdgeCredential {
+        try EdgeName.check(name)
+        let devices = self.role == .center ? Self.derive("devices", from: secret) : deviceKey
+        guard let parent = role == .device ? devices : self.role == .center ? secret : nil, role != .center else {
+            throw EdgeError(.denied, "the credential of \(self) cannot issue one of the role \(role)")
+        }
+        var issued = EdgeCredential(role, name, Self.derive("\(role)/\(name)", from: parent), modelKey: modelKey)
+        if role == .node { issued.deviceKey = devices }
+        return issued
+    }
+
+    /// - Throws: `EdgeError` `.denied` without the signing key.
+    public func sign(_ model: EdgeModel, version: Int) throws(EdgeError) -> SignedModel {
+        guard let signingKey, let key = try? Curve25519.Signing.PrivateKey(rawRepresentation: signingKey),
+            let signature = try? key.signature(for: SignedModel.message(version: version, bytes: model.bytes))
+        else { throw EdgeError(.denied, "the credential of \(self) has no key that signs models") }
+        return SignedModel(version: version, model: model, signature: Array(signature))
+    }
+
+    package func isGenuine(_ model: SignedModel) -> Bool {
+        verify(model.signature, SignedModel.message(version: model.version, bytes: model.model.bytes))
+    }
+
+    package func verify(_ signature: [UInt8], _ message: [UInt8]) -> Bool {
+        (try? Curve25519.Signing.PublicKey(rawRepresentation: modelKey))?.isValidSignature(signature, for: message)
+            == true
+    }
+
+    package func require(_ wanted: Role) throws(EdgeError) {
+        guard role == wanted else {
+            throw EdgeError(.denied, "this needs a credential of the role \(wanted), not that of \(self)")
+        }
+    }
+
+    /// The key of its TLS connections.
+    var sharedKey: [UInt8] { Array(Self.derive("tls", from: secret)) }
+
+    /// What it shows inside them, since a server is not told whose key opened a connection.
+    var proof: [UInt8] { Array(Self.derive("proof", from: secret)) }
+
+    func isProof(_ bytes: [UInt8]) -> Bool {
+        HMAC<SHA256>.isValidAuthenticationCode(bytes, authenticating: Array("proof".utf8), using: .init(data: secret))
+    }
+
+    /// The credential of a peer that says `role/name`.
+    func peer(_ identity: String) throws(EdgeError) -> EdgeCredential {
+        let parts = identity.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
+        guard parts.count == 2, let role = Role(rawValue: parts[0]) else { throw EdgeError(.denied, "unknown role") }
+        return try issue(role, named: parts[1])
+    }
+
+    private static func derive(_ label: String, from key: Data) -> Data {
+        Data(HMAC<SHA256>.authenticationCode(for: Array(label.utf8), using: SymmetricKey(data: key)))
+    }
+}

@@ -1,0 +1,156 @@
+package import ApusFleet
+import ApusPrimitives
+package import ApusStorage
+import DequeModule
+
+/// A bounded queue in a log on disk, with a copy in memory; for one thread.
+///
+/// Each record holds the number of the oldest item that still counts, and new items. A checkpoint holds all that wait, so
+/// the files stay within about three times the bound.
+package final class DiskQueue {
+    private static let prefix = "queue-"
+    /// The log grows by at least this before it is rewritten.
+    private static let minLogBytes = 64 * 1024
+    /// What an item costs beside its bytes.
+    private static let itemBytes = 2
+
+    private let folder: DiskFolder
+    private let disk: Disk
+    private let maxBytes: Int
+    private let overflow: QueueOverflow
+    private var log: SegmentedLog?
+    private var failure: EdgeError?
+    private var items = Deque<[UInt8]>()
+    private var first = 0
+    private var bytes = 0
+    package private(set) var dropped = 0
+
+    /// - Throws: `DiskError`, `SegmentedLog.Damage`.
+    package init(in path: String, maxBytes: Int, overflow: QueueOverflow, disk: Disk) throws {
+        (folder, self.disk, self.maxBytes, self.overflow) = (
+            DiskFolder(path: path, disk: disk), disk, maxBytes, overflow
+        )
+        do {
+            try open()
+        } catch let error as DiskError where error.isFull {
+            // There is no log yet, so nothing is missing. The first item tries again.
+        }
+    }
+
+    package var count: Int { items.count }
+
+    /// Returns when all of `new` are on the disk.
+    ///
+    /// - Throws: `EdgeError` `.queueFull` and `.diskFull`, which change nothing; `.storage`.
+    package func append(_ new: [[UInt8]]) throws(EdgeError) {
+        if let failure { throw failure }
+        var (excess, drops) = (new.reduce(bytes - maxBytes) { $0 + Self.size($1) }, 0)
+        while excess > 0 {
+            guard overflow == .dropOldest, drops < items.count else {
+                throw EdgeError(
+                    .queueFull, "the queue in \(folder.path) is full: \(count) reports, at most \(maxBytes) bytes")
+            }
+            (excess, drops) = (excess - Self.size(items[drops]), drops + 1)
+        }
+        do {
+            try write(Self.record(first: first + drops, new))
+            try log?.sync()
+        } catch {
+            throw classify(error)
+        }
+        apply(first: first + drops, new)
+        dropped += drops
+        compact()
+    }
+
+    /// The oldest items, at least one if there is any, and what `remove(before:)` takes to remove them.
+    package func oldest(maxBytes: Int) -> (items: [[UInt8]], end: Int) {
+        var (taken, size): ([[UInt8]], Int) = ([], 0)
+        for item in items {
+            size += Self.size(item)
+            guard taken.isEmpty || size <= maxBytes else { break }
+            taken.append(item)
+        }
+        return (taken, first + taken.count)
+    }
+
+    /// Is not synced, and may fail: what comes back after a crash is a repeat, which the center knows.
+    package func remove(before end: Int) {
+        guard end > first else { return }
+        apply(first: end, [])
+        guard failure == nil else { return }
+        do {
+            try write(Self.record(first: end, []))
+            compact()
+        } catch {
+            _ = classify(error)
+        }
+    }
+
+    private func write(_ record: [UInt8]) throws {
+        do {
+            try appendToLog(record)
+        } catch let error as DiskError where error.isFull && items.isEmpty && log?.bytesSinceCheckpoint ?? 0 > 0 {
+            // The log itself may be what fills the disk, and rewriting it would need room. It holds nothing of value.
+            log = nil
+            for segment in try folder.numbers(Self.prefix) {
+                try folder.remove(DiskFolder.name(Self.prefix, segment))
+                try folder.sync()
+            }
+            try appendToLog(record)
+        }
+    }
+
+    private func appendToLog(_ record: [UInt8]) throws {
+        if log == nil { try open() }
+        if (try? log?.reserve(record.count, ahead: 4096)) == nil { try log?.reserve(record.count, ahead: 0) }
+        try log?.append(record)
+    }
+
+    private func open() throws {
+        log = try SegmentedLog(
+            in: folder.path, prefix: Self.prefix, disk: disk, checkpoint: Self.record(first: first, [])
+        ) {
+            payload, position in
+            var reader = ByteReader(payload)
+            let oldest = try reader.readCount()
+            if position.byte == 0 { first = oldest }
+            apply(first: oldest, try reader.readList { try $0.readBlob() })
+        }
+        try log?.removeSegments { _ in true }
+    }
+
+    private func compact() {
+        guard let log, log.end.byte > 2 * bytes + Self.minLogBytes else { return }
+        do {
+            try log.roll(checkpoint: Self.record(first: first, Array(items)), spare: 0)
+            try log.removeSegments { _ in true }
+        } catch {
+            if classify(error).code == .diskFull { try? folder.remove("draft") }
+        }
+    }
+
+    private func apply(first oldest: Int, _ new: [[UInt8]]) {
+        items += new
+        bytes = new.reduce(bytes) { $0 + Self.size($1) }
+        while first < oldest, let item = items.popFirst() { (first, bytes) = (first + 1, bytes - Self.size(item)) }
+        first = max(first, oldest)
+    }
+
+    /// After any error but a lack of room, only a restart can find out what is on the disk.
+    private func classify(_ error: any Error) -> EdgeError {
+        if (error as? DiskError)?.isFull == true { return EdgeError(.diskFull, "the disk is full: cannot \(error)") }
+        let broken = EdgeError(.storage, "the queue takes nothing more until a restart: cannot \(error)")
+        failure = broken
+        return broken
+    }
+
+    private static func size(_ item: [UInt8]) -> Int { item.count + itemBytes }
+
+    private static func record(first: Int, _ items: [[UInt8]]) -> [UInt8] {
+        ByteWriter.bytes {
+            $0.write(count: first)
+            $0.write(list: items) { $1.write(blob: $0) }
+        }
+    }
+}

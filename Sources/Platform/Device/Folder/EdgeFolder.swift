@@ -1,0 +1,103 @@
+import ApusFleet
+import ApusPrimitives
+import ApusStorage
+import Dispatch
+
+/// The folder of a device or a node: its queue, and its copy of the settings and models. No task waits in the disk.
+final class EdgeFolder: Sendable {
+    private struct Files {
+        let lock: DiskFile
+        let queue: DiskQueue
+    }
+
+    private static let copyName = "fleet"
+    private static let draftName = "fleet.new"
+
+    private let folder: DiskFolder
+    private let disk: Disk
+    /// Taken only on `thread`, so nobody waits for it.
+    private let files: Locked<Files?>
+    private let thread = DispatchQueue(label: "apus.edge.disk")
+    private let counts: Locked<(queued: Int, dropped: Int)>
+
+    init(_ path: String, settings: UplinkSettings) throws(EdgeError) {
+        guard !path.isEmpty else { throw EdgeError(.invalid, "the path of a folder is missing") }
+        (folder, disk) = (DiskFolder(path: path, disk: settings.disk), settings.disk)
+        do {
+            let lock = try Self.lock(folder)
+            let queue = try DiskQueue(
+                in: path, maxBytes: settings.maxQueueBytes, overflow: settings.overflow, disk: disk)
+            counts = Locked((queue.count, 0))
+            files = Locked(Files(lock: lock, queue: queue))
+        } catch DiskFolder.Failure.inUse(let owner) {
+            throw EdgeError(.storage, "\(path) is in use by process \(owner)")
+        } catch DiskFolder.Failure.cannotBeMade {
+            throw EdgeError(.storage, "cannot make the folder \(path)")
+        } catch {
+            throw EdgeError(
+                (error as? DiskError)?.isFull == true ? .diskFull : .storage, "cannot use \(path): \(error)")
+        }
+    }
+
+    /// On a full disk the owner's number stays unwritten: what waits in the queue must still get out.
+    private static func lock(_ folder: DiskFolder) throws -> DiskFile {
+        do {
+            return try folder.open()
+        } catch let error as DiskError where error.isFull {
+            let file = try DiskFile(folder.file("lock"), .readWrite)
+            guard try file.lock() else { throw error }
+            return file
+        }
+    }
+
+    var queued: Int { counts.withLock { $0.queued } }
+    var dropped: Int { counts.withLock { $0.dropped } }
+
+    func withQueue<Value: Sendable>(_ body: @escaping @Sendable (DiskQueue) throws -> Value) async throws -> Value {
+        try await withCheckedThrowingContinuation { continuation in
+            thread.async { [self] in
+                let result = files.withLock { files in
+                    Result {
+                        guard let queue = files?.queue else { throw EdgeError(.storage, "\(folder.path) is closed") }
+                        defer { counts.withLock { $0 = (queue.count, queue.dropped) } }
+                        return try body(queue)
+                    }
+                }
+                continuation.resume(with: result)
+            }
+        }
+    }
+
+    /// Nil if there is none or it is damaged: the next tier has it all.
+    func readCopy() -> FleetOffer? {
+        guard let file = try? DiskFile(folder.file(Self.copyName), .read), var frames = try? FrameReader(file),
+            case .frame(let frame) = try? frames.next()
+        else { return nil }
+        var reader = ByteReader(frame.payload)
+        return try? FleetOffer(from: &reader)
+    }
+
+    func save(_ copy: FleetCopy) async throws {
+        try await withQueue { [folder, disk] _ in
+            do {
+                let draft = try DiskFile(folder.file(Self.draftName), .replace, disk: disk)
+                try draft.write(DiskFrame.encode(ByteWriter.bytes(copy.whole.write), index: 0), at: 0)
+                try draft.sync()
+                try folder.move(Self.draftName, to: Self.copyName)
+                try folder.sync()
+            } catch {
+                try? folder.remove(Self.draftName)
+                throw error
+            }
+        }
+    }
+
+    func close() async {
+        await withCheckedContinuation { continuation in
+            thread.async { [files] in
+                files.withLock { $0 = nil }
+                continuation.resume()
+            }
+        }
+    }
+}

@@ -1,0 +1,134 @@
+import ApusFleet
+package import ApusPrimitives
+import ApusResilience
+import NIOCore
+import NIOPosix
+import NIOSSL
+
+/// One connection to the next tier, on which calls overlap.
+package final class EdgeLink: Sendable {
+    /// Opens connections for one credential.
+    package struct Dialer: Sendable {
+        private let credential: EdgeCredential
+        private let tls: NIOSSLContext
+        private let shaper: LinkShaper?
+
+        package init(_ credential: EdgeCredential, shaper: LinkShaper? = nil) throws {
+            (self.credential, self.shaper, tls) = (credential, shaper, try EdgeWire.tls(credential, isServer: false))
+        }
+
+        /// - Throws: `EdgeError`, `CancellationError`.
+        package func connect(to address: EdgeAddress) async throws -> EdgeLink {
+            let bootstrap = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connectTimeout(.seconds(5))
+            let link: EdgeLink
+            do {
+                let channel = try await bootstrap.connect(host: address.host, port: address.port).get()
+                link = EdgeLink(channel, address)
+                try await channel.eventLoop.submit { try link.start(tls, shaper) }.get()
+            } catch {
+                let cause = (error as? NIOConnectionError).flatMap { $0.connectionErrors.first?.error ?? $0.dnsAError }
+                throw EdgeError(.unavailable, "cannot connect to \(address): \(cause ?? error)")
+            }
+            do {
+                _ = try await link.call(.hello, timeout: EdgeLink.patience) {
+                    $0.write(count: EdgeWire.version)
+                    $0.write("\(credential)")
+                    $0.write(blob: credential.proof)
+                }
+                return link
+            } catch {
+                link.close()
+                throw error
+            }
+        }
+    }
+
+    private struct State {
+        var lastID: UInt32 = 0
+        var waiting: [UInt32: Signal<[UInt8]>] = [:]
+        var failure: EdgeError?
+    }
+
+    /// For a greeting, a sync or an upload: the wait for admission, and a bad link.
+    package static let patience = Duration.seconds(20)
+    /// Calls under way; half of what a server allows, which may still work on some that have timed out.
+    static let maxCalls = 512
+
+    let address: EdgeAddress
+    /// Fails when the connection has ended.
+    let ended = Signal<Void>()
+    private let channel: any Channel
+    private let state = Locked(State())
+
+    private init(_ channel: any Channel, _ address: EdgeAddress) { (self.channel, self.address) = (channel, address) }
+
+    private func start(_ tls: NIOSSLContext, _ shaper: LinkShaper?) throws {
+        channel.closeFuture.whenComplete { _ in self.end(EdgeError(.unavailable, "\(self.address) has hung up")) }
+        guard channel.isActive else { return }
+        try shaper?(channel)
+        try channel.pipeline.syncOperations.addHandlers(
+            NIOSSLClientHandler(context: tls, serverHostname: nil),
+            EdgeWire { id, payload in
+                self.state.withLock { $0.waiting[id] }?.send(payload)
+            } failed: {
+                self.end(self.explain($0))
+            })
+    }
+
+    private func explain(_ error: any Error) -> EdgeError {
+        let text = "\(error)"
+        guard text.contains("BAD_RECORD_MAC") || text.contains("UNKNOWN_PSK_IDENTITY") else {
+            return EdgeError(.unavailable, "the connection to \(address) broke: \(text)")
+        }
+        return EdgeError(
+            .denied, "\(address) does not accept this credential: is it of another fleet, or another tier?")
+    }
+
+    /// - Throws: `EdgeError`, which may be the other end's; `CancellationError`.
+    package func call(
+        _ call: EdgeCall, timeout: Duration, _ fill: (inout ByteWriter) -> Void
+    ) async throws -> ByteReader {
+        let payload = ByteWriter.bytes {
+            $0.write(count: call.rawValue)
+            fill(&$0)
+        }
+        guard payload.count <= EdgeWire.maxFrameBytes else {
+            throw EdgeError(.invalid, "a request has at most \(EdgeWire.maxFrameBytes) bytes, not \(payload.count)")
+        }
+        let answer = Signal<[UInt8]>()
+        let id = try state.withLock { state in
+            if let failure = state.failure { throw failure }
+            guard state.waiting.count < Self.maxCalls, channel.isWritable || state.waiting.count < 4 else {
+                throw EdgeError(.unavailable, "\(state.waiting.count) calls wait for \(address) already")
+            }
+            state.lastID &+= 1
+            state.waiting[state.lastID] = answer
+            return state.lastID
+        }
+        let timer = channel.eventLoop.scheduleTask(in: TimeAmount(timeout)) { [address] in
+            answer.fail(EdgeError(.unavailable, "\(address) did not answer within \(timeout)"))
+        }
+        defer {
+            timer.cancel()
+            state.withLock { $0.waiting[id] = nil }
+        }
+        channel.writeAndFlush(EdgeWire.frame(id, payload), promise: nil)
+        var reader = ByteReader(try await answer.value)
+        guard try reader.readFlag() else { return reader }
+        throw try EdgeError(EdgeError.Code(rawValue: reader.readString()), reader.readString())
+    }
+
+    package func close() {
+        end(EdgeError(.unavailable, "the connection to \(address) was closed"))
+        channel.close(promise: nil)
+    }
+
+    private func end(_ error: EdgeError) {
+        let (failure, waiting) = state.withLock { state in
+            state.failure = state.failure ?? error
+            return (state.failure ?? error, Array(state.waiting.values))
+        }
+        for answer in waiting { answer.fail(failure) }
+        ended.fail(failure)
+    }
+}

@@ -1,0 +1,140 @@
+import ApusChannels
+import ApusFleet
+import ApusPrimitives
+import ApusResilience
+import ApusStorage
+import Logging
+
+extension EdgeUplink {
+    /// What the tier above may ask for between two syncs.
+    package static let intervals = Duration.milliseconds(10)...Duration.seconds(3_600)
+
+    /// Connects again and again until it is cancelled, and then closes the folder.
+    ///
+    /// - Parameter devices: how many are connected here.
+    package func run(devices: @escaping @Sendable () -> Int = { 0 }) async {
+        var (failures, place, untried, random) = (0, 0, addresses.count, SystemRandomNumberGenerator())
+        while !Task.isCancelled {
+            do {
+                try await converse(with: addresses[place], devices: devices)
+            } catch {
+                let (link, before) = state.withLock { ($0.link.take(), exchange(&$0.problem, with: "\(error)")) }
+                if before != "\(error)", !Task.isCancelled { logger.warning("cut off: \(error)") }
+                (failures, place) = (link == nil ? failures + 1 : 1, (place + 1) % addresses.count)
+                untried = link == nil ? untried - 1 : 0
+                // At the start, an address that is down must not make the others wait.
+                if untried > 0 { continue }
+            }
+            hasTried.send()
+            try? await settings.time.sleep(for: settings.backOff.delay(afterAttempt: failures, using: &random))
+        }
+        await folder.close()
+        state.withLock { $0.uploaded }.fail(EdgeError(.unavailable, "\(credential) has stopped"))
+    }
+
+    /// Ends by throwing.
+    private func converse(with address: EdgeAddress, devices: @escaping @Sendable () -> Int) async throws {
+        let link = try await dialer.connect(to: address)
+        defer { link.close() }
+        var told = NodeHealth()
+        let first = try await sync(on: link, told: &told, devices: devices())
+        state.withLock { ($0.link, $0.problem) = (link, nil) }
+        hasTried.send()
+        logger.notice("connected to \(address)")
+        try await withThrowingTaskGroup(of: Void.self) { [told] group in
+            group.addTask { try await link.ended.value }
+            group.addTask { try await self.upload(on: link) }
+            group.addTask {
+                var (told, wait) = (told, first)
+                while true {
+                    try await self.settings.time.sleep(for: wait * Double.random(in: 0.75...1.25))
+                    wait = try await self.sync(on: link, told: &told, devices: devices())
+                }
+            }
+            defer { group.cancelAll() }
+            try await group.next()
+        }
+    }
+
+    /// - Returns: the time until the next sync.
+    private func sync(on link: EdgeLink, told: inout NodeHealth, devices: Int) async throws -> Duration {
+        let health = health(devices: devices)
+        var answer = try await link.call(.sync, timeout: EdgeLink.patience) { health.write(since: told, to: &$0) }
+        told = health
+        let interval = min(max(try answer.readSpan(), Self.intervals.lowerBound), Self.intervals.upperBound)
+        var offer = try FleetOffer(from: &answer)
+        if !settings.holdsModel { offer.updates = [] }
+        await accept(offer)
+        // What became of a model is news for the center.
+        return offer.updates.isEmpty ? interval : interval / 2
+    }
+
+    private func accept(_ offer: FleetOffer) async {
+        let before = copy
+        var after = before
+        let refusal = after.accept(offer, verify: credential.verify)
+        let isNewModel = after.active?.version != before.active?.version
+        let needsSaving = state.withLock { state in
+            state.copy = after
+            if isNewModel || after.running != before.running { state.tally = (0, 0) }
+            if refusal != nil || (isNewModel && !offer.updates.isEmpty) { state.refusal = refusal }
+            if after.generation != before.generation || isNewModel || !offer.updates.isEmpty {
+                state.isCopySaved = false
+            }
+            return !state.isCopySaved
+        }
+        if let refusal { logger.error("refused a model: \(refusal)") }
+        if isNewModel { logger.notice("model \(after.active?.version ?? 0) judges here") }
+        guard needsSaving else { return }
+        do {
+            try await folder.save(after)
+            state.withLock { ($0.isCopySaved, $0.isCopyDiskFull) = (true, false) }
+        } catch {
+            let isFull = (error as? DiskError)?.isFull == true
+            if !state.withLock({ exchange(&$0.isCopyDiskFull, with: isFull) }) {
+                logger.error("settings and models are only in memory: cannot \(error)")
+            }
+        }
+    }
+
+    private func health(devices: Int) -> NodeHealth {
+        var health = NodeHealth()
+        (health[.queued], health[.dropped], health[.devices]) = (folder.queued, folder.dropped, devices)
+        health[.declinesModels] = settings.holdsModel ? 0 : 1
+        state.withLock { state in
+            (health[.generation], health.refusal) = (state.copy.generation, state.refusal)
+            (health[.stable], health[.trial]) = (state.copy.stable?.version ?? 0, state.copy.trial?.version ?? 0)
+            (health[.tallyTrial], health[.outcomes]) = (state.copy.running, state.tally.outcomes)
+            (health[.errors], health[.diskIsFull]) = (
+                state.tally.errors, state.isQueueDiskFull || state.isCopyDiskFull ? 1 : 0
+            )
+        }
+        return health
+    }
+
+    /// One batch at a time; it leaves the queue when the tier above has it on its disk.
+    private func upload(on link: EdgeLink) async throws {
+        let maxBytes = UplinkSettings.minQueueBytes * (tier == .device ? 1 : 4)
+        var (failures, random) = (0, SystemRandomNumberGenerator())
+        while true {
+            while folder.queued == 0 { _ = try await bell.receive() }
+            let batch = try await folder.withQueue { $0.oldest(maxBytes: maxBytes) }
+            do {
+                _ = try await link.call(.reports, timeout: EdgeLink.patience) {
+                    $0.write(list: batch.items) { $1.write(blob: $0) }
+                }
+            } catch let error as EdgeError {
+                failures += 1
+                state.withLock { $0.problem = error.message }
+                try await settings.time.sleep(for: settings.backOff.delay(afterAttempt: failures, using: &random))
+                continue
+            }
+            failures = 0
+            try await folder.withQueue { $0.remove(before: batch.end) }
+            state.withLock { state in
+                state.problem = nil
+                return exchange(&state.uploaded, with: Signal())
+            }.send()
+        }
+    }
+}

@@ -1,0 +1,147 @@
+import ApusChannels
+package import ApusFleet
+import ApusPrimitives
+import ApusResilience
+package import Logging
+
+/// What a device and a node have in common: a queue, a cache, settings and models, and a connection that comes and goes.
+package final class EdgeUplink: Sendable {
+    struct State {
+        var copy: FleetCopy
+        var link: EdgeLink?
+        var problem: String?
+        var refusal: ModelRefusal?
+        var isQueueDiskFull = false
+        var isCopyDiskFull = false
+        var isCopySaved = true
+        /// Since the trial began or the model changed.
+        var tally = (outcomes: 0, errors: 0)
+        /// Replaced after each upload.
+        var uploaded = Signal<Void>()
+    }
+
+    let tier: EdgeTier
+    let credential: EdgeCredential
+    let addresses: [EdgeAddress]
+    let settings: UplinkSettings
+    let logger: Logger
+    let dialer: EdgeLink.Dialer
+    let folder: EdgeFolder
+    let state: Locked<State>
+    /// Wakes the uploads.
+    let bell = Channel<Void>(capacity: 1)
+    /// The first attempt to connect has ended, one way or the other.
+    let hasTried = Signal<Void>()
+    package let cache: TierCache
+
+    package init(
+        _ tier: EdgeTier, above: [String], credential: EdgeCredential, folder path: String, settings: UplinkSettings,
+        logger: Logger
+    ) throws {
+        try credential.require(tier == .device ? .device : .node)
+        try settings.check()
+        (self.tier, self.credential, self.settings, self.logger) = (tier, credential, settings, logger)
+        // A device lists the nearest node first; nodes spread over the centers.
+        addresses = tier == .device ? try EdgeAddress.list(above) : try EdgeAddress.list(above).shuffled()
+        dialer = try EdgeLink.Dialer(credential, shaper: settings.shaper)
+        folder = try EdgeFolder(path, settings: settings)
+        cache = TierCache(tier: tier, maxBytes: settings.maxCacheBytes, time: settings.time)
+        var saved = folder.readCopy()
+        if !settings.holdsModel { saved?.updates = [] }
+        state = Locked(State(copy: saved.map { FleetCopy(restoring: $0, verify: credential.verify) } ?? FleetCopy()))
+    }
+
+    package var copy: FleetCopy { state.withLock { $0.copy } }
+
+    package var status: UplinkStatus {
+        let (queued, dropped) = (folder.queued, folder.dropped)
+        return state.withLock {
+            UplinkStatus(
+                isConnected: $0.link != nil, problem: $0.problem, model: $0.copy.active?.version, refusal: $0.refusal,
+                queued: queued, dropped: dropped, isDiskFull: $0.isQueueDiskFull || $0.isCopyDiskFull)
+        }
+    }
+
+    package func read(_ key: String, within budget: Duration? = nil) async throws -> EdgeReading {
+        try await cache.read(key) {
+            var answer = try await self.ask(.read, within: budget) { $0.write(key) }
+            return try EdgeReading(from: &answer)
+        }
+    }
+
+    package func judge(_ features: [Float], from lowest: EdgeTier, within budget: Duration? = nil) async throws
+        -> EdgeJudgement
+    {
+        if lowest <= tier, let model = state.withLock({ $0.copy.active }) {
+            return try EdgeJudgement(features, by: model, at: tier)
+        }
+        try EdgeSample.check(features)
+        var answer = try await ask(.judge, within: budget) {
+            $0.write(count: lowest.rawValue)
+            $0.write(floats: features)
+        }
+        return try EdgeJudgement(from: &answer)
+    }
+
+    /// Returns when they are on the disk. They are made on its thread, so in the order of the queue.
+    package func enqueue(_ make: @escaping @Sendable () throws -> [EdgeReport]) async throws {
+        do {
+            try await folder.withQueue { try $0.append(make().map(\.bytes)) }
+        } catch let error as EdgeError where error.code == .diskFull {
+            let wasFull = state.withLock { exchange(&$0.isQueueDiskFull, with: true) }
+            if !wasFull { logger.error("\(error)") }
+            throw error
+        }
+        state.withLock { $0.isQueueDiskFull = false }
+        _ = bell.trySend(())
+    }
+
+    /// Past the queue: returns when the tier above has them.
+    package func forward(_ reports: [EdgeReport]) async throws {
+        _ = try await link().call(.reports, timeout: EdgeLink.patience / 2) { EdgeReport.write(reports, to: &$0) }
+    }
+
+    /// Counts how the model here does on real outcomes, while a trial runs in the fleet.
+    package func score(_ samples: [EdgeSample]) {
+        let copy = copy
+        guard copy.running != 0, let active = copy.active else { return }
+        let fitting = samples.filter { $0.features.count == active.model.inputs }
+        let errors = fitting.count { !active.model.isRight(about: $0) }
+        state.withLock { state in
+            guard state.copy.running == copy.running, state.copy.active?.version == active.version else { return }
+            state.tally = (state.tally.outcomes + fitting.count, state.tally.errors + errors)
+        }
+    }
+
+    package func flush() async throws {
+        while true {
+            let uploaded = state.withLock { $0.uploaded }
+            if folder.queued == 0 { return }
+            try await uploaded.value
+        }
+    }
+
+    /// The tier above gets three quarters of the time, so that its stale copy still arrives when the one above it is slow.
+    private func ask(_ call: EdgeCall, within budget: Duration?, _ fill: (inout ByteWriter) -> Void) async throws
+        -> ByteReader
+    {
+        let timeout = min(budget ?? settings.timeout, settings.timeout)
+        let deadline = Deadline(after: timeout, from: settings.time.now())
+        if state.withLock({ $0.link == nil }) {
+            try? await deadline.run(on: settings.time) { try await self.hasTried.value }
+            try Task.checkCancellation()
+        }
+        let left = deadline.remaining(at: settings.time.now())
+        return try await link().call(call, timeout: left) {
+            $0.write(span: left * 3 / 4)
+            fill(&$0)
+        }
+    }
+
+    private func link() throws -> EdgeLink {
+        try state.withLock { state in
+            if let link = state.link { return link }
+            throw EdgeError(.unavailable, "\(credential) is cut off: \(state.problem ?? "it has not connected yet")")
+        }
+    }
+}

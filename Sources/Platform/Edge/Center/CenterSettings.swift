@@ -1,0 +1,37 @@
+public import ApusFleet
+
+/// The settings of an `EdgeCenter`.
+public struct CenterSettings: Sendable {
+    /// Where nodes and operators connect, as `host:port`; port 0 picks a free one.
+    public var listen = "127.0.0.1:7600"
+    /// Of its keys in the store. Centers with the same prefix serve one fleet.
+    public var prefix = "/apus/edge/"
+    /// How often each node sends its health and asks for changes; 10 ms to an hour.
+    public var syncInterval = Duration.seconds(10)
+    /// Syncs a second; with more nodes than that allows, the interval grows.
+    public var maxSyncRate = 1_000
+    /// New connections a second.
+    public var admissionRate = 200
+    public var maxNodes = 20_000
+    /// For all tiers.
+    public var readPolicy = ReadPolicy()
+    public var maxCacheBytes = 32 << 20
+    /// The store keeps the latest reports: between half of this and all of it.
+    public var maxReportBytes = 32 << 20
+
+    public init() {}
+
+    /// How often the nodes are counted and the trial is judged.
+    var censusInterval: Duration { min(max(syncInterval / 2, .milliseconds(50)), .seconds(2)) }
+
+    func check() throws(EdgeError) {
+        _ = try syncInterval.checkedAsSyncInterval()
+        guard maxSyncRate > 0, maxReportBytes > 0, maxCacheBytes >= 0, !prefix.isEmpty else {
+            throw EdgeError(
+                .invalid, "the sync rate and the room for reports must be above 0, and the prefix not empty")
+        }
+        guard [readPolicy.ttl, readPolicy.maxStale].allSatisfy({ $0 >= .zero && $0 <= .seconds(366 * 86_400) }) else {
+            throw EdgeError(.invalid, "the time to live and the time to serve stale values are between 0 and a year")
+        }
+    }
+}

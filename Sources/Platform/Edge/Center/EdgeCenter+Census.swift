@@ -1,0 +1,95 @@
+import ApusCoordination
+import ApusDevice
+import ApusFleet
+import ApusKV
+import ApusPrimitives
+import ApusResilience
+import Foundation
+import Logging
+
+extension EdgeCenter {
+    /// What one center remembers between two counts. Times are its own: a restart only makes a verdict come later.
+    private struct Watch {
+        let id = UInt64.random(in: 0 ... .max)
+        var lease: LeaseID?
+        var written: FleetCensus?
+        var trial: (version: Int, since: MonotonicTime)?
+        var silentSince: MonotonicTime?
+        var lastEvent: String?
+    }
+
+    /// The census of a center that has died counts for so long.
+    private static let leaseSeconds: Int64 = 6
+
+    private var censusPrefix: String { settings.prefix + "census/" }
+
+    /// Counts its nodes into the store and judges the trial by the counts of all centers, until it is cancelled.
+    func watchOverFleet() async throws {
+        var (watch, isFailing) = (Watch(lastEvent: ledger.state.history.last), false)
+        while true {
+            do {
+                try await ledger.refresh()
+                try await publishCensus(&watch)
+                try await judgeTrial(&watch)
+                isFailing = false
+            } catch {
+                try Task.checkCancellation()
+                if !exchange(&isFailing, with: true) { logger.warning("the store does not answer: \(error)") }
+            }
+            if let event = ledger.state.history.last, exchange(&watch.lastEvent, with: event) != event {
+                logger.notice("\(event)")
+            }
+            try await TimeSource.continuous.sleep(for: settings.censusInterval)
+        }
+    }
+
+    /// The sum over all centers, and their number.
+    func census(running: Int) async throws -> (census: FleetCensus, centers: Int) {
+        let entries = try await store.list(prefix: Bytes(censusPrefix)).kvs
+        var sum = FleetCensus(running: running)
+        for entry in entries { sum.add(try JSONDecoder().decode(FleetCensus.self, from: Data(entry.value.array))) }
+        return (sum, entries.count)
+    }
+
+    /// A model that stops its nodes at once would otherwise leave no trace of them.
+    func enroll(for state: FleetState) {
+        guard state.trial != nil, enrolled.withLock({ $0.running < state.copy.running }) else { return }
+        let names = listener.health.keys
+        let chosen = names.count(where: state.chooses)
+        enrolled.withLock {
+            if $0.running < state.copy.running { $0 = (state.copy.running, chosen, names.count - chosen) }
+        }
+    }
+
+    private func publishCensus(_ watch: inout Watch) async throws {
+        let state = ledger.state
+        enroll(for: state)
+        var census = FleetCensus(running: state.copy.running)
+        for (name, health) in listener.health.sorted(by: { $0.key < $1.key }) { census.count(name, health, in: state) }
+        let enrolled = enrolled.withLock { $0 }
+        if enrolled.running == census.running {
+            (census.trial.enrolled, census.rest.enrolled) = (enrolled.trial, enrolled.rest)
+        }
+        if let lease = watch.lease {
+            do {
+                _ = try await store.keepAlive(lease)
+            } catch let error as CoordinationError where error.code == .leaseNotFound {
+                (watch.lease, watch.written) = (nil, nil)
+            }
+        }
+        if watch.lease == nil { watch.lease = try await store.grantLease(ttlSeconds: Self.leaseSeconds).id }
+        guard census != watch.written, let lease = watch.lease else { return }
+        try await store.put(Bytes(censusPrefix + "\(watch.id)"), Bytes(try JSONEncoder().encode(census)), lease: lease)
+        watch.written = census
+    }
+
+    private func judgeTrial(_ watch: inout Watch) async throws {
+        let state = ledger.state
+        guard let trial = state.trial else { return }
+        let (census, now) = (try await census(running: state.copy.running).census, TimeSource.continuous.now())
+        if watch.trial?.version != census.running { (watch.trial, watch.silentSince) = ((census.running, now), nil) }
+        watch.silentSince = trial.isSilent(census) ? watch.silentSince ?? now : nil
+        let (age, silentFor) = (now - (watch.trial?.since ?? now), now - (watch.silentSince ?? now))
+        try await ledger.change { $0.judge(census, age: age, silentFor: silentFor) }
+    }
+}

@@ -1,0 +1,140 @@
+import ApusChannels
+public import ApusCoordination
+public import ApusDevice
+import ApusFleet
+import ApusKV
+import ApusPrimitives
+import ApusResilience
+public import Logging
+public import ServiceLifecycle
+
+/// The cloud tier: it serves edge nodes, stores their reports, trains models and judges their trials.
+///
+/// All that it knows lives in the store, so centers on one store serve one fleet, and a restart loses nothing.
+public final class EdgeCenter: Service {
+    /// Finds the value of a key, or nil.
+    public typealias Origin = @Sendable (_ key: String) async throws -> [UInt8]?
+
+    let store: any CoordinationStore
+    let credential: EdgeCredential
+    let settings: CenterSettings
+    let logger: Logger
+    let listener: EdgeListener
+    let ledger: FleetLedger
+    let reports: ReportLog
+    /// One training at a time.
+    let training = Semaphore(permits: 1)
+    /// The nodes of both groups, counted before this center gave any of them the model on trial.
+    let enrolled = Locked((running: 0, trial: 0, rest: 0))
+    private let cache: TierCache
+    private let origin: Origin
+
+    /// - Parameters:
+    ///   - store: must be running.
+    ///   - origin: where reads end; by default at the values that `EdgeOperator.put` has stored.
+    /// - Throws: `EdgeError` `.invalid`; `.denied` for a credential that is not a center's.
+    public init(
+        store: any CoordinationStore, credential: EdgeCredential, settings: CenterSettings = CenterSettings(),
+        logger: Logger = Logger(label: "apus.edge.center"), origin: Origin? = nil
+    ) throws {
+        try credential.require(.center)
+        try settings.check()
+        (self.store, self.credential, self.settings, self.logger) = (store, credential, settings, logger)
+        listener = try EdgeListener(
+            credential, at: settings.listen, maxConnections: settings.maxNodes, perSecond: settings.admissionRate)
+        ledger = FleetLedger(store: store, prefix: settings.prefix, credential: credential)
+        reports = ReportLog(store: store, prefix: settings.prefix, maxBytes: settings.maxReportBytes)
+        cache = TierCache(tier: .cloud, maxBytes: settings.maxCacheBytes, time: .continuous)
+        self.origin = origin ?? { try await store.get(settings.key(ofValue: $0))?.value.array }
+    }
+
+    /// Its port, once it has read the state of the fleet and listens.
+    public var port: Int { get async throws { try await listener.port } }
+
+    /// Waits for the store, then serves until graceful shutdown or cancellation.
+    ///
+    /// - Throws: `EdgeError` `.unavailable` when it cannot listen.
+    public func run() async throws {
+        do {
+            try await cancelWhenGracefulShutdown { [self] in
+                try await waitForStore()
+                try await withThrowingDiscardingTaskGroup { group in
+                    group.addTask { try await self.listener.run(self.answer) }
+                    group.addTask { try await self.reports.run() }
+                    group.addTask { try await self.watchOverFleet() }
+                }
+            }
+        } catch is CancellationError {}
+    }
+
+    @Sendable
+    private func answer(_ session: EdgeSession, _ peer: EdgeCredential, _ call: EdgeCall, _ request: ByteReader)
+        async throws -> [UInt8]
+    {
+        try peer.require(call == .operate ? .operator : .node)
+        var request = request
+        switch call {
+        case .sync:
+            let health = try session.hear(&request)
+            if health[.generation] > ledger.state.copy.generation {
+                // Mostly another center was faster. Without the store, the node ignores the older offer.
+                try? await limited { [ledger] in try await ledger.change { $0.overtake(health) } }
+            }
+            let state = ledger.state
+            enroll(for: state)
+            let interval = max(settings.syncInterval, .seconds(listener.count) / settings.maxSyncRate)
+            return session.offer(state.copy, to: health, isChosen: state.chooses(peer.name), interval: interval)
+        case .reports:
+            let bytes = request.remaining
+            try await reports.append(EdgeReport.list(from: &request), bytes: bytes)
+            return []
+        case .read:
+            let budget = try request.readSpan()
+            return ByteWriter.bytes(try await read(request.readString(), within: budget).write)
+        case .judge:
+            _ = try (request.readSpan(), request.readCount())
+            guard let model = ledger.genuine else { throw EdgeError(.unavailable, "no model has been published yet") }
+            return ByteWriter.bytes(try EdgeJudgement(request.readFloats(), by: model, at: .cloud).write)
+        case .operate:
+            session.expect(within: EdgeOperator.trainingPatience)
+            return try await operate(request.readBlob(), by: peer)
+        case .hello:
+            throw EdgeError(.invalid, "\(peer) has greeted twice")
+        }
+    }
+
+    private func read(_ key: String, within budget: Duration) async throws -> EdgeReading {
+        try await cache.read(key) { [self] in
+            let value = try await limited(to: min(budget, EdgeLink.patience)) { try await origin(key) }
+            try Self.check(value: value)
+            return EdgeReading(value: value, tier: .cloud, age: .zero, policy: settings.readPolicy)
+        }
+    }
+
+    static func check(value: [UInt8]?) throws(EdgeError) {
+        guard let value, value.count > EdgeReading.maxValueBytes else { return }
+        throw EdgeError(.invalid, "a value has at most \(EdgeReading.maxValueBytes) bytes, not \(value.count)")
+    }
+
+    func limited<Value: Sendable>(
+        to limit: Duration = .seconds(10), _ body: @Sendable () async throws -> Value
+    ) async throws -> Value {
+        try await Deadline(after: limit, from: TimeSource.continuous.now()).run(body)
+    }
+
+    private func waitForStore() async throws {
+        while true {
+            do {
+                return try await limited { [ledger] in try await ledger.refresh() }
+            } catch {
+                try Task.checkCancellation()
+                logger.warning("waiting for the store: \(error)")
+                try await TimeSource.continuous.sleep(for: .seconds(1))
+            }
+        }
+    }
+}
+
+extension CenterSettings {
+    func key(ofValue name: String) -> Bytes { Bytes(prefix + "values/" + name) }
+}

@@ -1,0 +1,188 @@
+import ApusChannels
+import ApusCoordination
+import ApusFleet
+import ApusKV
+import ApusPrimitives
+import ApusResilience
+
+/// All reports, each once, as numbered batches in the store.
+///
+/// A center appends with a compare-and-swap on the head, after it has read all batches before it: so it knows every repeat,
+/// whichever center took the original. One batch serves all nodes that wait. Old batches give way to a checkpoint.
+final class ReportLog: Sendable {
+    /// The key that orders the writers.
+    struct Head {
+        var last = 0
+        /// The batch up to which the checkpoint knows the reports.
+        var checkpoint = 0
+        var bytesSinceCheckpoint = 0
+        /// Reports since the fleet began.
+        var total = 0
+        var changed = Revision.zero
+    }
+
+    private struct Upload {
+        let reports: [EdgeReport]
+        let bytes: Int
+        let stored = Signal<Void>()
+    }
+
+    private static let maxBatchBytes = 256 * 1024
+    private static let maxWaitingBytes = 16 << 20
+    /// Of one read, so that an answer of full batches stays below gRPC's 4 MiB.
+    private static let pageBatches = 12
+    /// Between two batches, unless a full one waits: the store gets a few writes a second, however many nodes there are.
+    private static let pause = Duration.milliseconds(100)
+
+    private let store: any CoordinationStore
+    private let prefix: String
+    private let maxBytes: Int
+    private let waiting = Locked<(uploads: [Upload], bytes: Int, isClosed: Bool)>(([], 0, false))
+    private let bell = Channel<Void>(capacity: 1)
+
+    init(store: any CoordinationStore, prefix: String, maxBytes: Int) {
+        (self.store, self.prefix, self.maxBytes) = (store, prefix + "reports/", maxBytes)
+    }
+
+    private var headKey: Bytes { Bytes(prefix + "head") }
+    private var checkpointKey: Bytes { Bytes(prefix + "checkpoint") }
+
+    private func key(_ batch: Int) -> Bytes {
+        Bytes(prefix + "batch/" + String(repeating: "0", count: 16 - "\(batch)".count) + "\(batch)")
+    }
+
+    /// Returns when the store has them.
+    func append(_ reports: [EdgeReport], bytes: Int) async throws {
+        guard bytes <= Self.maxBatchBytes else {
+            throw EdgeError(.invalid, "an upload has at most \(Self.maxBatchBytes) bytes, not \(bytes)")
+        }
+        let upload = Upload(reports: reports, bytes: bytes)
+        try waiting.withLock { waiting in
+            guard !waiting.isClosed, waiting.bytes + bytes <= Self.maxWaitingBytes else {
+                throw EdgeError(.unavailable, "the center takes no more reports now; \(waiting.bytes) bytes wait")
+            }
+            waiting.uploads.append(upload)
+            waiting.bytes += bytes
+        }
+        _ = bell.trySend(())
+        try await upload.stored.value
+    }
+
+    /// Writes what waits, until it is cancelled.
+    func run() async throws {
+        defer {
+            let left = waiting.withLock { exchange(&$0, with: ([], 0, true)).uploads }
+            for upload in left { upload.stored.fail(EdgeError(.unavailable, "the center has stopped")) }
+        }
+        var (seen, through) = (SeenReports(), 0)
+        while true {
+            let (uploads, hasMore) = take()
+            guard !uploads.isEmpty else {
+                _ = try await bell.receive()
+                continue
+            }
+            var outcome = Result<Void, any Error>.success(())
+            do { try await write(uploads.flatMap(\.reports), seen: &seen, through: &through) } catch {
+                outcome = .failure(error)
+            }
+            for upload in uploads { upload.stored.settle(outcome) }
+            try await TimeSource.continuous.sleep(for: hasMore ? .zero : Self.pause)
+        }
+    }
+
+    func head() async throws -> Head {
+        guard let entry = try await store.get(headKey) else { return Head() }
+        var reader = ByteReader(entry.value.array)
+        return try Head(
+            last: reader.readCount(), checkpoint: reader.readCount(), bytesSinceCheckpoint: reader.readCount(),
+            total: reader.readCount(), changed: entry.modRevision)
+    }
+
+    /// The next few batches that are still kept.
+    func batches(after batch: Int) async throws -> [(number: Int, reports: [EdgeReport])] {
+        let range = KeyRange.range(key(batch + 1), key(batch + 1 + ByteReader.maxCount))
+        return try await store.range(RangeRequest(range, limit: Self.pageBatches)).kvs.map { entry in
+            var reader = ByteReader(entry.value.array)
+            return (try reader.readCount(), try EdgeReport.list(from: &reader))
+        }
+    }
+
+    /// The latest outcomes, the newest last.
+    func samples(_ limit: Int) async throws -> [EdgeSample] {
+        var (pages, count, end): ([[EdgeSample]], Int, Int) = ([], 0, try await head().last)
+        while end > 0, count < limit {
+            let start = max(end - Self.pageBatches, 0)
+            let page = try await batches(after: start).filter { $0.number <= end }
+            guard !page.isEmpty else { break }
+            pages.append(page.flatMap { $0.reports.compactMap(\.sample) })
+            (count, end) = (count + pages[pages.count - 1].count, start)
+        }
+        return pages.reversed().joined().suffix(limit)
+    }
+
+    private func take() -> (uploads: [Upload], hasMore: Bool) {
+        waiting.withLock { waiting in
+            var (count, bytes) = (0, 0)
+            while count < waiting.uploads.count, bytes + waiting.uploads[count].bytes <= Self.maxBatchBytes {
+                (count, bytes) = (count + 1, bytes + waiting.uploads[count].bytes)
+            }
+            let taken = Array(waiting.uploads.prefix(count))
+            waiting.uploads.removeFirst(count)
+            waiting.bytes -= bytes
+            return (taken, !waiting.uploads.isEmpty)
+        }
+    }
+
+    /// A write whose outcome is unknown is found by the next catching up, like that of another center.
+    private func write(_ reports: [EdgeReport], seen: inout SeenReports, through: inout Int) async throws {
+        while true {
+            var head = try await head()
+            try await catchUp(to: head, seen: &seen, through: &through)
+            guard through == head.last else { continue }
+            let new = seen.new(among: reports)
+            guard !new.isEmpty else { return }
+            let batch = ByteWriter.bytes {
+                $0.write(count: head.last + 1)
+                EdgeReport.write(new, to: &$0)
+            }
+            var writes = [Operation.put(PutRequest(key: key(head.last + 1), value: Bytes(batch)))]
+            if head.bytesSinceCheckpoint >= maxBytes / 2 {
+                let checkpoint = ByteWriter.bytes {
+                    $0.write(count: head.last)
+                    seen.write(to: &$0)
+                }
+                writes.append(.put(PutRequest(key: checkpointKey, value: Bytes(checkpoint))))
+                writes.append(.delete(DeleteRangeRequest(.range(key(0), key(head.checkpoint + 1)))))
+                (head.checkpoint, head.bytesSinceCheckpoint) = (head.last, 0)
+            }
+            let counts = [
+                head.last + 1, head.checkpoint, head.bytesSinceCheckpoint + batch.count, head.total + new.count,
+            ]
+            let value = ByteWriter.bytes { for count in counts { $0.write(count: count) } }
+            writes.append(.put(PutRequest(key: headKey, value: Bytes(value))))
+            let request = TxnRequest(compares: [.unchanged(headKey, since: head.changed)], success: writes)
+            guard try await store.txn(request).succeeded else { continue }
+            for report in new { seen.insert(report) }
+            return through += 1
+        }
+    }
+
+    private func catchUp(to head: Head, seen: inout SeenReports, through: inout Int) async throws {
+        // The store has gone back to a backup.
+        if through > head.last { (seen, through) = (SeenReports(), 0) }
+        while through < head.last {
+            let page = through == 0 && head.checkpoint > 0 ? [] : try await batches(after: through)
+            guard page.first?.number == through + 1 else {
+                var reader = ByteReader(try await store.get(checkpointKey)?.value.array ?? [0, 0])
+                let number = try reader.readCount()
+                guard number > through else { throw EdgeError(.storage, "the key \(key(through + 1)) is missing") }
+                (seen, through) = (try SeenReports(from: &reader), number)
+                continue
+            }
+            for batch in page {
+                for report in batch.reports { seen.insert(report) }
+                through = batch.number
+            }
+        }
+    }
+}

@@ -1,0 +1,116 @@
+public import ApusDevice
+import ApusFleet
+import ApusPrimitives
+public import Logging
+public import ServiceLifecycle
+
+/// The tier between devices and centers: it caches, judges and keeps reports for its devices, also while it is cut off.
+public final class EdgeNode: Service {
+    public struct Settings: Sendable {
+        /// Where devices connect, as `host:port`; port 0 picks a free one.
+        public var listen = "127.0.0.1:7601"
+        /// How often each device asks for settings and models; 10 ms to an hour.
+        public var syncInterval = Duration.seconds(10)
+        public var maxDevices = 10_000
+        /// New connections a second.
+        public var admissionRate = 200
+        /// Towards the centers; with a queue of 64 MiB and a cache of 32 MiB.
+        public var uplink = UplinkSettings()
+        /// A simulation has more nodes than ports.
+        package var listens = true
+
+        public init() { (uplink.maxQueueBytes, uplink.maxCacheBytes) = (64 << 20, 32 << 20) }
+    }
+
+    package let uplink: EdgeUplink
+    private let listener: EdgeListener?
+    private let syncInterval: Duration
+    /// Spares the link and the trial most repeats; the center finds the rest.
+    private let seen = Locked(SeenReports())
+
+    /// - Parameters:
+    ///   - centers: as `host:port`; it picks one at random, and moves to the next when that fails.
+    ///   - folder: is created if it is missing; one process uses it at a time.
+    /// - Throws: `EdgeError` `.invalid`, `.denied` for a credential that is not a node's, `.storage`, `.diskFull`.
+    public init(
+        centers: [String], credential: EdgeCredential, folder: String, settings: Settings = Settings(),
+        logger: Logger = Logger(label: "apus.edge")
+    ) throws {
+        syncInterval = try settings.syncInterval.checkedAsSyncInterval()
+        listener =
+            settings.listens
+            ? try EdgeListener(
+                credential, at: settings.listen, maxConnections: settings.maxDevices, perSecond: settings.admissionRate)
+            : nil
+        uplink = try EdgeUplink(
+            .edge, above: centers, credential: credential, folder: folder, settings: settings.uplink, logger: logger)
+    }
+
+    /// The port for devices, once it listens.
+    public var port: Int { get async throws { try await listener?.port ?? 0 } }
+
+    /// The fleet's settings, as they were last heard.
+    public var settings: [String: String] { uplink.copy.settings.values }
+
+    public var status: UplinkStatus { uplink.status }
+
+    /// Serves until graceful shutdown or cancellation, and then closes the folder.
+    ///
+    /// - Throws: `EdgeError` `.unavailable` when it cannot listen.
+    public func run() async throws {
+        try await cancelWhenGracefulShutdown { [self] in
+            try await withThrowingDiscardingTaskGroup { group in
+                group.addTask { await self.uplink.run { self.listener?.count ?? 0 } }
+                group.addTask { try await self.listener?.run(self.answer) }
+            }
+        }
+    }
+
+    /// Takes a device's reports; returns when they are on the disk here, or at the center.
+    package func receive(_ reports: [EdgeReport]) async throws {
+        let new = seen.withLock { $0.new(among: reports) }
+        guard !new.isEmpty else { return }
+        do {
+            try await uplink.enqueue { new }
+        } catch let error as EdgeError where error.code != .queueFull {
+            // A node without a disk is still a way to the center.
+            guard (try? await uplink.forward(new)) != nil else { throw error }
+        }
+        uplink.score(seen.withLock { seen in new.filter { seen.insert($0) } }.compactMap(\.sample))
+    }
+
+    @Sendable
+    private func answer(_ session: EdgeSession, _ peer: EdgeCredential, _ call: EdgeCall, _ request: ByteReader)
+        async throws -> [UInt8]
+    {
+        var request = request
+        switch call {
+        case .sync:
+            return session.offer(uplink.copy, to: try session.hear(&request), isChosen: true, interval: syncInterval)
+        case .reports:
+            let reports = try EdgeReport.list(from: &request)
+            guard reports.allSatisfy({ $0.device == peer.name }) else {
+                throw EdgeError(.denied, "\(peer) cannot report in the name of another device")
+            }
+            try await receive(reports)
+            return []
+        case .read:
+            let budget = try request.readSpan()
+            return ByteWriter.bytes(try await uplink.read(request.readString(), within: budget).write)
+        case .judge:
+            let (budget, tier): (Duration, EdgeTier) = (try request.readSpan(), try request.readCase())
+            return ByteWriter.bytes(try await uplink.judge(request.readFloats(), from: tier, within: budget).write)
+        case .hello, .operate:
+            throw EdgeError(.denied, "a device cannot ask for '\(call)'")
+        }
+    }
+}
+
+extension Duration {
+    func checkedAsSyncInterval() throws(EdgeError) -> Duration {
+        guard EdgeUplink.intervals.contains(self) else {
+            throw EdgeError(.invalid, "the sync interval is between 10 ms and an hour, not \(self)")
+        }
+        return self
+    }
+}

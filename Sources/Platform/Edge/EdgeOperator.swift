@@ -1,0 +1,116 @@
+public import ApusDevice
+public import ApusFleet
+import ApusPrimitives
+import Foundation
+
+enum OperatorRequest: Codable {
+    case status
+    case set([String: String?])
+    case put(key: String, value: [UInt8]?)
+    case train(ModelTrainer, samples: Int, isFresh: Bool)
+    case publish(SignedModel, TrialPlan?)
+    case takeBack(version: Int)
+    case reports(after: Int)
+}
+
+/// Manages a fleet through the first of its centers that takes a connection.
+///
+/// Every method throws `EdgeError`; a change that ends with `.unavailable` may have happened.
+public struct EdgeOperator: Sendable {
+    static let trainingPatience = Duration.seconds(900)
+
+    private let centers: [EdgeAddress]
+    private let credential: EdgeCredential
+    private let dialer: EdgeLink.Dialer
+
+    /// - Parameter centers: as `host:port`.
+    public init(centers: [String], credential: EdgeCredential) throws {
+        try credential.require(.operator)
+        (self.centers, self.credential) = (try EdgeAddress.list(centers), credential)
+        dialer = try EdgeLink.Dialer(credential)
+    }
+
+    public func status() async throws -> FleetStatus { try decode(await ask(.status)) }
+
+    /// Changes settings, all at once; nil removes one. A fleet has at most 1,000, of 64 KiB in all.
+    public func set(_ changes: [String: String?]) async throws { _ = try await ask(.set(changes)) }
+
+    /// Stores a value that devices can read, of up to `EdgeReading.maxValueBytes`; nil removes it.
+    public func put(_ key: String, _ value: [UInt8]?) async throws {
+        try EdgeCenter.check(value: value)
+        _ = try await ask(.put(key: key, value: value))
+    }
+
+    /// - Parameter cursor: that of the page before; 0 begins with the oldest reports that are kept.
+    public func reports(after cursor: Int = 0) async throws -> ReportPage {
+        var answer = try await ask(.reports(after: cursor))
+        let (next, hasGap) = (try answer.readCount(), try answer.readFlag())
+        return ReportPage(reports: try EdgeReport.list(from: &answer), cursor: next, hasGap: hasGap)
+    }
+
+    /// Has the center train a model on the latest outcomes. Nothing is published.
+    ///
+    /// - Parameters:
+    ///   - samples: at most so many outcomes, up to 200,000; a fifth of them is held out.
+    ///   - isFresh: false continues from the stable model, if there is one.
+    public func train(
+        _ trainer: ModelTrainer = ModelTrainer(), samples: Int = 20_000, isFresh: Bool = false
+    ) async throws -> TrainedModel {
+        try decode(await ask(.train(trainer, samples: samples, isFresh: isFresh), timeout: Self.trainingPatience))
+    }
+
+    /// Signs the model here, so that no center needs the key, and begins its trial.
+    ///
+    /// - Parameters:
+    ///   - plan: nil gives it to all nodes at once, as the first model of a fleet is in any case.
+    ///   - version: by default the next.
+    /// - Returns: its version.
+    @discardableResult
+    public func publish(_ model: EdgeModel, plan: TrialPlan? = TrialPlan(), version: Int? = nil) async throws -> Int {
+        try plan?.check()
+        let version = if let version { version } else { try await status().lastVersion + 1 }
+        _ = try await ask(.publish(credential.sign(model, version: version), plan))
+        return version
+    }
+
+    /// Ends the trial. Without one, publishes the model before the stable one again, under a new version: nodes never go
+    /// back to an older one.
+    ///
+    /// - Returns: what it did, in words.
+    @discardableResult
+    public func rollBack() async throws -> String {
+        let status = try await status()
+        if let trial = status.trial {
+            _ = try await ask(.takeBack(version: trial))
+            return "model \(trial) was taken back"
+        }
+        // A center must not get a model of its own signed this way.
+        guard let former = status.former.last(where: credential.isGenuine) else {
+            throw EdgeError(.invalid, "there is no trial, and no earlier model to go back to")
+        }
+        let version = try await publish(former.model, plan: nil, version: status.lastVersion + 1)
+        return "model \(former.version) is stable again, as version \(version)"
+    }
+
+    private func ask(_ request: OperatorRequest, timeout: Duration = EdgeLink.patience) async throws -> ByteReader {
+        let bytes = Array(try JSONEncoder().encode(request))
+        var failures: [EdgeError] = []
+        for center in centers {
+            let link: EdgeLink
+            do {
+                link = try await dialer.connect(to: center)
+            } catch let error as EdgeError {
+                failures.append(error)
+                continue
+            }
+            defer { link.close() }
+            return try await link.call(.operate, timeout: timeout) { $0.write(blob: bytes) }
+        }
+        throw EdgeError(failures[0].code, failures.map(\.message).joined(separator: "; "))
+    }
+
+    private func decode<Value: Decodable>(_ answer: ByteReader) throws -> Value {
+        var answer = answer
+        return try JSONDecoder().decode(Value.self, from: Data(answer.read(raw: answer.remaining)))
+    }
+}
