@@ -28,7 +28,22 @@ struct EdgeFleet: AsyncParsableCommand {
         else { throw ValidationError("it needs 100 nodes, 100 ms between syncs, a loss up to 0.5, and 1 to 7 members") }
     }
 
+    /// An interrupt must not leave the servers behind.
     func run() async throws {
+        let task = Task { try await play() }
+        let interrupts = [SIGINT, SIGTERM].map { number in
+            // Not SIG_IGN, which the servers would inherit.
+            signal(number) { _ in }
+            let source = DispatchSource.makeSignalSource(signal: number)
+            source.setEventHandler { task.cancel() }
+            source.resume()
+            return source
+        }
+        defer { for source in interrupts { source.cancel() } }
+        try await task.value
+    }
+
+    private func play() async throws {
         FileLimit.raise()
         let folder = try TemporaryDirectory()
         let program = try apus.map { URL(filePath: $0) } ?? BuiltProgram.url("apus")

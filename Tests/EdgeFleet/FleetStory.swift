@@ -51,17 +51,17 @@ struct FleetStory {
     }
 
     private mutating func update() async throws {
-        try await wait("the first reports") { $0.reports >= 200 }
+        try await wait("the first reports") { $0.reports >= 300 }
         var trainer = ModelTrainer()
-        trainer.steps = 300
-        let first = try await fleet.train(trainer, samples: 100).model
+        trainer.steps = 4_000
+        let first = try await fleet.train(trainer, samples: 300).model
         try await fleet.publish(first)
         try await time("first model (\(first.bytes.count) bytes), until it judges") { $0.node.status.model == 1 }
 
         try await fleet.set(["speed-limit": "90"])
         try await time("a changed setting, until it holds") { $0.node.settings["speed-limit"] == "90" }
 
-        trainer.steps = 4_000
+        try await wait("more reports") { $0.reports >= 2_000 }
         let good = try await fleet.train(trainer, samples: 2_000).model
         let difference = ByteDifference.from(first.bytes, to: good.bytes)?.count ?? good.bytes.count
         try await verdict(
@@ -92,8 +92,8 @@ struct FleetStory {
 
         try await cloud.centers[1].end(SIGKILL)
         try await TimeSource.continuous.sleep(for: options.interval * 2)
-        try await cloud.restart([0, 1])
         let attempts = traffic.connections
+        try await cloud.startCenters()
         try await time("both killed and restarted, until connected") { $0.node.status.isConnected }
         let each = Double(traffic.connections - attempts) / Double(nodes.count)
         note("connections for each node meanwhile", String(format: "%.2f", each))

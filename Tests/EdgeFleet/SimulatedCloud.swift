@@ -35,17 +35,16 @@ final class SimulatedCloud {
             ])
         }
         try keys.center.write(to: folder.file("center.key"))
-        centers = try addresses.map { try launch(at: $0) }
-        for center in centers { try await center.wait(for: "listens at") }
+        try await startCenters()
     }
 
     var fleet: EdgeOperator { get throws { try EdgeOperator(centers: addresses, credential: keys.operator) } }
 
     var logs: String { centers.map { String($0.output.suffix(2_000)) }.joined(separator: "\n") }
 
-    func restart(_ indices: [Int]) async throws {
-        for index in indices { centers[index] = try launch(at: addresses[index]) }
-        for index in indices { try await centers[index].wait(for: "listens at") }
+    func startCenters() async throws {
+        centers = try addresses.map { try launch(at: $0) }
+        for center in centers { try await center.wait(for: "listens at") }
     }
 
     /// A thief with the center's secret, but not the key that signs, runs a center of his own and publishes through it.

@@ -100,7 +100,8 @@ struct EdgeProgramTests {
 /// `make prove` runs the whole after the tests, when the cores are free.
 struct FleetSliceTests {
     @Test func `a fleet behind bad links gets through updates and failures`() async throws {
-        let words = "--nodes 200 --seconds 0 --sync-milliseconds 400 --round-trip-milliseconds 30 --members 1"
+        let words =
+            "--nodes 200 --seconds 0 --sync-milliseconds 300 --round-trip-milliseconds 30 --loss 0.01 --members 1"
         let program = try BuiltProgram.url("edge-fleet").path(percentEncoded: false)
         let outcome = try await ForeignProgram([program] + words.split(separator: " ").map(String.init)).outcome()
         #expect(outcome.status == 0 && outcome.output.contains("each arrived once"), "\(outcome.output)")

@@ -27,7 +27,7 @@ package final class EdgeLink: Sendable {
                 try await channel.eventLoop.submit { try link.start(tls, shaper) }.get()
             } catch {
                 let cause = (error as? NIOConnectionError).flatMap { $0.connectionErrors.first?.error ?? $0.dnsAError }
-                throw EdgeError(.unavailable, "cannot connect to \(address): \(cause ?? error)")
+                throw EdgeError(.unavailable, "cannot connect to \(address): \(EdgeWire.reason(cause ?? error))")
             }
             do {
                 _ = try await link.call(.hello, timeout: EdgeLink.patience) {
@@ -76,7 +76,7 @@ package final class EdgeLink: Sendable {
     }
 
     private func explain(_ error: any Error) -> EdgeError {
-        let text = "\(error)"
+        let text = EdgeWire.reason(error)
         guard text.contains("BAD_RECORD_MAC") || text.contains("UNKNOWN_PSK_IDENTITY") else {
             return EdgeError(.unavailable, "the connection to \(address) broke: \(text)")
         }

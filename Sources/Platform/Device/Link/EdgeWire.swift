@@ -1,5 +1,6 @@
 import ApusFleet
 import ApusPrimitives
+import Foundation
 package import NIOCore
 import NIOSSL
 
@@ -47,6 +48,11 @@ final class EdgeWire: ChannelInboundHandler {
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         failed(error)
         context.close(promise: nil)
+    }
+
+    /// The system's words for an error of a socket, without the name of the call.
+    static func reason(_ error: any Error) -> String {
+        (error as? IOError).map { String(cString: strerror($0.errnoCode)) } ?? "\(error)"
     }
 
     static func frame(_ id: UInt32, _ payload: [UInt8]) -> ByteBuffer {
