@@ -371,7 +371,8 @@ house.app(
         "KV", "Coordination", "Messaging", "Hosting", "Config", "Dialects", "Console", "RabbitMQ", "ConfigBus", "HTTP",
         "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement", "Patterns", "Alerting", "OTLP", "TelemetryStore",
         "Anomaly", "Deployment", "Kubernetes", "Healing", "Healer", "Security", "Identity", "Authorization", "Mesh",
-        "Sidecar", "SQL", "Postgres", "Sharding", "Consistency", "SiteHealth", "Sites", "DNS", "Fleet", "Device", "Edge",
+        "Sidecar", "SQL", "Postgres", "Sharding", "Consistency", "SiteHealth", "Sites", "DNS", "Fleet", "Device",
+        "Edge",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,

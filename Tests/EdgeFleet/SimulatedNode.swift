@@ -37,6 +37,8 @@ final class SimulatedNode: Sendable {
         var (road, random) = (SyntheticRoad(seed: seed), SeededRandom(seed: ~seed))
         try await TimeSource.continuous.sleep(for: interval * Double.random(in: 0...2, using: &random))
         while isDriving() {
+            // A slow machine gets fewer reports, instead of a backlog that makes it slower still.
+            if node.status.queued > 3 * Self.outcomesPerRound { try await node.uplink.flush() }
             let before = reported.withLock { $0 }
             reported.withLock { $0 += Self.outcomesPerRound }
             try await node.receive(

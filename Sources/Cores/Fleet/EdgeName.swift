@@ -5,12 +5,16 @@ package enum EdgeName {
 
     /// Of a device, a node or an operator.
     package static func check(_ name: String) throws(EdgeError) {
-        guard (1...maxNameBytes).contains(name.utf8.count),
-            name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-._".contains($0)) })
-        else {
+        guard (1...maxNameBytes).contains(name.utf8.count), name.utf8.allSatisfy(isAllowed) else {
             throw EdgeError(
                 .invalid, "'\(name)' is not a name: use 1 to \(maxNameBytes) ASCII letters, digits, '-', '.' and '_'")
         }
+    }
+
+    /// By bytes, since every report's name is checked at every tier.
+    private static func isAllowed(_ byte: UInt8) -> Bool {
+        let (letter, digit) = ((byte | 0x20) &- UInt8(ascii: "a"), byte &- UInt8(ascii: "0"))
+        return letter < 26 || digit < 10 || "-._".utf8.contains(byte)
     }
 
     /// Of a setting or a value.

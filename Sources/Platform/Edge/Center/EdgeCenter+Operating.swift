@@ -63,8 +63,8 @@ extension EdgeCenter {
         let batches = try await reports.batches(after: cursor)
         var (items, bytes, last): ([[UInt8]], Int, Int) = ([], 0, cursor)
         for batch in batches where bytes < Self.maxPageBytes {
-            let more = batch.reports.map(\.bytes)
-            (items, bytes, last) = (items + more, more.reduce(bytes) { $0 + $1.count }, batch.number)
+            items += batch.reports
+            (bytes, last) = (batch.reports.reduce(bytes) { $0 + $1.count }, batch.number)
         }
         return ByteWriter.bytes {
             $0.write(count: last)

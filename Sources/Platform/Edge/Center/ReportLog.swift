@@ -98,12 +98,12 @@ final class ReportLog: Sendable {
             total: reader.readCount(), changed: entry.modRevision)
     }
 
-    /// The next few batches that are still kept.
-    func batches(after batch: Int) async throws -> [(number: Int, reports: [EdgeReport])] {
+    /// The next few batches that are still kept; their reports are encoded.
+    func batches(after batch: Int) async throws -> [(number: Int, reports: [[UInt8]])] {
         let range = KeyRange.range(key(batch + 1), key(batch + 1 + ByteReader.maxCount))
         return try await store.range(RangeRequest(range, limit: Self.pageBatches)).kvs.map { entry in
             var reader = ByteReader(entry.value.array)
-            return (try reader.readCount(), try EdgeReport.list(from: &reader))
+            return (try reader.readCount(), try reader.readList { try $0.readBlob() })
         }
     }
 
@@ -114,7 +114,7 @@ final class ReportLog: Sendable {
             let start = max(end - Self.pageBatches, 0)
             let page = try await batches(after: start).filter { $0.number <= end }
             guard !page.isEmpty else { break }
-            pages.append(page.flatMap { $0.reports.compactMap(\.sample) })
+            pages.append(try page.flatMap(\.reports).compactMap { try EdgeReport(bytes: $0).sample })
             (count, end) = (count + pages[pages.count - 1].count, start)
         }
         return pages.reversed().joined().suffix(limit)
@@ -180,7 +180,7 @@ final class ReportLog: Sendable {
                 continue
             }
             for batch in page {
-                for report in batch.reports { seen.insert(report) }
+                for bytes in batch.reports { seen.insert(try EdgeReport(bytes: bytes)) }
                 through = batch.number
             }
         }
