@@ -17,6 +17,9 @@ PROVE_SEEDS ?= 100000
 ATTACK_SECONDS ?= 300
 SEED ?= 1
 
+# The seeds of the lab of three sites; each has all faults.
+SITE_SEEDS ?= 1 2 3
+
 # How long the control plane and etcd are soaked, each.
 SOAK_SECONDS ?= 240
 
@@ -27,7 +30,7 @@ EDGE_SECONDS ?= 600
 # How long the thread sanitizer watches.
 TSAN_SECONDS ?= 20
 
-.PHONY: help run run-cluster flash-sale profile-orders package test prove prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-dns bench-edge bench-gateway bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql bench-shards bench-transactions smoke soak format lint tidy clean
+.PHONY: help run run-cluster flash-sale profile-orders package test prove prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-dns bench-edge bench-gateway bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql bench-shards bench-sites bench-transactions smoke soak format lint tidy clean
 
 help:
 	@echo 'make run      build and start the order platform;  PORT=8080 CONSOLE=auto DATA=shop-data CONFIGURATION=debug'
@@ -37,7 +40,7 @@ help:
 	@echo 'make package  a Debian package and an archive of apus and shop, in dist/'
 	@echo 'make test     build and run every test, with a slice of the long searches'
 	@echo 'make prove    the same with all of each search, planted bugs, 100,000 Raft clusters and a long attack;  takes hours'
-	@echo 'make prove-package  the part of it that tries the package, its units, the image, and Apus as a dependency, as root'
+	@echo 'make prove-package  the part of it that tries the package, its units, the image, Apus as a dependency, and three sites, as root'
 	@echo 'make simulate  run Raft clusters with faults, from seeds 1 to SEEDS=2000'
 	@echo 'make attack   attack three members of the control plane, as root;  ATTACK_SECONDS=300 SEED=1'
 	@echo 'make resilience-figures  simulate overload and faults with the policies and without'
@@ -46,6 +49,7 @@ help:
 	@echo 'make bench-anomaly NAB=FOLDER  score the anomaly detectors on the Numenta Anomaly Benchmark'
 	@echo 'make bench-edge  a fleet of edge nodes through updates and failures;  EDGE_NODES=5000 EDGE_SECONDS=600 CONFIGURATION=debug'
 	@echo 'make bench-healing  twelve faults with and without the healer, used-up connections, and quiet days;  SEED=1'
+	@echo 'make bench-sites  how long traffic takes to move after each fault of three sites, as root;  SITE_SEEDS="1 2 3"'
 	@echo 'make soak     a long, steady load on the control plane and on etcd, one after the other;  SOAK_SECONDS=240'
 	@echo 'make smoke    place orders with curl, as docs/shop.md does'
 	@echo 'make format   format the sources;  make lint  only check them;  make tidy  check the rules of the house'
@@ -96,6 +100,9 @@ prove-package: package
 	Tests/Packaging/deb.py
 	Tests/Packaging/image.py
 	Tests/Packaging/dependency.py
+	Tests/Packaging/sites.py --walk restart
+	Tests/Packaging/sites.py --walk rolling
+	Tests/Packaging/sites.py --seeds $(or $(APUS_SEED),$(SITE_SEEDS)) --limits
 
 simulate:
 	@scripts/prepare
@@ -208,6 +215,13 @@ bench-rpc:
 bench-shards:
 	@scripts/prepare bench
 	Benchmarks/shards.py
+
+# The pause when a shop becomes a site, and the switch times of three sites, on the packaged programs.
+bench-sites: package
+	@scripts/prepare test
+	Tests/Packaging/sites.py --walk restart
+	Tests/Packaging/sites.py --walk rolling
+	Tests/Packaging/sites.py --seeds $(SITE_SEEDS)
 
 # PostgreSQL beside pgbench, and the shop on both engines.
 bench-sql:

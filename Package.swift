@@ -599,6 +599,7 @@ house.tests(
 house.tests(
     "Sidecar", on: ["Authorization", "Observability", "Coordination", "Identity", "Mesh", "Sidecar"],
     support: ["TestSupport"], using: [.lifecycle, .logging, .nioCore])
+house.tests("SiteLab", on: [], support: ["TestSupport"])
 house.preloaded("AttackClock")
 house.program(
     "Attack", product: "attack", on: ["Primitives", "Resilience", "KV", "GRPC", "EtcdAPI"],
