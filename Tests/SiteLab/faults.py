@@ -41,7 +41,7 @@ def traffic_leaves(scene, fault, victim, began, is_alive=False, says_minority=Fa
     ttl = eventually(lambda: look_up(others[0].hosts[0])[1], "an answer with a TTL")
     conditions = [
         ("no name server names it, and the TTL has passed", SITE_SECONDS, is_unnamed, ttl),
-        ("our client is served by another site", SITE_SECONDS, lambda: scene.client(victim) in [site.name for site in others]),
+        ("our client is served by another site", SITE_SECONDS, lambda: scene.client() in [site.name for site in others]),
         ("another site confirms an order of its customer", SITE_SECONDS, orders_elsewhere)]
     if says_minority:
         conditions.append(("it says that it is a minority", SITE_SECONDS,

@@ -29,6 +29,7 @@ ORDERS_IN_EACH_FAULT = 3
 def suffer(scene, name, victim, dice, seconds):
     """One fault, from health to health. A logout and a setting that are made during it must reach all sites after it."""
     token = scene.new_session()
+    scene.move_customers_near(victim)
     time.sleep(dice.uniform(0, 1))
     say(f"{name}: {victim.name}")
     scene.crowd.next_rush()

@@ -6,7 +6,9 @@ import re
 from customers import Crowd, Customer, Diary
 from routes import Resolver, look_up, ranked, roaming
 from sites import Site, clock_library, run, write_map
-from support import NAMES, eventually, owner, request, say
+from support import CUSTOMERS, NAMES, eventually, owner, request, say
+
+FAR_SECONDS = 0.04
 
 
 class Scene:
@@ -62,10 +64,14 @@ class Scene:
     def operator(self, *words, **options):
         return run("apus", "site", *words, "--sites", self.map, **options)
 
-    def client(self, first):
-        """The site at which a new process of our own client gets through, if it likes `first` best."""
-        output = self.operator("request", "/site", "--prefer", first.name, statuses=(0, 1))
-        return next(iter(re.findall(r'"site": ?"(\w+)"', output)), None)
+    def client(self):
+        """The site that serves a new process of our own client."""
+        return next(iter(re.findall(r"(?m)^200 from (\w+)", self.operator("request", "/products", statuses=(0, 1)))), None)
+
+    def move_customers_near(self, site):
+        """So that our client has something to move away from."""
+        self.network.shape([other.name for other in self.others(site)], [CUSTOMERS], delay=FAR_SECONDS)
+        eventually(lambda: self.client() == site.name, f"our client prefers {site.name}")
 
     def new_session(self):
         """A token that all sites take."""

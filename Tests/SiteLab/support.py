@@ -61,6 +61,6 @@ def request(host, method, path, body=None, token=None, key=None, port=PORT):
         return Answer(0, {"detail": repr(error)}, None, False)
     finally:
         connection.close()
-    site, _, remark = response.getheader("Apus-Site", "").partition("; ")
+    site, *remarks = response.getheader("Apus-Site", "").split("; ")
     is_json = content and "json" in response.getheader("Content-Type", "")
-    return Answer(response.status, json.loads(content) if is_json else {}, site or None, remark == "minority")
+    return Answer(response.status, json.loads(content) if is_json else {}, site or None, "minority" in remarks)
