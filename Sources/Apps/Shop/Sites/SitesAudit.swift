@@ -71,7 +71,14 @@ struct SitesAudit {
                 // A site that has never been ready sells nothing.
                 guard own.entries[site.name] != nil else { continue }
                 let (subject, lost) = ("product \(product.id) at \(site.name)", site.lostPieces[product.id] ?? 0)
-                let held = product.initial.adding(lost)
+                let due = confirmed.filter { site.lost.contains($0.id) }.reduce(Int64(0)) {
+                    $0.adding($1.quantities[product.id] ?? 0)
+                }
+                var held = product.initial.adding(lost)
+                // Lost orders of unknown outcome may have asked for more than the site had.
+                if product.available == 0, held > own.share(of: site.name) {
+                    held = max(own.share(of: site.name), product.initial.adding(min(lost, due)))
+                }
                 if held != own.share(of: site.name) {
                     found.append(
                         .init(subject: subject, text: "its share is \(own.share(of: site.name)), but it counts \(held)")
@@ -79,9 +86,6 @@ struct SitesAudit {
                 } else if let share = ledgers[product.id]?.share(of: site.name), held > share {
                     found.append(
                         .init(subject: subject, text: "counts \(held), but the sites have given it only \(share)"))
-                }
-                let due = confirmed.filter { site.lost.contains($0.id) }.reduce(Int64(0)) {
-                    $0.adding($1.quantities[product.id] ?? 0)
                 }
                 if lost < due {
                     found.append(
