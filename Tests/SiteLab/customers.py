@@ -129,7 +129,7 @@ class Crowd:
         """`elsewhere` is the route of a request that is sent once more, as by a client that gave up too early."""
         def shop():
             try:
-                while not self.closing.wait(random.uniform(0.1, 0.5)):
+                while not self.closing.wait(random.uniform(0.2, 1)):
                     self.visit(customer, route, elsewhere, random)
             except Exception as error:
                 self.errors.append(f"{customer.name}: {error!r}")

@@ -11,7 +11,9 @@ from sites import audit, run
 from support import NAMES, check, eventually, now, owner, request, say
 from times import NODE_SECONDS, SITE_SECONDS
 
+# In each direction.
 SLOW_SECONDS, SLOW_LOSS = 0.3, 0.05
+SLOW_WATCH_SECONDS = 15
 # How long requests are watched after a process was killed.
 WATCH_SECONDS = 3
 
@@ -88,6 +90,13 @@ def slow_links(scene, victim, random):
     scene.times.measure("slow-links", now(), [(
         "a cart is filled at one site, ordered at a second and confirmed by a third", None,
         lambda: witness.fill_cart(ranked(here)) and (order := witness.order(ranked(there))) and order["site"] == victim.name)])
+    # A slow link is no reason to move traffic.
+    end, moved = now() + SLOW_WATCH_SECONDS, 0
+    while (asked := now()) < end:
+        time.sleep(0.2)
+        if any(scene.named_by(site) - {site.name} for site in scene.sites):
+            moved += now() - asked
+    scene.times.add("slow-links", f"DNS sends customers elsewhere, of {SLOW_WATCH_SECONDS} s", moved, 0)
     yield scene.sites
 
 

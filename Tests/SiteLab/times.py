@@ -30,10 +30,11 @@ class Times:
     def table(self, order):
         lines = ["| fault | until | runs | median s | longest s | limit s |", "| --- | --- | ---: | ---: | ---: | ---: |"]
         for (fault, what, limit), runs in sorted(self.rows.items(), key=lambda row: order.index(row[0][0])):
-            lines.append(f"| {fault} | {what} | {len(runs)} | {statistics.median(runs):.2f} | {max(runs):.2f} | {limit or ''} |")
+            cells = [fault, what, len(runs), f"{statistics.median(runs):.2f}", f"{max(runs):.2f}", "" if limit is None else limit]
+            lines.append(f"| {' | '.join(map(str, cells))} |")
         return "\n".join(lines)
 
     def check(self):
         late = [f"{fault}: {max(runs):.2f} s until {what}; the limit is {limit} s"
-                for (fault, what, limit), runs in self.rows.items() if limit and max(runs) > limit]
+                for (fault, what, limit), runs in self.rows.items() if limit is not None and max(runs) > limit]
         check(not late, "\n".join(late))
