@@ -121,14 +121,23 @@ struct SiteOrders: Sendable {
     }
 
     private func fetchCarts(from sites: [String]) async throws -> Bool {
-        try await client.call(SiteReplica.catchUp(of: .cart), sites, of: .cart)
+        do {
+            return try await client.call(SiteReplica.catchUp(of: .cart), sites, of: .cart)
+        } catch let problem as Problem where problem.isFromBeforeSites {
+            return false
+        }
     }
 
     private func home(of user: String) async throws -> String {
         if let home = homes.withLock({ $0[user] }) { return home }
-        guard let home = try await client.call(SiteUsers.homeMethod, user, of: .user) else {
-            throw site.unavailable("has no copy of this account yet")
+        let answer: String?
+        do {
+            answer = try await client.call(SiteUsers.homeMethod, user, of: .user)
+        } catch let problem as Problem where problem.isFromBeforeSites {
+            // All accounts of a shop that is becoming the first site are its own.
+            return site.name
         }
+        guard let home = answer else { throw site.unavailable("has no copy of this account yet") }
         homes.withLock { homes in
             if homes.count >= Self.maxHomes { homes = [:] }
             homes[user] = home
@@ -139,6 +148,11 @@ struct SiteOrders: Sendable {
 
 extension SiteOrders.Reply {
     fileprivate var placement: OrderService.Placement { .init(order: copy.order, isNew: isNew, place: place) }
+}
+
+extension Problem {
+    /// Whether an instance has answered that still runs without `--site`, beside those that have been started with it.
+    fileprivate var isFromBeforeSites: Bool { status == 501 }
 }
 
 extension JSONValue {
