@@ -5,6 +5,7 @@ Each site has a network namespace, a control plane, the shop and `apus dns`. A s
 and their timing. Nothing outside the lab's namespaces is changed, and all of it ends with this process."""
 
 import argparse
+import concurrent.futures
 import os
 import random
 import shutil
@@ -19,7 +20,7 @@ import walk
 from faults import FAULTS
 from network import Network, isolate
 from scene import Scene
-from sites import audit
+from sites import Site, audit
 from support import NAMES, Failure, eventually, now, say
 from times import Times
 
@@ -62,9 +63,8 @@ def play(seed, folder, network, times, arguments):
     eventually(lambda: scene.diary.refusals_for_stock, "a product is sold out")
     scene.crowd.leave()
     orders = verdict.final_orders(scene.diary, scene.sites)
-    for site in scene.sites:
-        site.stop(site.shops + ["dns"])
-        site.kill()
+    with concurrent.futures.ThreadPoolExecutor() as threads:
+        list(threads.map(Site.stop, scene.sites))
     verdict.judge(scene.diary, orders, audit([site.data for site in scene.sites]), scene.losses)
     say("the audit over all sites finds the books right")
 

@@ -100,13 +100,15 @@ class Site:
         self.network.cut(self.name, [CUSTOMERS, *LOCATIONS])
         self.kill()
 
-    def stop(self, names):
+    def stop(self):
         self.check_alive()
+        names = self.shops + ["dns"]
         for name in names:
             self.processes[name].terminate()
         for name in names:
             status = self.processes.pop(name).wait(PATIENCE_SECONDS)
             check(status == 0, f"{name} of {self.name} stopped with {status}")
+        self.kill()
 
     def check_alive(self):
         for name, process in list(self.processes.items()):

@@ -1,5 +1,6 @@
 """Follows docs/one-to-three-sites.md with the page's own commands, while customers keep ordering."""
 
+import concurrent.futures
 import random
 import re
 import subprocess
@@ -108,7 +109,7 @@ def walk(variant, machines, page):
     refusals = [answers for answers in watcher.failures if variant == "rolling" or answers[0].status not in (0, 502, 503)]
     check(not refusals, f"{len(refusals)} requests failed; the first: {refusals[:1]}")
 
-    # What was there before the sites works at each of them.
+    say("what was there before the sites works at each of them")
     for site in sites:
         eventually(lambda: request(site.hosts[0], "GET", "/cart", token=token).body.get("total"), f"the old cart at {site.name}")
     resolver = Resolver([machines["osaka"]])
@@ -116,9 +117,10 @@ def walk(variant, machines, page):
     check(sleeper.order(resolver), "an old cart with all pieces of a product cannot be ordered at a new site")
     newcomer = Customer("newcomer", diary).sign_up(resolver()[0])
     eventually(lambda: (order := newcomer.buy(resolver)) and order["site"] == "osaka", "a new site sells")
+    say("the books")
     crowd.leave()
     orders = verdict.final_orders(diary, sites)
-    for site in sites:
-        site.stop()
+    with concurrent.futures.ThreadPoolExecutor() as threads:
+        list(threads.map(Machine.stop, sites))
     verdict.judge(diary, orders, audit([site.folder / "shop-data" for site in sites]))
     say("the audit over all sites finds the books right")
