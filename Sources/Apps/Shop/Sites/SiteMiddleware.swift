@@ -29,7 +29,10 @@ struct SiteMiddleware: RouterMiddleware {
         }
     }
 
-    private var label: String { replica.site.name + (replica.site.network.view.hasMajority ? "" : "; minority") }
+    private var label: String {
+        let site = replica.site
+        return site.name + (site.network.view.hasMajority ? "" : "; minority") + (site.isDraining ? "; draining" : "")
+    }
 }
 
 extension ShopSite {
