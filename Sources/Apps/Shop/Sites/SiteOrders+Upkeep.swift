@@ -24,9 +24,9 @@ extension SiteOrders {
                 return try await door.admit { try await take(request) }
             }
             service.on(Self.lostMethod) { _ in
-                guard replica.hasCaughtUp else { return nil }
+                guard replica.hasCaughtUp else { return Losses() }
                 try await each(.check, check)
-                return try await copies.lostPieces()
+                return Losses(areKnown: true, pieces: try await copies.lostPieces())
             }
         }
         return SitePart(replica: replica, services: [copies.store, mending] + publishing, rpc: [rpc])

@@ -21,9 +21,15 @@ struct SiteOrders: Sendable {
         let place: OrderQueue.Place?
     }
 
+    struct Losses: Codable, Sendable {
+        /// False until it has caught up.
+        var areKnown = false
+        /// Of this site's orders that only other sites still had, by product.
+        var pieces = Books.Quantities()
+    }
+
     static let placeMethod = RPCMethod<Request, Reply>("shop.SiteOrders.Place")
-    /// The pieces of this site's orders that only other sites still had, by product; nil until it has caught up.
-    static let lostMethod = RPCMethod<NoContent, Books.Quantities?>("shop.SiteOrders.Lost", .idempotent)
+    static let lostMethod = RPCMethod<NoContent, Losses>("shop.SiteOrders.Lost", .idempotent)
     /// More, and all are forgotten.
     private static let maxHomes = 100_000
 

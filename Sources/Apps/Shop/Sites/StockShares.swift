@@ -156,9 +156,12 @@ final class StockShares: Sendable {
 
     /// Writes off the pieces of orders that a restore has lost, and enters this site into each product's ledger.
     private func settle() async throws {
-        guard
-            let lost = site.others.isEmpty ? [:] : try await client.call(SiteOrders.lostMethod, NoContent(), of: .order)
-        else { throw site.notCaughtUp }
+        var lost = Books.Quantities()
+        if !site.others.isEmpty {
+            let losses = try await client.call(SiteOrders.lostMethod, NoContent(), of: .order)
+            guard losses.areKnown else { throw site.notCaughtUp }
+            lost = losses.pieces
+        }
         let (products, ledgers, known) = try await database.read {
             (try Books.products(in: $0), try StockLedger.read($0), try StockLedger.lost($0))
         }
