@@ -1,3 +1,5 @@
+import ApusSecurity
+import ApusSites
 import AsyncHTTPClient
 import Foundation
 import NIOHTTP1
@@ -30,7 +32,7 @@ struct LiveSites {
         }
         (a, b, c) = (shops[0], shops[1], shops[2])
         try text.write(toFile: folder.file("sites.yaml"), atomically: true, encoding: .utf8)
-        try await ForeignProgram([BuiltProgram.url("apus").path, "site", "key", folder.file("sites.key")]).run()
+        try SiteKey().write(to: folder.file("sites.key"))
     }
 
     /// Returns when each sees all as up.
@@ -80,6 +82,12 @@ extension Customer {
         var customer = self
         customer.doors = Doors([shop.url])
         return customer
+    }
+
+    func profile() async throws -> Answer {
+        struct Claims: Decodable { let sub: String }
+        let claims = try JSONDecoder().decode(Claims.self, from: Data(JSONWebToken(tokens.access).payload))
+        return try await get("/users/\(claims.sub)")
     }
 
     /// Orders what is in the cart, and waits for the end.

@@ -58,7 +58,7 @@ extension LiveTests {
                 try await eventually {
                     (try? await ada.at(shop).get("/cart").decode(Customer.Cart.self))?.lines.count == 1
                 }
-                try await eventually { try await ada.at(shop).get("/users/me").status == 200 }
+                try await eventually { try await ada.at(shop).profile().status == 200 }
             }
 
             for shop in [sites.b, sites.c] { shop.freeze(true) }
@@ -74,8 +74,8 @@ extension LiveTests {
             sites.a.freeze(false)
             for shop in sites.all {
                 try await eventually { try await ada.at(shop).orders().map(\.status) == ["cancelled", "confirmed"] }
-                try await eventually { try await younger.at(shop).get("/users/me").text.contains("twin+") }
-                try await eventually { try await older.at(shop).get("/users/me").text.contains("twin@") }
+                try await eventually { try await younger.at(shop).profile().text.contains("twin+") }
+                try await eventually { try await older.at(shop).profile().text.contains("twin@") }
             }
             #expect(try await ada.orders().first?.reason?.contains(original.id) == true)
 
