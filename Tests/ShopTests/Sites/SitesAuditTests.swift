@@ -64,6 +64,17 @@ struct SitesAuditTests {
             ])
     }
 
+    @Test func `a site that is gone counts as the others knew it`() throws {
+        var b = books(of: "b", initial: 4)
+        #expect(throws: DataFailure.self) { try SitesAudit([("b", b)]) }
+        #expect(try SitesAudit([("b", b)], gone: ["a"]).discrepancies() == [])
+        b.orders = [order("B", key: "b", pieces: 8)]
+        #expect(
+            try SitesAudit([("b", b)], gone: ["a"]).discrepancies().map(\.text) == [
+                "is oversold: 11 were ordered of 10"
+            ])
+    }
+
     @Test func `a copy must agree with its order`() throws {
         #expect(try audit { _, b in b.orders = [] }.contains("order B: is known at a, but not at its home b"))
         let cancelled = order("B", key: "b", status: "cancelled")

@@ -28,6 +28,9 @@ struct AuditCommand: AsyncParsableCommand {
         help: ArgumentHelp("The data of another site; repeat it for each.", valueName: "folder|url"))
     var with: [String] = []
 
+    @Option(help: ArgumentHelp("A site whose data no longer exists; with --with.", valueName: "name"))
+    var gone: [String] = []
+
     /// The most findings that are printed, each on a line.
     static let maxPrinted = 1000
 
@@ -46,7 +49,7 @@ struct AuditCommand: AsyncParsableCommand {
             all.append(("\(location)", books))
         }
         if !with.isEmpty {
-            let sites = try await reportingFailure(status: 2) { try SitesAudit(all) }
+            let sites = try await reportingFailure(status: 2) { try SitesAudit(all, gone: gone) }
             print(sites.report)
             (notes, findings) = (notes + sites.notes, findings + sites.discrepancies())
         }

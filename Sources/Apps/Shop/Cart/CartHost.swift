@@ -28,7 +28,7 @@ enum CartHost {
         var services = ([verifier.revocations, service.cache] as [(any Service)?]).compactMap { $0 }
         services += replica?.services(listeningAt: platform.settings.cartAddress(of: platform.instance)) ?? []
         let site = platform.site.flatMap { site in
-            replica.map { SitePart(replica: SiteReplica($0.store, of: .cart, at: site, logger: platform.logger)) }
+            replica.map { SiteCarts.part($0, at: site, logger: platform.logger) }
         }
         return platform.host(services: services, rpc: CartRPC.serving(service), site: site) { routes.add(to: $0) }
     }

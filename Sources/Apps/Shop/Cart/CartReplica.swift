@@ -41,12 +41,21 @@ struct CartReplica: Sendable {
         store = CRDTStore(
             "carts", database: database, peers: peers, settings: settings, time: time,
             milliseconds: { clock.milliseconds }, logger: logger,
-            merging: { userID, pieces, incoming, change in
-                let book = CartBook(connection: change.connection, userID: userID)
-                try pieces.adopt(book.load(), at: change.replica)
-                pieces.merge(incoming)
-                try book.show(pieces)
-            })
+            merging: Self.merge)
+    }
+
+    /// Merges a cart that did not come by replication.
+    func merge(_ incoming: Pieces, of userID: String) async throws {
+        try await store.update(userID, .eventual) { try Self.merge(userID, &$0, incoming, $1) }
+    }
+
+    @Sendable private static func merge(
+        _ userID: String, _ pieces: inout Pieces, _ incoming: Pieces, _ change: CRDTStore<Pieces>.Change
+    ) throws {
+        let book = CartBook(connection: change.connection, userID: userID)
+        try pieces.adopt(book.load(), at: change.replica)
+        pieces.merge(incoming)
+        try book.show(pieces)
     }
 
     func cart(of userID: String) async throws -> Answer<Cart> {

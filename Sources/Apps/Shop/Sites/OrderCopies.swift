@@ -70,11 +70,12 @@ struct OrderCopies: Sendable {
         return stages
     }
 
-    /// The IDs of this site's orders whose end is not published, in order.
-    func pending() async throws -> Set<String> {
-        Set(
-            try await database.query("SELECT id FROM order_copies WHERE home = \(site) AND stage = 0").map {
-                try $0.decode(at: 0)
+    /// This site's orders whose end is not published: the user of each, by its ID.
+    func pending() async throws -> [String: String] {
+        let rows = try await database.query("SELECT id, user_id FROM order_copies WHERE home = \(site) AND stage = 0")
+        return Dictionary(
+            uniqueKeysWithValues: try rows.map {
+                (try $0.decode(at: 0, as: String.self), try $0.decode(at: 1, as: String.self))
             })
     }
 

@@ -41,11 +41,6 @@ struct ShopSite: Sendable {
         .unavailable("The site \(name) \(why). Try another site.", policy: "site", retryAfter: .seconds(1))
     }
 
-    /// Whether these others are a majority together with this site, and none is missing that answers.
-    func isEnough(_ sites: Set<String>) -> Bool {
-        2 * (sites.count + 1) > others.count + 1 && sites.isSuperset(of: reachable)
-    }
-
     /// Where a customer's orders are taken: at home, else at one stand-in that all sites agree on. Nil is here.
     func site(of user: String, home: String) -> String? {
         let candidates = (open + (isDraining ? [] : [name])).sorted()

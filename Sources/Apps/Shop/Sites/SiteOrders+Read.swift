@@ -21,7 +21,7 @@ extension SiteOrders {
         let (service, time) = (try desk.service(of: user), TimeSource.continuous)
         let limit = time.now() + wait
         if try await service.store.order(id, of: user) == nil, try await copy(id, of: user) == nil {
-            await replica.catchUp(with: site.reachable)
+            await replica.catchUp()
         }
         while let copy = try await copy(id, of: user) {
             guard copy.stage == .pending, time.now() < limit else {

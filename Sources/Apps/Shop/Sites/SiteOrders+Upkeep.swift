@@ -7,13 +7,11 @@ import ServiceLifecycle
 /// Publishes this site's orders, and mends what a cut or a restore has left.
 extension SiteOrders {
     func part(of platform: ShopPlatform, door: WaitingRoom) -> SitePart {
-        let publishing = desk.services.map { service in
-            let sweep = RowSweep(clock: platform.clock)
-            return platform.repeating("copying orders", every: RowSweep.pause) {
-                try await sweep.round { try await publish(after: $0, in: service.store) }
-                try await publishEnds(in: service.store)
-            }
+        var publishing = desk.services.flatMap { service in
+            RowSweep.services("copying orders", of: platform) { try await publish(after: $0, in: service.store) }
         }
+        publishing.append(
+            platform.repeating("copying the ends of orders", every: RowSweep.pause) { try await publishEnds() })
         let mending = platform.repeating("mending orders", every: .milliseconds(500)) {
             try await each(.check, check)
             try await each(.refund, refund)
@@ -41,12 +39,18 @@ extension SiteOrders {
         return ids
     }
 
-    private func publishEnds(in store: OrderStore) async throws {
-        let pending = try await copies.pending()
-        guard !pending.isEmpty else { return }
-        let ended = pending.subtracting(try await store.openIDs(upTo: .max)).sorted()
-        for start in stride(from: 0, to: ended.count, by: RowSweep.pageRows) {
-            try await publish(Array(ended[start...].prefix(RowSweep.pageRows)), in: store)
+    private func publishEnds() async throws {
+        var ended = try await copies.pending()
+        for service in desk.services where !ended.isEmpty {
+            for id in try await service.store.openIDs(upTo: .max) { ended[id] = nil }
+        }
+        let ids = ended.keys.sorted()
+        for start in stride(from: 0, to: ids.count, by: RowSweep.pageRows) {
+            try await withThrowingDiscardingTaskGroup { [ended] group in
+                for id in ids[start...].prefix(RowSweep.pageRows) {
+                    group.addTask { try await publish([id], in: desk.service(of: ended[id] ?? "").store) }
+                }
+            }
         }
     }
 
@@ -79,7 +83,11 @@ extension SiteOrders {
             try OrderStore.find(id, in: $0)?.order
         }
         let stage = own.map { OrderCopy.Stage($0.status, reason: $0.reason) }
-        if stage == .pending, copy.stage != .pending { return }
+        if stage == .pending, copy.stage != .pending {
+            // The saga of a backup runs again. Its customer may have been told that it was cancelled, and have ordered anew.
+            guard let reason = copy.order.reason, copy.order.status == .cancelled else { return }
+            return try await desk.service(of: copy.order.userID).store.note(OrderRefusal(reason: reason), for: id)
+        }
         if let own, let stage, stage > copy.stage {
             return try await copies.publish(OrderCopy(own, key: copy.key, home: site.name))
         }

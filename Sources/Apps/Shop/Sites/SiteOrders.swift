@@ -11,8 +11,8 @@ struct SiteOrders: Sendable {
         let user: String
         let card: String
         let key: String?
-        /// The site that the customer called, where the cart may have changed last.
-        let origin: String
+        /// As the site that the customer called has it; empty if that is this one.
+        var cart: [UInt8] = []
     }
 
     struct Reply: Codable, Sendable {
@@ -59,10 +59,11 @@ struct SiteOrders: Sendable {
     func place(user: String, card: CardNumber, key: IdempotencyKey?, door: WaitingRoom) async throws
         -> OrderService.Placement
     {
-        let request = Request(user: user, card: card.digits, key: key?.text, origin: site.name)
+        var request = Request(user: user, card: card.digits, key: key?.text)
         guard let other = try await destination(of: request, key: key) else {
-            return try await door.admit { try await take(request).placement }
+            return try await door.admit { [request] in try await take(request).placement }
         }
+        request.cart = try await call(SiteCarts.pack, user, of: .cart) ?? []
         let reply: Reply
         do {
             reply = try await site.network.call(Self.placeMethod, request, at: other)
@@ -88,22 +89,22 @@ struct SiteOrders: Sendable {
             throw Problem.badRequest("The user, the card or the key is malformed.")
         }
         let service = try desk.service(of: request.user)
-        if let key, try await service.store.order(of: request.user, key: key) == nil,
-            let copy = try await copy(of: request.user, key: key)
-        {
+        if let key, let copy = try await attempt(of: request.user, key: key).copy {
             return Reply(copy: copy, isNew: false, place: nil)
         }
         // The books and the mail need the account.
         _ = try await home(of: request.user)
-        if request.origin != site.name, try await !fetchCarts(from: [request.origin]) {
-            throw site.unavailable("cannot fetch the cart from \(request.origin)")
+        if !request.cart.isEmpty,
+            try await call(SiteCarts.merge, .init(userID: request.user, request: request.cart), of: .cart) == nil
+        {
+            throw site.notCaughtUp
         }
         var placement: OrderService.Placement
         do {
             placement = try await service.place(user: request.user, card: card, key: key)
         } catch let problem as Problem where problem.slug == "empty-cart" && !site.reachable.isEmpty {
             // It may have been filled at another site a moment ago.
-            _ = try await fetchCarts(from: site.reachable)
+            _ = try await call(SiteReplica.catchUp(of: .cart), NoContent(), of: .cart)
             placement = try await service.place(user: request.user, card: card, key: key)
         }
         return Reply(
@@ -115,35 +116,37 @@ struct SiteOrders: Sendable {
     private func destination(of request: Request, key: IdempotencyKey?) async throws -> String? {
         guard let other = site.site(of: request.user, home: try await home(of: request.user)) else { return nil }
         guard let key else { return other }
-        guard try await desk.service(of: request.user).store.order(of: request.user, key: key) == nil else {
-            return nil
-        }
-        guard let copy = try await copy(of: request.user, key: key) else { return other }
+        let attempt = try await attempt(of: request.user, key: key)
+        guard let copy = attempt.copy else { return attempt.isHere ? nil : other }
         return site.open.contains(copy.home) ? copy.home : nil
     }
 
-    private func copy(of user: String, key: IdempotencyKey) async throws -> OrderCopy? {
-        try await copies.foreign(of: user, where: "idempotency_key = \(key.text)", limit: site.others.count + 1).last
+    /// The order that answers a key: this site's own, or else `copy`. Of several, one that was not cancelled counts.
+    private func attempt(of user: String, key: IdempotencyKey) async throws -> (isHere: Bool, copy: OrderCopy?) {
+        let own = try await desk.service(of: user).store.order(of: user, key: key)?.order
+        if let own, own.status != .cancelled { return (true, nil) }
+        let found = try await copies.foreign(
+            of: user, where: "idempotency_key = \(key.text)", limit: site.others.count + 1)
+        let alive = found.last { $0.stage == .confirmed } ?? found.last { $0.stage == .pending }
+        return (own != nil, alive ?? (own == nil ? found.last : nil))
     }
 
-    private func fetchCarts(from sites: [String]) async throws -> Bool {
+    /// Nil if an instance has answered that still runs without `--site`, beside those that have been started with it.
+    private func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, of part: ShopPart) async throws
+        -> Output?
+    {
         do {
-            return try await client.call(SiteReplica.catchUp(of: .cart), sites, of: .cart)
-        } catch let problem as Problem where problem.isFromBeforeSites {
-            return false
+            return try await client.call(method, input, of: part)
+        } catch let problem as Problem where problem.status == 501 {
+            return nil
         }
     }
 
     private func home(of user: String) async throws -> String {
         if let home = homes.withLock({ $0[user] }) { return home }
-        let answer: String?
-        do {
-            answer = try await client.call(SiteUsers.homeMethod, user, of: .user)
-        } catch let problem as Problem where problem.isFromBeforeSites {
-            // All accounts of a shop that is becoming the first site are its own.
-            return site.name
-        }
-        guard let home = answer else { throw site.unavailable("has no copy of this account yet") }
+        // All accounts of a shop that is becoming the first site are its own.
+        guard let home = try await call(SiteUsers.homeMethod, user, of: .user) else { return site.name }
+        guard !home.isEmpty else { throw site.unavailable("has no copy of this account yet") }
         homes.withLock { homes in
             if homes.count >= Self.maxHomes { homes = [:] }
             homes[user] = home
@@ -154,11 +157,6 @@ struct SiteOrders: Sendable {
 
 extension SiteOrders.Reply {
     fileprivate var placement: OrderService.Placement { .init(order: copy.order, isNew: isNew, place: place) }
-}
-
-extension Problem {
-    /// Whether an instance has answered that still runs without `--site`, beside those that have been started with it.
-    fileprivate var isFromBeforeSites: Bool { status == 501 }
 }
 
 extension JSONValue {

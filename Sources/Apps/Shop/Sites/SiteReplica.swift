@@ -27,6 +27,7 @@ final class SiteReplica: Service {
     ]
     /// How long a request waits for an instance that is not ready, and for other sites to send what it lacks.
     static let patience = Duration.seconds(3)
+    private static let longPatience = Duration.seconds(10)
     private static let pause = Duration.milliseconds(100)
 
     let site: ShopSite
@@ -39,6 +40,7 @@ final class SiteReplica: Service {
     private let prepare: @Sendable () async throws -> Void
     private let load: @Sendable () async throws -> Double
     private let opening = Signal<Void>()
+    private let created = TimeSource.continuous.now()
     private let isOpen = Locked(false)
 
     /// - Parameters:
@@ -69,8 +71,7 @@ final class SiteReplica: Service {
         RPCMethod("shop.Site.\(part.rawValue).State", .safe)
     }
 
-    /// As `catchUp(with:)`. Calls between services answer the trouble of other sites with a value: an error would open breakers here.
-    static func catchUp(of part: ShopPart) -> RPCMethod<[String], Bool> {
+    static func catchUp(of part: ShopPart) -> RPCMethod<NoContent, NoContent> {
         RPCMethod("shop.Site.\(part.rawValue).CatchUp", .idempotent)
     }
 
@@ -79,23 +80,31 @@ final class SiteReplica: Service {
             service.on(Self.state(of: part)) { [self] _ in
                 State(isReady: isReady, load: try await load(), progress: try await progress())
             }
-            service.on(Self.catchUp(of: part)) { [self] in await catchUp(with: $0) }
+            service.on(Self.catchUp(of: part)) { [self] _ in
+                await catchUp()
+                return NoContent()
+            }
         }
         return [changes, own]
     }
 
     var isReady: Bool { isOpen.withLock { $0 } }
-    var hasCaughtUp: Bool { isReady || site.isEnough(caughtUpPeers()) }
 
-    /// Fetches now, as far as `patience` allows.
-    ///
-    /// - Returns: whether all of them have answered.
-    @discardableResult func catchUp(with sites: [String]) async -> Bool {
-        await withTaskGroup(of: Bool.self) { group in
-            for peer in site.network.peers() where sites.contains(peer.name) {
-                group.addTask { [self] in (try? await Self.patiently { try await self.fetch(peer) }) != nil }
+    /// With a majority, and with every site that answers, unless that one has not sent this store for `longPatience`.
+    var hasCaughtUp: Bool {
+        if isReady { return true }
+        let peers = caughtUpPeers()
+        guard 2 * (peers.count + 1) > site.others.count + 1 else { return false }
+        return peers.isSuperset(of: site.reachable) || TimeSource.continuous.now() - created > Self.longPatience
+    }
+
+    /// Fetches now from the sites that answer, as far as `patience` allows. It throws nothing: their trouble must open no breaker here.
+    func catchUp() async {
+        let reachable = site.reachable
+        await withDiscardingTaskGroup { group in
+            for peer in site.network.peers() where reachable.contains(peer.name) {
+                group.addTask { [self] in try? await Self.patiently { try await self.fetch(peer) } }
             }
-            return await group.reduce(true) { $0 && $1 }
         }
     }
 
@@ -115,7 +124,7 @@ final class SiteReplica: Service {
 
     func run() async throws {
         await cancelWhenGracefulShutdown { [self] in
-            var warnAt: MonotonicTime? = TimeSource.continuous.now() + Self.patience * 3
+            var warnAt: MonotonicTime? = created + Self.longPatience
             while !isReady, !Task.isCancelled {
                 do {
                     guard hasCaughtUp else { throw site.notCaughtUp }
@@ -134,7 +143,7 @@ final class SiteReplica: Service {
         try? await gracefulShutdown()
     }
 
-    private static func patiently(_ body: @escaping @Sendable () async throws -> Void) async throws {
+    static func patiently<Value: Sendable>(_ body: @escaping @Sendable () async throws -> Value) async throws -> Value {
         try await Deadline(after: patience, from: TimeSource.continuous.now()).run { try await body() }
     }
 

@@ -17,8 +17,8 @@ struct SiteUsers: Sendable {
         let createdAt: Int64
     }
 
-    /// Takes the user's ID; answers nil for a user who has not been copied to this site yet.
-    static let homeMethod = RPCMethod<String, String?>("shop.SiteUsers.Home", .safe)
+    /// Takes the user's ID; answers no name for a user who has not been copied to this site yet.
+    static let homeMethod = RPCMethod<String, String>("shop.SiteUsers.Home", .safe)
     static let migration = SQLMigration(
         "homes", group: "shop-site", statements: ["CREATE TABLE user_homes (id TEXT PRIMARY KEY, site TEXT NOT NULL)"])
 
@@ -37,22 +37,19 @@ struct SiteUsers: Sendable {
     }
 
     func part(of platform: ShopPlatform) -> SitePart {
-        let sweep = RowSweep(clock: platform.clock)
-        let copying = platform.repeating("copying users", every: RowSweep.pause * 2) {
-            try await sweep.round { try await publish(after: $0) }
-        }
+        let copying = RowSweep.services("copying users", of: platform) { try await publish(after: $0) }
         let rpc = RPCService("shop.SiteUsers") { $0.on(Self.homeMethod) { try await home(of: $0) } }
-        return SitePart(replica: replica, services: [store, copying], rpc: [rpc])
+        return SitePart(replica: replica, services: [store] + copying, rpc: [rpc])
     }
 
-    private func home(of id: String) async throws -> String? {
+    private func home(of id: String) async throws -> String {
         let query: SQLQuery = "SELECT site FROM users LEFT JOIN user_homes USING (id) WHERE id = \(id)"
         var rows = try await database.query(query)
         if rows.isEmpty {
-            await replica.catchUp(with: replica.site.reachable)
+            await replica.catchUp()
             rows = try await database.query(query)
         }
-        return try rows.first.map { try $0.decode(at: 0, as: String?.self) ?? replica.site.name }
+        return try rows.first.map { try $0.decode(at: 0, as: String?.self) ?? replica.site.name } ?? ""
     }
 
     private func publish(after last: String) async throws -> [String] {

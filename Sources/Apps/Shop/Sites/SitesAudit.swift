@@ -1,17 +1,20 @@
 /// Checks that the books of all sites agree with each other; `Books` checks those of each.
 struct SitesAudit {
     private let all: [(books: Books, site: SiteBooks)]
+    private let hasAll: Bool
     /// By product; each entry as its author has it.
     private var ledgers: [String: StockLedger] = [:]
     /// What is confirmed, each order once, in the order of the IDs.
     private var confirmed: [Books.Order] = []
 
+    /// - Parameter gone: sites whose data no longer exists; what the others last heard of them counts.
     /// - Throws: `DataFailure` unless these are the books of different sites, and of all that they name.
-    init(_ books: [(place: String, books: Books)]) throws {
+    init(_ books: [(place: String, books: Books)], gone: [String] = []) throws {
         all = try books.map { place, books in
             guard let site = books.site else { throw DataFailure("\(place) is not the data of a site") }
             return (books, site)
         }
+        hasAll = gone.isEmpty
         let names = all.map(\.site.name)
         guard Set(names).count == names.count else {
             throw DataFailure("a site is given twice: \(names.joined(separator: ", "))")
@@ -20,21 +23,26 @@ struct SitesAudit {
             for (product, ledger) in site.ledgers {
                 for (entry, pieces) in ledger.entries {
                     let author = StockLedger.author(of: entry)
-                    guard names.contains(author) else {
-                        throw DataFailure("the site \(author) is missing; add it with --with")
+                    guard names.contains(author) || gone.contains(author) else {
+                        throw DataFailure("the site \(author) is missing; add it with --with, or name it with --gone")
                     }
-                    if author == site.name { ledgers[product, default: StockLedger()].entries[entry] = pieces }
+                    guard author == site.name || !names.contains(author) else { continue }
+                    ledgers[product, default: StockLedger()].entries.merge([entry: pieces], uniquingKeysWith: max)
                 }
             }
             confirmed += books.orders.filter { $0.status == "confirmed" && !site.lost.contains($0.id) }
             confirmed += site.lost.compactMap { site.copies[$0] }.filter { $0.stage == .confirmed }.map(
                 Books.Order.init)
         }
+        let orphans = all.flatMap(\.site.copies.values).filter { !names.contains($0.home) && $0.stage == .confirmed }
+        confirmed += Dictionary(orphans.map { ($0.order.id, Books.Order($0)) }) { first, _ in first }.values
         confirmed.sort { $0.id < $1.id }
     }
 
     var report: String {
-        var rows = [["", "supplied", "ordered"] + all.map { "at \($0.site.name)" } + ["on the way"]]
+        var rows = [
+            ["", "supplied", "ordered"] + all.map { "at \($0.site.name)" } + [hasAll ? "on the way" : "elsewhere"]
+        ]
         let ordered = ordered
         for (product, ledger) in ledgers.sorted(by: { $0.key < $1.key }) {
             let available = all.map { $0.books.products.first { $0.id == product }?.available ?? 0 }

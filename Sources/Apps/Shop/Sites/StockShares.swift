@@ -47,6 +47,7 @@ final class StockShares: Sendable {
     private let borrowings = Locked<[String: (ended: MonotonicTime, succeeded: Bool)]>([:])
     private let turn = Semaphore(permits: 1)
     private let isSettled = Locked(false)
+    private let settling = Signal<Void>()
 
     init(_ platform: ShopPlatform, at site: ShopSite) {
         (self.site, database, client) = (site, platform.data.database, platform.client)
@@ -79,9 +80,19 @@ final class StockShares: Sendable {
         }
     }
 
+    /// Before that, the rows may count pieces that were sold or given away after a backup.
+    ///
+    /// - Throws: `Problem` 503.
+    func waitUntilSettled() async throws {
+        guard !isSettled.withLock({ $0 }) else { return }
+        do { try await SiteReplica.patiently { [settling] in try await settling.value } } catch {
+            throw site.notCaughtUp
+        }
+    }
+
     /// Sets what this site has available.
     func restock(_ product: String, available: Int64) async throws {
-        guard isSettled.withLock({ $0 }) else { throw site.notCaughtUp }
+        try await waitUntilSettled()
         try await change(product) { [site] _, row, _ in (site.name, available - row.available) }
     }
 
@@ -120,7 +131,7 @@ final class StockShares: Sendable {
                 wanted: wanted[product.id] ?? 0)
         }
         let request = Request(site: site.name, shelves: shelves)
-        return try await Deadline(after: SiteReplica.patience, from: TimeSource.continuous.now()).run { [self] in
+        return try await SiteReplica.patiently { [self] in
             let reply = try await site.network.call(Self.askMethod, request, at: other)
             elsewhere.withLock { $0[other] = reply.available }
             guard reply.hasPiecesOnTheirWay else { return false }
@@ -184,6 +195,7 @@ final class StockShares: Sendable {
             }
         }
         isSettled.withLock { $0 = true }
+        settling.send()
     }
 
     /// Adds to one entry of a product's ledger, in one transaction with the product's row.

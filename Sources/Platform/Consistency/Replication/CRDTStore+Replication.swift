@@ -58,7 +58,9 @@ extension CRDTStore: Service {
     ///
     /// - Throws: what the call of the peer throws; `SQLError`.
     public func catchUp(with peer: CRDTPeer) async throws {
-        while true {
+        let began = identity.time.now()
+        // Of callers at the same time only one moves the cursor, and it serves all that began before it asked.
+        while contacts.withLock({ $0[peer.name].map { $0.time <= began } ?? true }) {
             let cursor = try await database.read { [name] in
                 try CRDTTables<Value>(store: name, connection: $0).cursor(in: peer.name)
             }

@@ -1,0 +1,26 @@
+import ApusCRDT
+import ApusConsistency
+import ApusPrimitives
+import ApusRPC
+import Logging
+
+/// Lets a cart travel with its order, so that the home site orders what the customer saw.
+enum SiteCarts {
+    /// Takes the user's ID.
+    static let pack = RPCMethod<String, [UInt8]>("shop.SiteCarts.Pack", .safe)
+    static let merge = RPCMethod<CartRPC.OfUser<[UInt8]>, NoContent>("shop.SiteCarts.Merge", .idempotent)
+
+    static func part(_ carts: CartReplica, at site: ShopSite, logger: Logger) -> SitePart {
+        let rpc = RPCService("shop.SiteCarts") { service in
+            service.on(pack) { try await carts.store.value(of: $0, .eventual).value.encoded().array }
+            service.on(merge) { packed in
+                guard Identifiers.isRecordID(packed.userID),
+                    let pieces = try? CartReplica.Pieces(decoding: Bytes(packed.request))
+                else { throw Problem.badRequest("The user or the cart is malformed.") }
+                try await carts.merge(pieces, of: packed.userID)
+                return NoContent()
+            }
+        }
+        return SitePart(replica: SiteReplica(carts.store, of: .cart, at: site, logger: logger), rpc: [rpc])
+    }
+}
