@@ -8,7 +8,7 @@ import time
 
 from routes import Resolver, look_up, ranked
 from sites import audit, run
-from support import NAMES, check, eventually, now, owner, request, say
+from support import NAMES, check, eventually, now, owner, request, say, side_by_side
 from times import NODE_SECONDS, SITE_SECONDS
 
 # In each direction.
@@ -177,16 +177,15 @@ def restore(scene, victim, random, is_raw=False):
     victim.power_off()
     died, copied = now(), {}
     eventually(lambda: all(site.conditions(site.hosts[0]).get(victim.name) == "unreachable" for site in others), "the others notice")
-    for customer in scene.diary.customers:
-        for site in others:
-            for id, order in customer.orders(ranked(site)).items():
+    for site in others:
+        for orders in side_by_side(lambda customer: customer.orders(ranked(site)), scene.diary.customers):
+            for id, order in orders.items():
                 if copied.get(id, "pending") == "pending":
                     copied[id] = order["status"]
     # The dead site's disk tells an operator what is lost. Open orders make this audit fail.
-    backups = [copy.with_name(f"{copy.name}-{site.name}") for site in others]
-    for site, backup in zip(others, backups):
-        run("shop", "backup", "--data", site.data, "--to", backup)
-    scene.losses.append(Loss(victim.name, backed_up, died, copied, audit([victim.data] + backups, statuses=(0, 1))))
+    backups = {site: copy.with_name(f"{copy.name}-{site.name}") for site in others}
+    side_by_side(lambda site: run("shop", "backup", "--data", site.data, "--to", backups[site]), others)
+    scene.losses.append(Loss(victim.name, backed_up, died, copied, audit([victim.data, *backups.values()], statuses=(0, 1))))
     yield others
     shutil.rmtree(victim.folder)
     if is_raw:

@@ -5,7 +5,6 @@ Each site has a network namespace, a control plane, the shop and `apus dns`. A s
 and their timing. Nothing outside the lab's namespaces is changed, and all of it ends with this process."""
 
 import argparse
-import concurrent.futures
 import os
 import random
 import shutil
@@ -21,7 +20,7 @@ from faults import FAULTS
 from network import Network, isolate
 from scene import Scene
 from sites import Site, audit
-from support import NAMES, Failure, eventually, now, say
+from support import NAMES, Failure, eventually, now, say, side_by_side
 from times import Times
 
 ORDERS_IN_EACH_FAULT = 3
@@ -63,8 +62,7 @@ def play(seed, folder, network, times, arguments):
     eventually(lambda: scene.diary.refusals_for_stock, "a product is sold out")
     scene.crowd.leave()
     orders = verdict.final_orders(scene.diary, scene.sites)
-    with concurrent.futures.ThreadPoolExecutor() as threads:
-        list(threads.map(Site.stop, scene.sites))
+    side_by_side(Site.stop, scene.sites)
     verdict.judge(scene.diary, orders, audit([site.data for site in scene.sites]), scene.losses)
     say("the audit over all sites finds the books right")
 

@@ -18,7 +18,8 @@ def look_up(server):
         response = dns.query.udp(dns.message.make_query(DOMAIN, "A", use_edns=0), server, timeout=0.4)
     except (OSError, dns.exception.Timeout):
         return [], 0
-    return [record.address for found in response.answer for record in found], min((found.ttl for found in response.answer), default=0)
+    ttl = min((found.ttl for found in response.answer), default=0)
+    return [record.address for found in response.answer for record in found], ttl
 
 
 class Resolver:

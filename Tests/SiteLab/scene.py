@@ -6,7 +6,7 @@ import re
 from customers import Crowd, Customer, Diary
 from routes import Resolver, look_up, ranked, roaming
 from sites import Site, clock_library, run, write_map
-from support import CUSTOMERS, NAMES, eventually, owner, request, say
+from support import CUSTOMERS, NAMES, eventually, owner, request, say, side_by_side
 
 FAR_SECONDS = 0.04
 
@@ -30,16 +30,18 @@ class Scene:
         self.sites[0].change_setting("user/scrypt_log2_n", 10)
         self.sites[0].change_setting("user/scrypt_p", 1)
         self.await_setting("user/scrypt_p", 1)
-        self.witnesses = {site: self.customer(f"witness-{site.name}", site) for site in self.sites}
         self.leaver = self.customer("leaver", self.sites[0])
-        for index, home in enumerate(self.sites):
-            nearest = self.sites[index:] + self.sites[:index]
-            for kind in ("dns", "list", "roaming"):
-                dice = random.Random(f"{self.seed} {kind} {home.name}")
-                anywhere = roaming(self.sites, dice)
-                route = {"dns": Resolver(nearest), "list": ranked(*nearest), "roaming": anywhere}[kind]
-                self.crowd.add(self.customer(f"{kind}-{home.name}", home), route, anywhere, dice)
+        self.witnesses = dict(zip(self.sites, side_by_side(self.populate, self.sites)))
         say("three sites are up, and customers are buying")
+
+    def populate(self, home):
+        """Returns one more customer of this site, who buys only when told to."""
+        for kind in ("dns", "list", "roaming"):
+            dice, nearest = random.Random(f"{self.seed} {kind} {home.name}"), [home] + self.others(home)
+            anywhere = roaming(self.sites, dice)
+            route = {"dns": Resolver(nearest), "list": ranked(*nearest), "roaming": anywhere}[kind]
+            self.crowd.add(self.customer(f"{kind}-{home.name}", home), route, anywhere, dice)
+        return self.customer(f"witness-{home.name}", home)
 
     def customer(self, name, home):
         return Customer(name, self.diary).sign_up(home.hosts[0])
@@ -84,8 +86,8 @@ class Scene:
                    f"a logout at {site.name}")
 
     def await_token(self, token, status):
-        for host in ranked(*self.sites)():
-            eventually(lambda: request(host, "GET", "/cart", token=token).status == status, f"a token gets {status} at {host}")
+        side_by_side(lambda host: eventually(lambda: request(host, "GET", "/cart", token=token).status == status,
+                                             f"a token gets {status} at {host}"), ranked(*self.sites)())
 
     def await_setting(self, key, value):
         for site in self.sites:

@@ -1,6 +1,7 @@
 """What the parts of the lab share: checks, waiting, and requests."""
 
 import collections
+import concurrent.futures
 import http.client
 import json
 import time
@@ -37,6 +38,12 @@ def eventually(condition, what, pause=0.1):
         check(now() < deadline, f"not within {PATIENCE_SECONDS} s: {what() if callable(what) else what}")
         time.sleep(pause)
     return result
+
+
+def side_by_side(function, items):
+    items = list(items)
+    with concurrent.futures.ThreadPoolExecutor(len(items)) as threads:
+        return list(threads.map(function, items))
 
 
 def address(name, number=1):

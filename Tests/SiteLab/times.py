@@ -1,9 +1,8 @@
 """Measures how long a switch takes, and makes the table."""
 
-import concurrent.futures
 import statistics
 
-from support import check, eventually, now, say
+from support import check, eventually, now, say, side_by_side
 
 NODE_SECONDS, SITE_SECONDS = 1, 10
 
@@ -23,9 +22,8 @@ class Times:
             eventually(condition, f"{fault}: {what}", pause=0.05)
             return what, now() - began + extra, limit
 
-        with concurrent.futures.ThreadPoolExecutor(len(conditions)) as threads:
-            for row in list(threads.map(lambda row: wait(*row), conditions)):
-                self.add(fault, *row)
+        for row in side_by_side(lambda row: wait(*row), conditions):
+            self.add(fault, *row)
 
     def table(self, order):
         lines = ["| fault | until | runs | median s | longest s | limit s |", "| --- | --- | ---: | ---: | ---: | ---: |"]

@@ -4,7 +4,7 @@ import collections
 
 from customers import STOCK
 from routes import ranked
-from support import check, eventually, say
+from support import check, eventually, say, side_by_side
 
 REFUND = "Refunded, because the same request was also taken as order "
 
@@ -27,8 +27,8 @@ def final_orders(diary, sites):
     orders = {}
 
     def doubled():
-        for customer in diary.customers:
-            orders.update(agreed_orders(customer, sites))
+        for found in side_by_side(lambda customer: agreed_orders(customer, sites), diary.customers):
+            orders.update(found)
         return {key: ids for key, ids in diary.accepted.items()
                 if sum(orders.get(id, {}).get("status") == "confirmed" for id in ids) > 1}
 
@@ -51,7 +51,8 @@ def judge(diary, orders, audit, losses=()):
     flaws += [f"{product} is oversold: {count} of {STOCK[product]}" for product, count in sold.items() if count > STOCK[product]]
     flaws += [f"never copied: {line.strip()}" for line in audit.splitlines() if "has it yet" in line]
     for fate, ids in fates.items():
-        say(f"{len(ids)} orders that customers saw confirmed {fate or 'are missing'}" + (f": {' '.join(ids)}" if "lost" in (fate or "") else ""))
+        named = f": {' '.join(ids)}" if "lost" in (fate or "") else ""
+        say(f"of the orders that customers saw confirmed, {len(ids)} {fate or 'are missing'}{named}")
     say("sold: " + ", ".join(f"{sold[product]} of {STOCK[product]} {product}" for product in STOCK if sold[product]))
     check(not flaws, "\n".join(flaws))
 

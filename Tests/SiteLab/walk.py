@@ -1,6 +1,5 @@
 """Follows docs/one-to-three-sites.md with the page's own commands, while customers keep ordering."""
 
-import concurrent.futures
 import random
 import re
 import subprocess
@@ -11,7 +10,7 @@ import verdict
 from customers import Crowd, Customer, Diary
 from routes import Resolver, ranked
 from sites import audit
-from support import NAMES, address, check, eventually, now, owner, request, say
+from support import NAMES, address, check, eventually, now, owner, request, say, side_by_side
 
 PAGE = Path(__file__).resolve().parents[2] / "docs/one-to-three-sites.md"
 # The page's last section replaces these steps.
@@ -120,7 +119,6 @@ def walk(variant, machines, page):
     say("the books")
     crowd.leave()
     orders = verdict.final_orders(diary, sites)
-    with concurrent.futures.ThreadPoolExecutor() as threads:
-        list(threads.map(Machine.stop, sites))
+    side_by_side(Machine.stop, sites)
     verdict.judge(diary, orders, audit([site.folder / "shop-data" for site in sites]))
     say("the audit over all sites finds the books right")
