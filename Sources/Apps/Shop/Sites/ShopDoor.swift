@@ -25,11 +25,11 @@ extension SiteDoor {
             logger: logger
         ) {
             var states: [SiteReplica.State] = []
-            for (part, _) in SiteReplica.stores where !directory.instances(of: part.rawValue).isEmpty {
-                let state = try? await Deadline(after: SiteReplica.patience, from: TimeSource.continuous.now()).run {
-                    try await client.call(SiteReplica.state(of: part), NoContent(), of: part)
+            for (part, _) in SiteReplica.stores {
+                let count = directory.instances(of: part.rawValue).count
+                if count > 0, let state = await Self.replicaState(of: part, among: count, client) {
+                    states.append(state)
                 }
-                if let state { states.append(state) }
             }
             let takesPayments = !directory.instances(of: ShopPart.payment.rawValue).isEmpty
             return SiteReport(
@@ -37,4 +37,19 @@ extension SiteDoor {
                 load: states.map(\.load).max() ?? 0, copies: states.map(\.progress))
         }
     }
+
+    /// That of a ready instance, if the balancer leads to one: an instance that restarts must not take its site out of DNS.
+    private static func replicaState(of part: ShopPart, among count: Int, _ client: PeerClient) async -> SiteReplica
+        .State?
+    {
+        try? await Deadline(after: SiteReplica.patience, from: TimeSource.continuous.now()).run {
+            var state = try await client.call(SiteReplica.state(of: part), NoContent(), of: part)
+            for _ in 0..<callsForEachOtherInstance * (count - 1) where !state.isReady {
+                state = try await client.call(SiteReplica.state(of: part), NoContent(), of: part)
+            }
+            return state
+        }
+    }
+
+    private static let callsForEachOtherInstance = 8
 }
