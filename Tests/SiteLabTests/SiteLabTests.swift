@@ -19,10 +19,7 @@ struct SiteLabTests {
 
     private func lab(_ arguments: [String]) async throws {
         let programs = try BuiltProgram.url("shop").deletingLastPathComponent().path
-        print(
-            try await ForeignProgram.python(
-                "lab.py", ["--bin", programs] + arguments, packages: "registry", in: "SiteLab"
-            )
-            .run())
+        let lab = ForeignProgram.tests.appending(path: "SiteLab/lab.py").path
+        print(try await ForeignProgram([lab, "--bin", programs] + arguments).run())
     }
 }
