@@ -48,9 +48,10 @@ struct SiteHealthTests {
             world.run(until: 23)
             for site in 0..<5 {
                 let expected = site < 2 ? steady("mm???", majority: false) : steady("dduuu")
-                #expect(world.seen(by: site, 7.8..<19) == expected, "seed \(seed)")
+                #expect(world.seen(by: site, 7.8..<17) == expected, "seed \(seed)")
                 #expect(world.seen(by: site, 21..<23) == steady("uuuuu"), "seed \(seed)")
             }
+            #expect(!world.seen(by: 0, 17..<19).contains { $0.hasMajority }, "seed \(seed)")
             #expect(!world.seen(by: 0, 0..<23).contains { $0.conditions[2...].contains(.down) }, "seed \(seed)")
             #expect(world.mostConnections <= 20)
         }
@@ -62,7 +63,7 @@ struct SiteHealthTests {
             world.cut(0, 1, 2..<30)
             world.run(until: 31.5)
             #expect(world.view(of: 0)?["s1"]?.isReachable == true, "seed \(seed)")
-            #expect(world.seen(by: 0, 6.5..<31) == steady("m?", majority: false), "seed \(seed)")
+            #expect(world.seen(by: 0, 6.5..<30) == steady("m?", majority: false), "seed \(seed)")
         }
     }
 

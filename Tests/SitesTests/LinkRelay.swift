@@ -9,6 +9,8 @@ final class LinkRelay: Sendable {
         var isSilent = false
         /// Changes the last byte of answers of at least this size.
         var damagesFrom = Int.max
+        /// Sends the next request twice, the second time as the next call of frames.
+        var repeatsNext = false
         /// For each connection, what its caller has sent.
         var requests: [[UInt8]] = []
         var answers: [[UInt8]] = []
@@ -72,6 +74,9 @@ final class LinkRelay: Sendable {
                 state.withLock { state in
                     isDead = isDead || state.isSilent
                     state.requests[number] += bytes
+                    if exchange(&state.repeatsNext, with: false) {
+                        bytes += bytes[..<12] + [bytes[12] + 1] + bytes[13...]
+                    }
                 }
                 return !isDead
             })

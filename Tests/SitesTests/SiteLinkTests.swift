@@ -109,6 +109,15 @@ struct SiteLinkTests {
             await replay.close()
             #expect(calls.withLock { $0 } == 1)
 
+            let other = SiteNetwork(map, local: nil, logger: .silent)
+            _ = try await other.call(act, "", at: "a")
+            relay.state.withLock { $0.repeatsNext = true }
+            _ = try? await other.call(act, "", at: "a")
+            try await eventually {
+                relay.state.withLock { String(decoding: $0.answers[1], as: UTF8.self) }.contains("forged or repeated")
+                    && calls.withLock { $0 } == 3
+            }
+
             relay.state.withLock { $0.damagesFrom = 0 }
             let changed = try await problem { try await network.call(act, "more", at: "a") }
             #expect(changed?.detail?.contains("was changed") == true && changed?.isBeforeWork == false)

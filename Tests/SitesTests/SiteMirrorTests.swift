@@ -32,7 +32,9 @@ struct SiteMirrorTests {
             try await centers[2].reset("x")
             try await all(.string("default"))
             for site in ["b", "a"] {
-                let access = ConfigManager(store: world.store(site), logger: .silent).access(token: nil)
+                let manager = ConfigManager(store: world.store(site), logger: .silent)
+                try await manager.refresh()
+                let access = manager.administrator("test")
                 _ = try await access.publish("x: \(site)", to: ConfigPath(ConfigScope(application: "app"), "app.yml"))
                 try await all(.string(site))
             }
@@ -105,10 +107,8 @@ struct SiteMirrorTests {
                     if restarts { await world.stop(site) }
                     try await world.center(site).set(key, to: .string("\(number)"))
                     if restarts { world.start(site) }
-                    try await eventually {
-                        try await world.store(site).get(Bytes("apus/sites/settings/app/\(key)")) != nil
-                    }
                     expected[key] = "\(number)"
+                    if Int.random(in: 0..<6, using: &random) == 0 { try await world.wait(for: expected, at: site) }
                 }
                 try await world.wait(for: expected, at: "a", "b", "c")
             }
@@ -137,6 +137,22 @@ struct SiteMirrorTests {
             try await world.store("a").put("apus/config/app/k7", "short")
             try await eventually { try await world.store("b").get("apus/config/app/k7")?.value == "short" }
             #expect(pages() == before)
+        }
+    }
+
+    @Test func `a registry that has lost more instances than a feed remembers is read anew`() async throws {
+        try await SiteWorld.with(1, 1) { world in
+            let (prefix, copies) = (ServiceInstance.keyPrefix, SiteMirror.instancePrefix(of: "b"))
+            func wait(forCount count: Int) async throws {
+                let request = RangeRequest(.prefix(copies), countOnly: true)
+                try await eventually { try await world.store("a").range(request).count == count }
+            }
+            for number in 0..<4100 { try await world.store("b").put(prefix + Bytes("job/\(number)"), "{}") }
+            try await world.store("b").put(prefix + "cart/1", "{}")
+            world.start("a", "b")
+            try await wait(forCount: 4101)
+            _ = try await world.store("b").delete(DeleteRangeRequest(.prefix(prefix + "job/")))
+            try await wait(forCount: 1)
         }
     }
 

@@ -14,7 +14,8 @@ struct SharedClock: Sendable {
         var machine: Int64
     }
 
-    /// An offset is stored again when it has moved by so many microseconds.
+    /// In microseconds. A smaller offset may be an error of the measurement, and counts as none; one that has moved by more is
+    /// stored again.
     private static let tolerance: UInt64 = 1_000_000
 
     private let key: Bytes
@@ -30,7 +31,8 @@ struct SharedClock: Sendable {
         }
         var offsets: [String: Int64] = [:]
         for site in network.view.sites where site.name != network.local {
-            offsets[site.name] = site.clockOffset.map { $0.nanoseconds / 1000 } ?? stored?[site.name]
+            let offset = site.clockOffset.map { $0.nanoseconds / 1000 } ?? stored?[site.name] ?? 0
+            offsets[site.name] = offset.magnitude > Self.tolerance ? offset : 0
         }
         if offsets.contains(where: { ($0.value &- (stored?[$0.key] ?? 0)).magnitude > Self.tolerance }) {
             let value = try ConfigLayout.encode(offsets)
