@@ -45,6 +45,10 @@ extension SiteNetwork {
                 tried.append(link.door)
                 (reason, wasSent) = (failure.description, wasSent || failure.wasSent)
                 if failure.wasSent, method.signature.effect == .other { break }
+            } catch var problem as Problem where wasSent {
+                // This door has not begun it, but an earlier one may have.
+                problem.headers[ServiceResponse.unprocessedHeader] = nil
+                throw problem
             }
         }
         let known = reason ?? failure(of: site) ?? "it does not answer"

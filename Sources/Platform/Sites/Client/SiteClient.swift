@@ -80,7 +80,7 @@ public final class SiteClient: Sendable {
         _ request: SiteRequest, by deadline: Deadline, in group: inout ThrowingTaskGroup<Event, any Error>
     ) async throws -> SiteResponse {
         var (untried, running, reasons) = (state.withLock { $0.ranking.order }[...], [Int](), [String]())
-        var (refusal, latest) = (SiteResponse?.none, Int?.none)
+        var (refusal, latest, mayHaveBegun) = (SiteResponse?.none, Int?.none, false)
         while true {
             if latest == nil, !deadline.hasPassed(at: time.now()), let next = untried.popFirst() {
                 let patience = min(settings.attemptTimeout, deadline.remaining(at: time.now()) / (untried.count + 1))
@@ -109,10 +109,11 @@ public final class SiteClient: Sendable {
                         state.withLock { state in for other in silent { state.ranking.note(.failed, of: other) } }
                         return response
                     }
-                    refusal = response
+                    (refusal, mayHaveBegun) = (response, mayHaveBegun || !response.wasNotBegun)
                     reasons.append("\(response.url): \(response.status)")
                 case .failure(let failure):
                     reasons.append("\(gateways[gateway].url): \(failure.reason)")
+                    mayHaveBegun = mayHaveBegun || failure.wasSent
                     guard failure.wasSent, !request.isRepeatable else { continue }
                     throw SiteError(
                         .outcomeUnknown,
@@ -121,6 +122,8 @@ public final class SiteClient: Sendable {
                 }
             }
         }
+        // One gateway's word that it has not begun says nothing of the others.
+        if mayHaveBegun { refusal?.headers.removeAll { $0.name.lowercased() == ServiceResponse.unprocessedHeader } }
         if let refusal { return refusal }
         throw SiteError(
             .unreachable,

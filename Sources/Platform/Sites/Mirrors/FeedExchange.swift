@@ -15,6 +15,8 @@ final class FeedExchange: Sendable {
     private struct State {
         /// Nil until the store has been read: an empty table would be taken for the truth.
         var feed: ChangeFeed?
+        /// Set while the store cannot be read: the feed would pass for up to date.
+        var isStale = false
         var copies: [String: ChangeFeed.Copy] = [:]
         var applied: [String: MonotonicTime] = [:]
     }
@@ -30,8 +32,8 @@ final class FeedExchange: Sendable {
     var exposed: SiteMethod {
         SiteMethod(method) { [self] request in
             var reader = ByteReader(request)
-            guard let feed = state.withLock({ $0.feed }) else {
-                throw Problem.unavailable("The site has not read its store yet.")
+            guard let feed = state.withLock({ $0.isStale ? nil : $0.feed }) else {
+                throw Problem.unavailable("The site cannot read its store, or has not yet.")
             }
             return feed.page(after: try ChangeFeed.Cursor(from: &reader), network.settings).encoded
         }
@@ -41,6 +43,15 @@ final class FeedExchange: Sendable {
     var peers: [ReplicationProgress.Peer] {
         let (applied, now) = (state.withLock { $0.applied }, network.time.now())
         return network.otherSites.map { .init(name: $0, age: applied[$0].map { now - $0 }) }
+    }
+
+    /// Runs what reads the store for the feed. From its failure to its next success, the feed is not served.
+    func reading<Value>(_ body: () async throws -> Value) async throws -> Value {
+        var isStale = true
+        defer { state.withLock { $0.isStale = isStale } }
+        let value = try await body()
+        isStale = false
+        return value
     }
 
     /// One caller at a time.

@@ -23,7 +23,8 @@ struct RegistryMirror: Sendable {
             for site in network.otherSites { group.addTask { await follow(site) } }
             var own = StoreFolder(ServiceInstance.keyPrefix)
             await network.repeating("reading the registry") {
-                if try await own.refresh(from: store) { exchange.publish(own.entries.mapValues(\.value)) }
+                let hasNews = try await exchange.reading { try await own.refresh(from: store) }
+                if hasNews { exchange.publish(own.entries.mapValues(\.value)) }
             }
         }
     }

@@ -64,7 +64,11 @@ struct SettingsMirror: Sendable {
         let (fetched, before) = (state.withLock { $0.fetched }, work.settled)
         work.settled = nil
         var hasNews = before != fetched.mapValues(\.cursor)
-        for index in work.folders.indices where try await work.folders[index].refresh(from: store) { hasNews = true }
+        try await exchange.reading {
+            for index in work.folders.indices where try await work.folders[index].refresh(from: store) {
+                hasNews = true
+            }
+        }
         let now = try await work.clock.read(network, store)
         if hasNews {
             let others = fetched.values.reduce(into: [Bytes: SharedSetting]()) { newest, copy in

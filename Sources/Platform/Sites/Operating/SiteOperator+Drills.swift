@@ -45,21 +45,28 @@ extension DrillReport {
     /// - Parameter sinceOrder: when the survey began.
     fileprivate mutating func take(_ survey: SiteSurvey, sinceOrder: Duration, elapsed: Duration) {
         guard let status = survey[site]?.status else {
-            lost = survey[site]?.lastReport?.report.uncopied ?? uncopied
+            // During `fail` the others get no reports, so theirs may be older than what the operator has seen.
+            let kept = survey[site]?.lastReport.flatMap { $0.ageMilliseconds < sinceOrder.milliseconds ? $0 : nil }
+            lost = kept?.report.uncopied ?? uncopied
             return waitingFor = ["\(site) no longer answers"]
         }
         (lost, uncopied) = ([], status.report.uncopied)
         if drill == .fail { delayed = uncopied }
         let disagreeing = survey.disagreeing(with: drill, at: site)
         agreedMilliseconds = disagreeing.isEmpty ? agreedMilliseconds ?? elapsed.milliseconds : nil
-        var copying: [String] = []
+        var copying = uncopied.map { "\(site) has \($0.count) uncopied in \($0.store)" }
         switch drill {
         case .fail: return waitingFor = disagreeing
         case .drain:
-            copying = uncopied.map { "\(site) has \($0.count) uncopied in \($0.store)" }
+            if !status.report.isReady {
+                copying.append("\(site) is not ready, so its report may lack what is uncopied")
+            }
             // Requests still arrive until the others have seen it.
             if copying.isEmpty, !disagreeing.isEmpty { return waitingFor = disagreeing }
-        case nil: copying = survey.lagging(around: site, by: sinceOrder)
+        case nil:
+            // With nobody to catch up with, what only it has stays uncopied.
+            guard survey.living.contains(where: { $0.name != site }) else { return waitingFor = disagreeing + copying }
+            copying = survey.lagging(around: site, by: sinceOrder)
         }
         copiedMilliseconds = copying.isEmpty ? copiedMilliseconds ?? elapsed.milliseconds : nil
         waitingFor = disagreeing + copying
@@ -68,7 +75,7 @@ extension DrillReport {
 
 extension SiteSurvey {
     /// The sites that answer and do not play dead.
-    private var living: [(name: String, status: DoorStatus)] {
+    fileprivate var living: [(name: String, status: DoorStatus)] {
         sites.compactMap { site in site.status.flatMap { $0.drill == .fail ? nil : (site.name, $0) } }
     }
 
