@@ -38,6 +38,19 @@ struct SteeringPlanTests {
         return counts
     }
 
+    @Test func `an address type that only an ailing site has is not answered while another site is up`() {
+        let sites = [
+            SteeredSite(name: "0", addresses: ["10.0.0.0"], weight: 100),
+            SteeredSite(name: "1", addresses: ["2001:db8::1"], weight: 100),
+        ]
+        for condition in Self.conditions {
+            let statuses = [SiteStatus(name: "0", condition: .up), SiteStatus(name: "1", condition: condition)]
+            let plan = SteeringPlan(
+                SteeredName(name: .root, sites: sites), local: "0", view: SiteView(sites: statuses, hasMajority: true))
+            #expect(plan.records(.ipv6, region: nil, luck: 0).isEmpty == (condition != .up))
+        }
+    }
+
     @Test(arguments: Search.seeds(4, of: 1...500))
     func `no answer is empty, none has a worse site than it must, and the explanation is true`(seed: UInt64) {
         var random = SeededRandom(seed: seed)

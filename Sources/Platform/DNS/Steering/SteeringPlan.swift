@@ -108,7 +108,9 @@ struct SteeringPlan: Sendable {
     private func makePool(addressBytes: Int, from sites: [(site: SteeredSite, standing: SiteStanding)]) -> Pool {
         let able = sites.filter { $0.site.addresses.contains { $0.count == addressBytes } }
         // Without an address of this type, clients use the other.
-        guard let best = able.map(\.standing).min(), best != .down || sites.allSatisfy({ $0.standing == .down }) else {
+        guard let best = able.map(\.standing).min(), best != .down || sites.allSatisfy({ $0.standing == .down }),
+            best == .up || !sites.contains(where: { $0.standing == .up })
+        else {
             return Pool()
         }
         var chosen = able.filter { $0.standing == best }.map(\.site)
