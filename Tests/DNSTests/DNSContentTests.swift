@@ -11,14 +11,14 @@ struct DNSContentTests {
 
     @Test func `a name outside all zones is a zone, with every site as its server`() throws {
         let content = try DNSFixture.content(Self.sites + "names: [api.shop.test, Shop.Test., '*.wild.test']")
-        #expect(content.ask("shop.test").answers == [.address([192, 0, 2, 1], timeToLive: 5)])
+        #expect(content.ask("shop.test").answers == [.address([192, 0, 2, 1], timeToLive: 3)])
         let servers = content.ask("shop.test", .nameServer)
         #expect(
             servers.answers.compactMap(\.target?.description)
                 == ["lisbon", "oslo", "tokyo"].map { $0 + ".ns.shop.test." })
         #expect(servers.additionals.count == 4)
         #expect(content.ask("www.shop.test").code == .noSuchName && content.ask("test").code == .refused)
-        #expect(content.ask("api.shop.test", .authority).authorities.map(\.timeToLive) == [5])
+        #expect(content.ask("api.shop.test", .authority).authorities.map(\.timeToLive) == [3])
         #expect(content.ask("a.b.wild.test", .any).sites == [1])
     }
 
@@ -60,7 +60,7 @@ struct DNSContentTests {
         #expect(content.ask("example.test", .ipv6, view: view).sites == [1])
         view.sites[0].condition = .down
         let response = content.ask("example.test", .ipv6, view: view)
-        #expect(response.code == .success && response.answers.isEmpty && response.authorities.map(\.timeToLive) == [5])
+        #expect(response.code == .success && response.answers.isEmpty && response.authorities.map(\.timeToLive) == [3])
     }
 
     @Test func `aliases lead across zones up to their bound, and a parent answers for DS`() throws {

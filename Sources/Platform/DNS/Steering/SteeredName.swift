@@ -24,7 +24,7 @@ struct SteeredName: Sendable {
     var sites: [SteeredSite]
     var method = Method.distance
     /// In seconds.
-    var timeToLive: UInt32 = 5
+    var timeToLive: UInt32 = 3
     /// From this load to 1, a growing share of a site's clients goes to the next site that is below it.
     var maximumLoad = 0.9
     var whenCutOff = CutOffAnswer.others
