@@ -36,6 +36,8 @@ final class StockShares: Sendable {
     private static let pause = Duration.seconds(1)
     /// After the other sites had none of a product, orders do not ask again for so long.
     private static let dryPause = Duration.milliseconds(500)
+    /// For so long after an order has asked for a product, it is not levelled: that would take back what the order gathers.
+    private static let gathering = Duration.seconds(5)
 
     private let store: CRDTStore<Entries>
     private let site: ShopSite
@@ -45,6 +47,8 @@ final class StockShares: Sendable {
     private let elsewhere = Locked<[String: [String: Int64]]>([:])
     /// By product: when the last borrowing ended, and what it returned.
     private let borrowings = Locked<[String: (ended: MonotonicTime, succeeded: Bool)]>([:])
+    /// By product: when an order here or at another site last asked for it.
+    private let demands = Locked<[String: MonotonicTime]>([:])
     private let turn = Semaphore(permits: 1)
     private let isSettled = Locked(false)
     private let settling = Signal<Void>()
@@ -107,11 +111,18 @@ final class StockShares: Sendable {
                 if last.succeeded, last.ended > began { return true }
                 if !last.succeeded, time.now() - last.ended < Self.dryPause { return false }
             }
+            let wasGathering = borrowings.withLock { $0[product]?.succeeded == true } && isInDemand(product)
+            demands.withLock { $0[product] = time.now() }
             let (known, view) = (elsewhere.withLock { $0 }, site.network.view)
             let lenders = site.reachable.filter { view[$0]?.condition != .starting }
             var (succeeded, isInDoubt) = (false, false)
-            for other in lenders.sorted(by: { known[$0]?[product] ?? 0 > known[$1]?[product] ?? 0 }) where !succeeded {
-                do { succeeded = try await ask(other, for: [product: wanted]) } catch { isInDoubt = true }
+            let richestFirst = lenders.sorted { known[$0]?[product] ?? 0 > known[$1]?[product] ?? 0 }
+            // A second pass finds pieces that were on their way between two lenders.
+            for pass in 0..<(wasGathering ? 2 : 1) where !succeeded && !isInDoubt {
+                if pass > 0 { try await time.sleep(for: Self.dryPause) }
+                for other in richestFirst where !succeeded {
+                    do { succeeded = try await ask(other, for: [product: wanted]) } catch { isInDoubt = true }
+                }
             }
             if isInDoubt, !succeeded { try await time.sleep(for: Self.dryPause) }
             succeeded = succeeded || isInDoubt
@@ -120,12 +131,17 @@ final class StockShares: Sendable {
         }
     }
 
+    private func isInDemand(_ product: String) -> Bool {
+        demands.withLock { $0[product] }.map { TimeSource.continuous.now() - $0 < Self.gathering } ?? false
+    }
+
     /// - Parameter wanted: by product; empty levels all products.
     /// - Returns: whether pieces have arrived.
     private func ask(_ other: String, for wanted: [String: Int64] = [:]) async throws -> Bool {
         let (products, ledgers) = try await database.read { (try Books.products(in: $0), try StockLedger.read($0)) }
         var shelves: [String: Request.Shelf] = [:]
-        for product in products where wanted.isEmpty ? !site.isDraining : wanted[product.id] != nil {
+        for product in products
+        where wanted.isEmpty ? !site.isDraining && !isInDemand(product.id) : wanted[product.id] != nil {
             shelves[product.id] = Request.Shelf(
                 available: product.available, received: ledgers[product.id]?.given(by: other, to: site.name) ?? 0,
                 wanted: wanted[product.id] ?? 0)
@@ -149,6 +165,7 @@ final class StockShares: Sendable {
         for product in products {
             reply.available[product.id] = product.available
             guard let shelf = request.shelves[product.id], let ledger = ledgers[product.id] else { continue }
+            if shelf.wanted > 0 { demands.withLock { $0[product.id] = TimeSource.continuous.now() } }
             let gift: @Sendable (StockLedger, Books.Product) -> Int64 = { ledger, row in
                 ledger.given(by: giver, to: taker) > shelf.received
                     ? 0
@@ -156,7 +173,7 @@ final class StockShares: Sendable {
                         toGive: row.available, to: shelf.available, wanted: shelf.wanted, isLeaving: isLeaving)
             }
             if ledger.given(by: giver, to: taker) > shelf.received { reply.hasPiecesOnTheirWay = true }
-            guard gift(ledger, product) > 0 else { continue }
+            guard gift(ledger, product) > 0, shelf.wanted > 0 || isLeaving || !isInDemand(product.id) else { continue }
             reply.hasPiecesOnTheirWay = true
             reply.available[product.id] = try await change(product.id) { ledger, row, _ in
                 (StockLedger.gift(from: giver, to: taker), gift(ledger, row))
