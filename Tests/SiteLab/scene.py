@@ -5,7 +5,7 @@ import re
 
 from customers import Crowd, Customer, Diary
 from routes import Resolver, look_up, ranked, roaming
-from sites import Site, clock_library, run, write_map
+from sites import CHEAP_HASHES, Site, clock_library, run, write_map
 from support import CUSTOMERS, NAMES, eventually, owner, request, say, side_by_side
 
 FAR_SECONDS = 0.04
@@ -26,10 +26,10 @@ class Scene:
 
     def open(self):
         self.heal()
-        # Hashes cost more than all the rest.
-        self.sites[0].change_setting("user/scrypt_log2_n", 10)
-        self.sites[0].change_setting("user/scrypt_p", 1)
-        self.await_setting("user/scrypt_p", 1)
+        for key, value in CHEAP_HASHES.items():
+            self.sites[0].change_setting(key, value)
+        for key, value in CHEAP_HASHES.items():
+            self.await_setting(key, value)
         self.leaver = self.customer("leaver", self.sites[0])
         self.witnesses = dict(zip(self.sites, side_by_side(self.populate, self.sites)))
         say("three sites are up, and customers are buying")

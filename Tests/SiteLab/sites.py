@@ -11,6 +11,8 @@ from pathlib import Path
 
 from support import CUSTOMERS, DOMAIN, PATIENCE_SECONDS, PORT, address, check, eventually, request
 
+# In a debug build on a busy machine, the usual hash of a password takes longer than its deadline.
+CHEAP_HASHES = {"user/scrypt_log2_n": 10, "user/scrypt_p": 1}
 LOCATIONS = {"lisbon": [38.7, -9.1], "boston": [42.4, -71.1], "osaka": [34.7, 135.5]}
 
 
@@ -27,6 +29,13 @@ def audit(folders, statuses=(0,)):
     output = run("shop", "audit", "--data", folders[0], *others, statuses=statuses)
     check("Stock of all sites" in output, f"the audit has not compared the sites:\n{output}")
     return output
+
+
+def ask_dashboard(network, name, log, method, path, body=None):
+    ports = eventually(lambda: log.exists() and re.findall(r"dashboard-\d+ +http://127\.0\.0\.1:(\d+)", log.read_text()),
+                       f"the shop at {name} names its dashboard")
+    with network.inside(name):
+        return request("127.0.0.1", method, path, body, port=int(ports[-1]))
 
 
 def write_map(file, sites):
@@ -146,9 +155,7 @@ class Site:
 
     def dashboard(self, method, path, body=None):
         shop = next(shop for shop in self.shops if shop in self.processes)
-        port = re.findall(r"(?m)^\s*dashboard\S*\s+http://127\.0\.0\.1:(\d+)", self.log(shop).read_text())[-1]
-        with self.network.inside(self.name):
-            return request("127.0.0.1", method, path, body, port=int(port))
+        return ask_dashboard(self.network, self.name, self.log(shop), method, path, body)
 
     def change_setting(self, key, value):
         eventually(lambda: 200 <= self.dashboard("PUT", f"/internal/settings/{key}", {"value": value}).status < 300,

@@ -9,7 +9,7 @@ from pathlib import Path
 import verdict
 from customers import Crowd, Customer, Diary
 from routes import Resolver, ranked
-from sites import audit
+from sites import CHEAP_HASHES, ask_dashboard, audit
 from support import NAMES, address, check, eventually, now, owner, request, say, side_by_side
 
 PAGE = Path(__file__).resolve().parents[2] / "docs/one-to-three-sites.md"
@@ -29,6 +29,7 @@ class Machine:
 
     def __init__(self, name, folder, network):
         self.name, self.folder, self.log, self.hosts = name, folder / name, folder / "logs" / f"{name}.log", [address(name)]
+        self.network = network
         self.folder.mkdir()
         with network.inside(name), open(self.log, "ab") as log:
             self.shell = subprocess.Popen(["bash", "-e"], cwd=self.folder, stdin=subprocess.PIPE, stdout=log, stderr=log, text=True)
@@ -42,6 +43,9 @@ class Machine:
         print(f"{text}\necho {mark}", file=self.shell.stdin, flush=True)
         eventually(lambda: mark in self.log.read_text() or self.shell.poll() is not None, f"at {self.name}, this ends:\n{text}")
         check(self.shell.poll() is None, f"at {self.name}, this failed:\n{text}")
+
+    def dashboard(self, method, path, body=None):
+        return ask_dashboard(self.network, self.name, self.folder / "shop.log", method, path, body)
 
     def stop(self):
         self.type("for job in $(jobs -pr | tac); do kill $job; wait $job; done")
@@ -90,6 +94,8 @@ def walk(variant, machines, page):
     diary, crowd, lisbon, sites = Diary(), Crowd(), machines["lisbon"], list(machines.values())
     hosts = lisbon.hosts + [address("lisbon", 2)] * (variant == "rolling")
     step("The shop that you have")
+    for key, value in CHEAP_HASHES.items():
+        eventually(lambda: lisbon.dashboard("PUT", f"/internal/settings/{key}", {"value": value}).status == 200, f"{key} is set")
     buyer, sleeper = (Customer(name, diary).sign_up(hosts[0]) for name in ("buyer", "sleeper"))
     token = sleeper.token
     eventually(lambda: sleeper.buy(ranked(lisbon)) and sleeper.fill_cart(ranked(lisbon), "wind-vane", 150), "an order and a cart")
@@ -111,6 +117,9 @@ def walk(variant, machines, page):
     say("what was there before the sites works at each of them")
     for site in sites:
         eventually(lambda: request(site.hosts[0], "GET", "/cart", token=token).body.get("total"), f"the old cart at {site.name}")
+        eventually(lambda: any(entry["key"] == "scrypt_p" and entry["value"] == "1"
+                               for entry in site.dashboard("GET", "/internal/settings").body.get("settings", [])),
+                   f"an old setting at {site.name}")
     resolver = Resolver([machines["osaka"]])
     eventually(lambda: list(map(owner, resolver())) == ["osaka"], "DNS leads to osaka")
     check(sleeper.order(resolver), "an old cart with all pieces of a product cannot be ordered at a new site")
