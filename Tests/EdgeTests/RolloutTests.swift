@@ -27,6 +27,7 @@ struct RolloutTests {
 
             #expect(try await admin.rollBack() == "model 1 is stable again, as version 4")
             try await eventually { car.status.model == 4 && node.status.refusal == nil }
+            #expect(try await admin.status().former.isEmpty)
         }
     }
 

@@ -98,6 +98,13 @@ struct ModelTrialTests {
         #expect(fleet.state.trial != nil)
     }
 
+    @Test func `nodes that both groups seem to lack do not hold up a good model`() throws {
+        var fleet = try Fleet(seed: 1, nodes: 500)
+        fleet.run(excess: -0.02)
+        for _ in 0..<10 { fleet.run(excess: -0.02, silentFor: .zero) { $1 % 3 == 0 } }
+        #expect(fleet.state.history.last?.contains("promoted") == true)
+    }
+
     @Test func `each version draws its own share of the nodes`() {
         let draws = [1, 2].map { version in Set((0..<5_000).filter { TrialPlan().chooses("node-\($0)", for: version) })
         }

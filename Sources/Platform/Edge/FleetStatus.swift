@@ -17,7 +17,7 @@ public struct FleetStatus: Sendable, Codable {
     public let reports: Int
     /// What became of the last models, the newest last.
     public let history: [String]
-    /// The last models that were stable before, the newest last.
+    /// The last models that were stable before, the newest last; after a rollback, only those before the one it went back to.
     public let former: [SignedModel]
 }
 

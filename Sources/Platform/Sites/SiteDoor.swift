@@ -24,6 +24,7 @@ public final class SiteDoor: Service {
         /// How many drills this door has stored; a read from before the last one is out of date.
         var orders = 0
         var knowsDrill = false
+        var lastReady: MonotonicTime?
     }
 
     /// A site whose report takes longer than this is not ready.
@@ -143,9 +144,14 @@ public final class SiteDoor: Service {
     }
 
     private func announce() {
-        let (report, drill) = (currentReport, state.withLock { $0.drill?.drill })
+        let (report, now) = (currentReport, network.time.now())
+        let (isReady, drill) = state.withLock { state in
+            if report.isReady { state.lastReady = now }
+            // One bad report must not move the site's traffic.
+            return (state.lastReady.map { now - $0 <= network.settings.timing.hold } ?? false, state.drill?.drill)
+        }
         network.announce(
-            DoorState(isReady: report.isReady, isDraining: drill == .drain, load: report.load), drill: drill, door: door
+            DoorState(isReady: isReady, isDraining: drill == .drain, load: report.load), drill: drill, door: door
         )
     }
 }

@@ -71,7 +71,7 @@ package struct FleetState: Equatable, Sendable, Codable {
     package mutating func overtake(_ node: NodeHealth) {
         let generation = node[.generation]
         guard generation > copy.generation, generation < SignedModel.maxVersion else { return }
-        let version = max(node[.stable], node[.trial])
+        let version = max(node[.stable], node[.trial], node[.tallyTrial])
         if version <= lastVersion + Self.maxLostVersions { lastVersion = max(lastVersion, version) }
         (copy.generation, copy.settings.floor) = (generation + 1, generation + 1)
     }

@@ -10,6 +10,8 @@ package struct ModelTrial: Equatable, Sendable, Codable {
     static let maxLooks = 20
     /// Of the trial's nodes, so many more than of the rest may be missing.
     static let maxMissing = 0.25
+    /// So many may seem to be missing from both groups: nodes count twice for a moment when their center restarts.
+    static let maxMissingAlike = 0.4
 
     package let plan: TrialPlan
     /// What the last look has found.
@@ -43,7 +45,10 @@ package struct ModelTrial: Equatable, Sendable, Codable {
                 "its nodes went silent: \(trial.heard) of \(peakTrial) answer, and \(rest.heard) of \(peakRest) others")
         }
         // The nodes that are left do not speak for those that the model may have stopped.
-        let mayPromote = age >= plan.minDuration && Self.missing(trial, of: peakTrial) <= Self.maxMissing
+        let (missing, missingOthers) = (Self.missing(trial, of: peakTrial), Self.missing(rest, of: peakRest))
+        let isWhole =
+            missing <= Self.maxMissing || missing <= min(missingOthers + Self.maxMissing / 2, Self.maxMissingAlike)
+        let mayPromote = age >= plan.minDuration && isWhole
         if isDue(trial, rest, mayPromote: mayPromote) {
             let excess = trial.excess(over: rest)
             (looks, nextLook) = (looks + 1, trial.outcomes * 1.25)

@@ -118,7 +118,13 @@ extension EdgeUplink {
         var (failures, random) = (0, SystemRandomNumberGenerator())
         while true {
             while folder.queued == 0 { _ = try await bell.receive() }
-            let batch = try await folder.withQueue { $0.oldest(maxBytes: maxBytes) }
+            let size = state.withLock { state in
+                let size = min(state.batchBytes, maxBytes)
+                // Halved unless it arrives.
+                state.batchBytes = max(size / 2, maxBytes / 64)
+                return size
+            }
+            let batch = try await folder.withQueue { $0.oldest(maxBytes: size) }
             do {
                 _ = try await link.call(.reports, timeout: EdgeLink.patience) {
                     $0.write(list: batch.items) { $1.write(blob: $0) }
@@ -132,7 +138,7 @@ extension EdgeUplink {
             failures = 0
             try await folder.withQueue { $0.remove(before: batch.end) }
             state.withLock { state in
-                state.problem = nil
+                (state.problem, state.batchBytes) = (nil, size + maxBytes / 8)
                 return exchange(&state.uploaded, with: Signal())
             }.send()
         }

@@ -16,6 +16,8 @@ package final class EdgeUplink: Sendable {
         var isCopySaved = true
         /// Since the trial began or the model changed.
         var tally = (outcomes: 0, errors: 0)
+        /// Of the next upload; it outlasts a connection, which a batch too large for the link may have ended.
+        var batchBytes = Int.max
         /// Replaced after each upload.
         var uploaded = Signal<Void>()
     }

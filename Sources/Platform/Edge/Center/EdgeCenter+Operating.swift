@@ -55,7 +55,8 @@ extension EdgeCenter {
         return FleetStatus(
             centers: centers, census: census, settings: state.copy.settings.values, stable: state.copy.stable?.version,
             trial: state.copy.trial?.version, finding: state.trial?.finding, lastVersion: state.lastVersion,
-            reports: try await reports.head().total, history: state.history, former: state.copy.former)
+            reports: try await reports.head().total, history: state.history,
+            former: state.copy.former.prefix { $0.model != state.copy.stable?.model })
     }
 
     private func page(after cursor: Int) async throws -> [UInt8] {
