@@ -18,7 +18,8 @@ struct RolloutTests {
                 await failure { try await EdgeOperator(centers: [center], credential: forger).publish(model) }
                     == .denied)
             let rogue = try await fleet.center("rogue", credential: fleet.keys.center.stolen(by: thief.center))
-            for _ in 1...2 { try await EdgeOperator(centers: [rogue], credential: forger).publish(model, plan: nil) }
+            let other = try SyntheticRoad.model(steps: 20)
+            for _ in 1...2 { try await EdgeOperator(centers: [rogue], credential: forger).publish(other, plan: nil) }
             try await eventually {
                 try await admin.status().census.troubles == ["node: model 3 has no valid signature"]
             }

@@ -101,7 +101,7 @@ struct ModelTrialTests {
     @Test func `nodes that both groups seem to lack do not hold up a good model`() throws {
         var fleet = try Fleet(seed: 1, nodes: 500)
         fleet.run(excess: -0.02)
-        for _ in 0..<10 { fleet.run(excess: -0.02, silentFor: .zero) { $1 % 3 == 0 } }
+        for _ in 0..<10 { fleet.run(excess: -0.02, silentFor: .zero) { $1 % 3 != 0 } }
         #expect(fleet.state.history.last?.contains("promoted") == true)
     }
 
