@@ -79,7 +79,8 @@ class Customer:
         """A cancelled order has given its lines back; they are removed first."""
         for line in self.ask(route, "GET", "/cart").body.get("lines", []):
             self.ask(route, "DELETE", f"/cart/{line['product_id']}", expected=[404])
-        return self.ask(route, "POST", "/cart", {"product_id": product, "quantity": quantity}).status == 200
+        # A site that has not heard of the removal yet may find the cart too full.
+        return self.ask(route, "POST", "/cart", {"product_id": product, "quantity": quantity}, expected=[422]).status == 200
 
     def order(self, route, key=None, card=APPROVED):
         """Returns the order if it was seen confirmed."""
