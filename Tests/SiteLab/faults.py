@@ -201,6 +201,9 @@ def raw_copy(scene, victim, random):
 def drill(scene, victim, name):
     with concurrent.futures.ThreadPoolExecutor() as threads:
         began, report = now(), threads.submit(scene.operator, name, victim.name)
+        # An order that it takes in its last moment is delayed until it returns, which says nothing of the switch.
+        if name == "fail":
+            eventually(lambda: request(victim.hosts[0], "GET", "/products").status == 503, "a site that plays dead answers 503")
         traffic_leaves(scene, name, victim, began, is_alive=name == "drain")
         say("    " + report.result().strip().replace("\n", "\n" + " " * 14))
 
@@ -214,7 +217,6 @@ def drain(scene, victim, random):
 
 def fail(scene, victim, random):
     drill(scene, victim, "fail")
-    eventually(lambda: request(victim.hosts[0], "GET", "/products").status == 503, "a site that plays dead answers 503")
     yield scene.others(victim)
     scene.operator("return", victim.name)
 
