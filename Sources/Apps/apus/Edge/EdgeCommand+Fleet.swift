@@ -23,10 +23,10 @@ extension EdgeCommand {
             let status = try await options.fleet.status()
             guard !json else { return print(String(decoding: try JSONEncoder().encode(status), as: UTF8.self)) }
             let census = status.census
-            let models = census.models.sorted(by: <).map {
+            let models: [String] = census.models.sorted(by: <).map {
                 "\($0.value) on \($0.key == 0 ? "no model" : "model \($0.key)")"
             }
-            let rows = [
+            let rows: [(title: String, lines: [String])] = [
                 ("centers", ["\(status.centers)"]),
                 (
                     "nodes",
@@ -43,7 +43,7 @@ extension EdgeCommand {
                 ("refused", census.refusals.sorted(by: <).map { "by \($0.value): \($0.key)" }),
                 ("troubles", census.troubles),
                 ("settings", status.settings.sorted(by: <).map { "\($0.key)=\($0.value)" }),
-                ("history", status.history.suffix(10)),
+                ("history", Array(status.history.suffix(10))),
             ]
             for (title, lines) in rows {
                 for (place, line) in lines.enumerated() {

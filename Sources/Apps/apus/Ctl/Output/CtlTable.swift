@@ -27,7 +27,8 @@ struct CtlTable {
     /// A row as the lines that it takes.
     private static func lines(_ row: [String]) -> [[String]] {
         let cells = row.map(wrapped)
-        return (0..<(cells.map(\.count).max() ?? 0)).map { line in cells.map { line < $0.count ? $0[line] : "" } }
+        let height = cells.map(\.count).max() ?? 0
+        return (0..<height).map { line in cells.map { line < $0.count ? $0[line] : "" } }
     }
 
     private static func wrapped(_ cell: String) -> [String] {
