@@ -34,7 +34,7 @@ struct Vehicle {
                 try await device.report(.outcome(EdgeSample([speed, gap], isAlarm: hadToBrake)))
             }
             // What has not left by then stays on the disk, for the next drive.
-            try? await Deadline(after: .seconds(3), from: TimeSource.continuous.now()).run { try await device.flush() }
+            try? await Deadline.within(.seconds(3)) { try await device.flush() }
             print("\(device.status.queued) reports wait")
         }
         // end

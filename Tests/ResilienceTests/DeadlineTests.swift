@@ -49,6 +49,11 @@ import Testing
         #expect(Deadline.current == nil)
     }
 
+    @Test func `a limit counts from now, on the clock that is given`() async throws {
+        time.advance(by: .seconds(5))
+        #expect(try await Deadline.within(.seconds(2), on: time.source) { Deadline.current } == after(.seconds(2)))
+    }
+
     @Test(arguments: [1, 3]) func theEarlierOfOuterAndInnerHolds(innerSeconds: Int) async throws {
         let outer = after(.seconds(2))
         let inner = after(.seconds(innerSeconds))

@@ -64,7 +64,7 @@ extension AlertService: Service {
         state.withLock { [machine, resolved, now] in $0.evaluated(machine, index: index, resolved: resolved, at: now) }
         guard !series.isEmpty else { return }
         do {
-            try await Deadline(after: Self.recordTimeout, from: TimeSource.continuous.now()).run { [series] in
+            try await Deadline.within(Self.recordTimeout) { [series] in
                 try await record(series)
             }
         } catch {
@@ -89,7 +89,7 @@ extension AlertService: Service {
         guard let earliest = alerts.filter({ $0.firedAt == now }).map(\.activeAt).min() else { return alerts }
         var all: [RecentChange] = []
         do {
-            all = try await Deadline(after: Self.changesTimeout, from: TimeSource.continuous.now()).run {
+            all = try await Deadline.within(Self.changesTimeout) {
                 try await changes(earliest - window, now)
             }.sorted { $0.time > $1.time }
         } catch {

@@ -95,6 +95,6 @@ package struct PrefixFollower: Sendable {
     }
 
     private func limited<Value: Sendable>(_ body: @Sendable () async throws -> Value) async throws -> Value {
-        try await Deadline(after: Self.callTimeout, from: time.now()).run(on: time, body)
+        try await Deadline.within(Self.callTimeout, on: time, body)
     }
 }

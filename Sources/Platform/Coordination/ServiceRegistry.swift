@@ -212,6 +212,6 @@ public final class ServiceRegistry: Sendable, Service {
     }
 
     private func limited<Value: Sendable>(_ body: @Sendable () async throws -> Value) async throws -> Value {
-        try await Deadline(after: interval, from: time.now()).run(on: time, body)
+        try await Deadline.within(interval, on: time, body)
     }
 }

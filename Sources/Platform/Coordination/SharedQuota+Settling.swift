@@ -157,7 +157,7 @@ extension SharedQuota {
     }
 
     private func limited<Value: Sendable>(_ body: @Sendable () async throws -> Value) async throws -> Value {
-        try await Deadline(after: .seconds(ttlSeconds) / 3, from: time.now()).run(on: time, body)
+        try await Deadline.within(.seconds(ttlSeconds) / 3, on: time, body)
     }
 
     private func value(_ number: Int) -> Bytes { Bytes("\(number) \(instance)") }

@@ -145,7 +145,7 @@ struct RPCPort: Service {
             group.addTask {
                 try? await gracefulShutdown()
                 local.close()
-                try? await Deadline(after: drainTimeout, from: TimeSource.continuous.now()).run {
+                try? await Deadline.within(drainTimeout) {
                     try await local.waitUntilDrained()
                 }
             }

@@ -89,7 +89,7 @@ struct OTLPClient: Sendable {
 
     func send(_ body: [UInt8]) async -> Answer {
         do {
-            return try await Deadline(after: destination.timeout, from: TimeSource.continuous.now()).run {
+            return try await Deadline.within(destination.timeout) {
                 switch transport {
                 case .http(let client): try await post(ByteBuffer(bytes: body), by: client)
                 case .grpc(let client): try await call(ByteBuffer(bytes: body), by: client)

@@ -164,7 +164,7 @@ public final class ShardedDatabase: Sendable {
         for shard: String, atMost limit: Duration, _ body: @Sendable () async throws -> T
     ) async throws -> T {
         do {
-            return try await Deadline(after: limit, from: TimeSource.continuous.now()).run(body)
+            return try await Deadline.within(limit, body)
         } catch let error as ResilienceError where error.code == .deadlineExceeded {
             throw SQLError(.unavailable, "shard \(shard) did not answer in time", cause: error)
         }

@@ -40,10 +40,10 @@ struct ReportKeeper: Sendable {
                 reports.withLock { $0[other] = (report, asked) }
                 (unsaved, needsLoading) = (Stored(report: report, microseconds: microseconds), false)
             } else if let value = try unsaved.map(ConfigLayout.encode) {
-                _ = try await within(StoreFolder.timeout) { try await store.put(key, value) }
+                _ = try await Deadline.within(StoreFolder.timeout) { try await store.put(key, value) }
                 unsaved = nil
             } else if needsLoading {
-                let found = try await within(StoreFolder.timeout) { try await store.get(key) }
+                let found = try await Deadline.within(StoreFolder.timeout) { try await store.get(key) }
                 needsLoading = false
                 guard let stored: Stored = found.flatMap({ ConfigLayout.decode($0.value) }) else { return }
                 let age = Duration.microseconds(max(0, microseconds &- stored.microseconds))

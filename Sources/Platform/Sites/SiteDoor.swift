@@ -130,14 +130,14 @@ public final class SiteDoor: Service {
 
     private func readDrill() async throws {
         let orders = state.withLock { $0.orders }
-        let found = try await within(StoreFolder.timeout) { try await store.get(drillKey) }
+        let found = try await Deadline.within(StoreFolder.timeout) { try await store.get(drillKey) }
         let drill: StoredDrill? = found.flatMap { ConfigLayout.decode($0.value) }
         state.withLock { if $0.orders == orders { ($0.drill, $0.knowsDrill) = (drill, true) } }
     }
 
     private func askForReport() async throws {
         let asked = network.time.now()
-        var value = try await within(Self.reportTimeout, report)
+        var value = try await Deadline.within(Self.reportTimeout, report)
         value.load = value.load.isNaN ? 0 : min(max(value.load, 0), 1)
         state.withLock { $0.report = (value, asked) }
         announce()

@@ -50,7 +50,7 @@ final class CassandraDialer: Sendable {
     func limited<Value: Sendable>(_ body: @Sendable () async throws -> Value) async throws -> Value {
         do {
             return try await Deadline.$current.withValue(nil) {
-                try await Deadline(after: settings.timeout, from: TimeSource.continuous.now()).run(body)
+                try await Deadline.within(settings.timeout, body)
             }
         } catch is ResilienceError {
             throw CassandraError.unreachable("a node did not answer within \(settings.timeout)")

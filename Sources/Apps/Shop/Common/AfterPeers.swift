@@ -15,7 +15,7 @@ struct AfterPeers: Service {
 
     func run() async throws {
         try? await cancelWhenGracefulShutdown {
-            try await Deadline(after: Self.patience, from: time.now()).run(on: time) {
+            try await Deadline.within(Self.patience, on: time) {
                 for await _ in directory.changes() {
                     let isMissing = peers.contains { directory.instances(of: $0.rawValue).isEmpty }
                     if !isMissing { return }

@@ -47,7 +47,7 @@ final class Revocations: Service, Sendable {
         // The watch covers for a cache that has missed an invalidation.
         if cache != nil, remembers(sessionID) { return true }
         do {
-            return try await Deadline(after: Self.readTimeout, from: time.now()).run(on: time) {
+            return try await Deadline.within(Self.readTimeout, on: time) {
                 if let cache { return try await cache.value(for: sessionID) == true }
                 return try await Self.isPublished(sessionID, in: store)
             }

@@ -94,7 +94,7 @@ struct OrderService: Sendable {
 
     /// Whoever queues goes on shopping, and a changed cart would cancel the order. The saga repeats the call, and judges the answer.
     private func takeCartEarly(_ state: OrderSagaState) async {
-        try? await Deadline(after: .seconds(1), from: TimeSource.continuous.now()).run {
+        try? await Deadline.within(.seconds(1)) {
             try await peers.checkOut(state, OrderPeers.Call(fencingToken: 0))
         }
     }

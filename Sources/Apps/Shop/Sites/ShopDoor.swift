@@ -42,7 +42,7 @@ extension SiteDoor {
     private static func replicaState(of part: ShopPart, among count: Int, _ client: PeerClient) async -> SiteReplica
         .State?
     {
-        try? await Deadline(after: SiteReplica.patience, from: TimeSource.continuous.now()).run {
+        try? await Deadline.within(SiteReplica.patience) {
             var state = try await client.call(SiteReplica.state(of: part), NoContent(), of: part)
             for _ in 0..<callsForEachOtherInstance * (count - 1) where !state.isReady {
                 state = try await client.call(SiteReplica.state(of: part), NoContent(), of: part)

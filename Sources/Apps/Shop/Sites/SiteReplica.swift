@@ -103,7 +103,7 @@ final class SiteReplica: Service {
         let reachable = site.reachable
         await withDiscardingTaskGroup { group in
             for peer in site.network.peers() where reachable.contains(peer.name) {
-                group.addTask { [self] in try? await Self.patiently { try await self.fetch(peer) } }
+                group.addTask { [self] in try? await Deadline.within(Self.patience) { try await self.fetch(peer) } }
             }
         }
     }
@@ -113,7 +113,7 @@ final class SiteReplica: Service {
         guard site.network.drill != .fail else { throw site.unavailable("is down for a drill") }
         guard !isReady else { return }
         do {
-            try await Self.patiently { [opening] in try await opening.value }
+            try await Deadline.within(Self.patience) { [opening] in try await opening.value }
         } catch {
             throw site.notCaughtUp
         }
@@ -141,10 +141,6 @@ final class SiteReplica: Service {
             }
         }
         try? await gracefulShutdown()
-    }
-
-    static func patiently<Value: Sendable>(_ body: @escaping @Sendable () async throws -> Value) async throws -> Value {
-        try await Deadline(after: patience, from: TimeSource.continuous.now()).run { try await body() }
     }
 
     private struct Delayed: Service {

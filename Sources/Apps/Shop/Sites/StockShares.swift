@@ -89,7 +89,7 @@ final class StockShares: Sendable {
     /// - Throws: `Problem` 503.
     func waitUntilSettled() async throws {
         guard !isSettled.withLock({ $0 }) else { return }
-        do { try await SiteReplica.patiently { [settling] in try await settling.value } } catch {
+        do { try await Deadline.within(SiteReplica.patience) { [settling] in try await settling.value } } catch {
             throw site.notCaughtUp
         }
     }
@@ -147,7 +147,7 @@ final class StockShares: Sendable {
                 wanted: wanted[product.id] ?? 0)
         }
         let request = Request(site: site.name, shelves: shelves)
-        return try await SiteReplica.patiently { [self] in
+        return try await Deadline.within(SiteReplica.patience) { [self] in
             let reply = try await site.network.call(Self.askMethod, request, at: other)
             elsewhere.withLock { $0[other] = reply.available }
             guard reply.hasPiecesOnTheirWay else { return false }

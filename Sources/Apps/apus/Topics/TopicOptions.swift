@@ -30,7 +30,7 @@ struct TopicOptions: ParsableArguments {
         let doubt = access == .read ? "" : " (the command may have had its effect)"
         do {
             let report = try await withBroker(creates: access == .create) { broker in
-                try await Deadline(after: timeout, from: TimeSource.continuous.now()).run { try await body(broker) }
+                try await Deadline.within(timeout) { try await body(broker) }
             }
             print(format == "json" ? try report.json : report.text)
         } catch let error as MessagingError where error.code == .locked {

@@ -42,6 +42,16 @@ extension Deadline {
         return value
     }
 
+    /// Runs `body` with a deadline `limit` from now, as `run(on:_:)` does.
+    ///
+    /// - Throws: `ResilienceError` with the code `.deadlineExceeded`, or what `body` throws.
+    @inlinable
+    public static func within<Value: Sendable>(
+        _ limit: Duration, on time: TimeSource = .continuous, _ body: @Sendable () async throws -> Value
+    ) async throws -> Value {
+        try await Deadline(after: limit, from: time.now()).run(on: time, body)
+    }
+
     /// Whether the current task is cancelled when this deadline passes, as that of `run`'s body is.
     @usableFromInline var isKeptHere: Bool { keeper?.isCurrentTask ?? false }
 

@@ -68,7 +68,7 @@ struct Integration: Sendable {
     }
 
     private func attempt(_ message: NoticeMessage) async throws {
-        try await Deadline(after: timeout, from: TimeSource.continuous.now()).run {
+        try await Deadline.within(timeout) {
             switch target {
             case .webhook(let webhook): try await webhook.send(message)
             case .mail(let mail): try await mail.send(message)

@@ -23,7 +23,7 @@ struct StoreGuard: Sendable {
             return try await breaker.run(on: time, outcome: Self.outcome) {
                 // The deadline of an impatient caller says nothing about the store.
                 try await Deadline.$current.withValue(nil) {
-                    try await Deadline(after: timeout, from: time.now()).run(on: time, body)
+                    try await Deadline.within(timeout, on: time, body)
                 }
             }
         } catch {

@@ -38,7 +38,7 @@ extension Cache {
         defer { bulkhead.release() }
         count(\.loads)
         do {
-            return try await Deadline(after: settings.loadTimeout, from: time.now()).run(on: time) {
+            return try await Deadline.within(settings.loadTimeout, on: time) {
                 try await origin.load(key)
             }
         } catch {

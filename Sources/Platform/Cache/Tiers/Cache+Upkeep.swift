@@ -97,7 +97,7 @@ extension Cache {
         state.withLock { $0.filter.beginListing() }
         var listed: BloomFilter?
         do {
-            let keys = try await Deadline(after: Self.listingInterval, from: time.now()).run(on: time, list)
+            let keys = try await Deadline.within(Self.listingInterval, on: time, list)
             // With room for the keys that are created until the next listing.
             listed = BloomFilter(capacity: keys.count + keys.count / 4 + 1_000)
             for key in keys { listed?.insert(key) }

@@ -71,7 +71,7 @@ public final class RevisionInvalidator<Value: Codable & Sendable>: Service, Send
     }
 
     private func currentRevision() async throws -> Revision {
-        try await Deadline(after: .seconds(5), from: cache.time.now()).run(on: cache.time) {
+        try await Deadline.within(.seconds(5), on: cache.time) {
             try await store.range(RangeRequest(.key(prefix + "\0"), countOnly: true)).revision
         }
     }

@@ -20,7 +20,7 @@ func reaching<Value: Sendable>(
             mayHaveHappened: writing && mayHaveHappened, cause: cause)
     }
     do {
-        return try await Deadline(after: timeout, from: TimeSource.continuous.now()).run(call)
+        return try await Deadline.within(timeout, call)
     } catch let error as ResilienceError where error.code == .deadlineExceeded {
         try Task.checkCancellation()
         throw away(error, mayHaveHappened: true)

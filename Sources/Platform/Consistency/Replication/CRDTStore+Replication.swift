@@ -65,7 +65,7 @@ extension CRDTStore: Service {
                 try CRDTTables<Value>(store: name, connection: $0).cursor(in: peer.name)
             }
             let asked = identity.time.now()
-            let answer = try await Deadline(after: settings.timeout, from: TimeSource.continuous.now()).run {
+            let answer = try await Deadline.within(settings.timeout) {
                 [method] in
                 try await peer.call(method, cursor.encoded)
             }

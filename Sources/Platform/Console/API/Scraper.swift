@@ -34,7 +34,7 @@ struct Scraper: Service {
         let now = store.nowUnixNanoseconds
         var (records, isUp) = ([MetricRecord](), true)
         do {
-            let body = try await Deadline(after: Self.timeout, from: TimeSource.continuous.now()).run {
+            let body = try await Deadline.within(Self.timeout) {
                 try await fetch()
             }
             records = try await Self.parsing.perform {

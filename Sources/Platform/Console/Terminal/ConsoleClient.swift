@@ -41,7 +41,7 @@ package struct ConsoleClient: Sendable {
 
     private func exchange(_ target: String) async throws -> (status: UInt, body: Data) {
         do {
-            return try await Deadline(after: Self.timeout, from: TimeSource.continuous.now()).run {
+            return try await Deadline.within(Self.timeout) {
                 var request = HTTPClientRequest(url: target)
                 if let token { request.headers.add(name: "Authorization", value: "Bearer \(token)") }
                 let response = try await HTTPClient.console.execute(request, timeout: TimeAmount(Self.timeout))

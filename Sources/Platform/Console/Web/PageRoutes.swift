@@ -77,7 +77,7 @@ public struct PageRoutes {
 
     private static func outcome(changes: Bool, _ handle: @Sendable () async throws -> Outcome) async throws -> Outcome {
         do {
-            return try await Deadline(after: timeout, from: TimeSource.continuous.now()).run(handle)
+            return try await Deadline.within(timeout, handle)
         } catch is ResilienceError {
             let late = CoordinationError(.timeout, "it did not answer in time", mayHaveHappened: changes)
             return .page(try PageFailure(late).page)

@@ -21,7 +21,7 @@ package struct LockCalls: Sendable {
         do {
             // Renewal and release must outlast the deadline of the caller.
             return try await Deadline.$current.withValue(nil) {
-                try await Deadline(after: timeout, from: time.now()).run(on: time, call)
+                try await Deadline.within(timeout, on: time, call)
             }
         } catch is ResilienceError {
             throw CoordinationError(.timeout, "the store did not answer within \(timeout)", retry: .after(.zero))

@@ -59,7 +59,7 @@ struct RegistryEndpoint: Sendable {
 
     private func answer(to request: HTTPClientRequest) async throws -> (status: UInt, text: String) {
         do {
-            return try await Deadline(after: Self.timeout, from: TimeSource.continuous.now()).run {
+            return try await Deadline.within(Self.timeout) {
                 let response = try await Self.http.execute(request, deadline: .distantFuture)
                 let body = try await response.body.collect(upTo: Self.maxResponseBytes)
                 return (

@@ -5,7 +5,7 @@ import ApusResilience
 @discardableResult
 func within<Value: Sendable>(_ limit: Duration, _ body: @Sendable () async throws -> Value) async throws -> Value? {
     do {
-        return try await Deadline(after: limit, from: TimeSource.continuous.now()).run(body)
+        return try await Deadline.within(limit, body)
     } catch let error as ResilienceError where error.code == .deadlineExceeded {
         return nil
     }

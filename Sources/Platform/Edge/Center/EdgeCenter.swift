@@ -15,6 +15,8 @@ public final class EdgeCenter: Service {
     /// Finds the value of a key, or nil.
     public typealias Origin = @Sendable (_ key: String) async throws -> [UInt8]?
 
+    private static let storeTimeout = Duration.seconds(10)
+
     let store: any CoordinationStore
     let credential: EdgeCredential
     let settings: CenterSettings
@@ -78,7 +80,9 @@ public final class EdgeCenter: Service {
             let health = try session.hear(&request)
             if health[.generation] > ledger.state.copy.generation {
                 // Mostly another center was faster. Without the store, the node ignores the older offer.
-                try? await limited { [ledger] in try await ledger.change { $0.overtake(health) } }
+                try? await Deadline.within(Self.storeTimeout) { [ledger] in
+                    try await ledger.change { $0.overtake(health) }
+                }
             }
             let state = ledger.state
             enroll(for: state)
@@ -105,7 +109,7 @@ public final class EdgeCenter: Service {
 
     private func read(_ key: String, within budget: Duration) async throws -> EdgeReading {
         try await cache.read(key) { [self] in
-            let value = try await limited(to: min(budget, EdgeLink.patience)) { try await origin(key) }
+            let value = try await Deadline.within(min(budget, EdgeLink.patience)) { try await origin(key) }
             try Self.check(value: value)
             return EdgeReading(value: value, tier: .cloud, age: .zero, policy: settings.readPolicy)
         }
@@ -116,16 +120,10 @@ public final class EdgeCenter: Service {
         throw EdgeError(.invalid, "a value has at most \(EdgeReading.maxValueBytes) bytes, not \(value.count)")
     }
 
-    func limited<Value: Sendable>(
-        to limit: Duration = .seconds(10), _ body: @Sendable () async throws -> Value
-    ) async throws -> Value {
-        try await Deadline(after: limit, from: TimeSource.continuous.now()).run(body)
-    }
-
     private func waitForStore() async throws {
         while true {
             do {
-                return try await limited { [ledger] in try await ledger.refresh() }
+                return try await Deadline.within(Self.storeTimeout) { [ledger] in try await ledger.refresh() }
             } catch {
                 try Task.checkCancellation()
                 logger.warning("waiting for the store: \(error)")

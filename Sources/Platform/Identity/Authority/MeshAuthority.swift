@@ -118,7 +118,7 @@ public final class MeshAuthority: Service {
     }
 
     func limited<Value: Sendable>(_ body: @Sendable () async throws -> Value) async throws -> Value {
-        try await Deadline(after: Self.storeTimeout, from: TimeSource.continuous.now()).run(body)
+        try await Deadline.within(Self.storeTimeout, body)
     }
 
     /// - Throws: `IdentityError` for an answer that cannot be used; anything else when there is none.

@@ -81,7 +81,7 @@ final class WorkloadReporter: Sendable {
         do {
             let key = MeshKeys.reports + Bytes("\(report.title)/\(instance)")
             let value = Bytes(try JSONEncoder().encode(report))
-            try await Deadline(after: timeout, from: time.now()).run(on: time) {
+            try await Deadline.within(timeout, on: time) {
                 _ = try await self.store.put(key, value, lease: self.lease())
             }
             return true

@@ -61,7 +61,6 @@ struct FrameCallHead: Equatable, Sendable {
 
     private func withinTimeout(_ body: @Sendable () async throws -> ByteBuffer) async throws -> ByteBuffer {
         guard timeoutMilliseconds > 0 else { return try await body() }
-        return try await Deadline(after: .milliseconds(timeoutMilliseconds), from: TimeSource.continuous.now()).run(
-            body)
+        return try await Deadline.within(.milliseconds(timeoutMilliseconds), body)
     }
 }

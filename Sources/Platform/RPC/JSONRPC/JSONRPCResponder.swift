@@ -101,7 +101,7 @@ package struct JSONRPCResponder: Sendable {
         _ method: JSONRPCMethod, _ params: JSONFragment?, within timeout: Duration?
     ) async throws -> ByteBuffer {
         guard let timeout else { return try await method.run(params) }
-        return try await Deadline(after: timeout, from: TimeSource.continuous.now()).run {
+        return try await Deadline.within(timeout) {
             try await method.run(params)
         }
     }

@@ -110,7 +110,7 @@ final class NetRPCServerHandler: ChannelDuplexHandler, @unchecked Sendable {
             do {
                 result = .success(
                     try await TraceContext.$current.withValue(trace) {
-                        try await Deadline(after: timeout, from: TimeSource.continuous.now()).run {
+                        try await Deadline.within(timeout) {
                             try await body(call.payload)
                         }
                     })

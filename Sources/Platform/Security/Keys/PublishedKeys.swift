@@ -111,7 +111,7 @@ public final class PublishedKeys: Sendable {
         let result: Result<[VerificationKey], any Error>
         do {
             let ask = self.ask
-            let set = try await Deadline(after: limits.timeout, from: time.now()).run(on: time) { try await ask() }
+            let set = try await Deadline.within(limits.timeout, on: time) { try await ask() }
             result = .success(Array(set.keys.compactMap(VerificationKey.init).prefix(JSONWebKeySet.maxKeys)))
         } catch {
             result = .failure(error)

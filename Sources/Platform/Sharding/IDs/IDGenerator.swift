@@ -68,7 +68,7 @@ public final class IDGenerator: Sendable {
     }
 
     private func renew(_ used: IDSequence.Window?, within limit: Duration) async throws {
-        try await Deadline(after: limit, from: time.now()).run(on: time) {
+        try await Deadline.within(limit, on: time) {
             try await renewing.withPermit {
                 let (window, old) = state.withLock { ($0.sequence.window, $0.claim) }
                 guard window == used else { return }

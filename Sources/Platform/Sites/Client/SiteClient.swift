@@ -69,7 +69,9 @@ public final class SiteClient: Sendable {
         let deadline = Deadline.current ?? Deadline(after: settings.timeout, from: time.now())
         probeIfDue()
         // The first request of all waits for a gateway to answer: one that cannot be repeated must not go to a silent site.
-        try? await within(min(Self.probeTimeout, deadline.remaining(at: time.now()) / 2)) { try await measured.value }
+        try? await Deadline.within(min(Self.probeTimeout, deadline.remaining(at: time.now()) / 2)) {
+            try await measured.value
+        }
         return try await withThrowingTaskGroup(of: Event.self) { group in
             defer { group.cancelAll() }
             return try await attempts(request, by: deadline, in: &group)

@@ -42,7 +42,7 @@ final class LinkConnection: Sendable {
         guard state.withLock({ !exchange(&$0.isOpening, with: true) }) else { return }
         Task.detached { [self] in
             do {
-                cipher.send(try await within(Self.openingTimeout) { [self] in try await shakeHands() })
+                cipher.send(try await Deadline.within(Self.openingTimeout) { [self] in try await shakeHands() })
             } catch {
                 let reason = (error as? LinkFailure)?.description ?? "\(address) does not answer"
                 retire()
@@ -130,9 +130,4 @@ final class LinkConnection: Sendable {
         guard found.site == door.site else { throw failure("is the site \(found.site), not \(door.site)") }
         return cipher
     }
-}
-
-/// Runs `body` with a deadline, or with the current one if that is earlier.
-func within<Value: Sendable>(_ limit: Duration, _ body: @Sendable () async throws -> Value) async throws -> Value {
-    try await Deadline(after: limit, from: TimeSource.continuous.now()).run(body)
 }

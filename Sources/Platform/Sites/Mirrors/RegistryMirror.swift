@@ -2,6 +2,7 @@ import ApusConsistency
 import ApusCoordination
 import ApusKV
 import ApusPrimitives
+import ApusResilience
 
 /// Offers this site's instances to the others, and keeps theirs in the store under `SiteMirror.instancePrefix(of:)`.
 struct RegistryMirror: Sendable {
@@ -53,7 +54,7 @@ struct RegistryMirror: Sendable {
             rest = rest.dropFirst(keys.count)
             let request = TxnRequest(
                 compares: keys.map(folder.unchanged), success: keys.map { folder.write($0, table[$0]) })
-            guard try await within(StoreFolder.timeout, { try await store.txn(request) }).succeeded else {
+            guard try await Deadline.within(StoreFolder.timeout, { try await store.txn(request) }).succeeded else {
                 return false
             }
         }

@@ -98,7 +98,7 @@ struct SettingsMirror: Sendable {
             guard let request = try folder.next(site: site, others: others, at: now, wasWatched: wasWatched) else {
                 return
             }
-            _ = try await within(StoreFolder.timeout) { try await store.txn(request) }
+            _ = try await Deadline.within(StoreFolder.timeout) { try await store.txn(request) }
             _ = try await folder.refresh(from: store)
         }
         throw CoordinationError(.overloaded, "the settings in \(folder.name) have more changes than one round takes")

@@ -1,6 +1,7 @@
 import ApusCoordination
 import ApusKV
 import ApusPrimitives
+import ApusResilience
 import ApusSiteHealth
 import Foundation
 
@@ -26,7 +27,7 @@ struct SharedClock: Sendable {
 
     mutating func read(_ network: SiteNetwork, _ store: any CoordinationStore) async throws -> Reading {
         if stored == nil {
-            let found = try await within(StoreFolder.timeout) { [key] in try await store.get(key) }
+            let found = try await Deadline.within(StoreFolder.timeout) { [key] in try await store.get(key) }
             stored = found.flatMap { ConfigLayout.decode($0.value) } ?? [:]
         }
         var offsets: [String: Int64] = [:]
@@ -36,7 +37,7 @@ struct SharedClock: Sendable {
         }
         if offsets.contains(where: { ($0.value &- (stored?[$0.key] ?? 0)).magnitude > Self.tolerance }) {
             let value = try ConfigLayout.encode(offsets)
-            _ = try await within(StoreFolder.timeout) { [key] in try await store.put(key, value) }
+            _ = try await Deadline.within(StoreFolder.timeout) { [key] in try await store.put(key, value) }
             stored = offsets
         }
         return Reading(

@@ -1,6 +1,7 @@
 import ApusCoordination
 import ApusKV
 import ApusPrimitives
+import ApusResilience
 
 /// The keys with a prefix, read again only when they have changed. Unlike a watch, it cannot miss that the store was restored.
 struct StoreFolder: Sendable {
@@ -22,9 +23,9 @@ struct StoreFolder: Sendable {
     /// - Returns: whether it was read.
     @discardableResult mutating func refresh(from store: any CoordinationStore) async throws -> Bool {
         let request = RangeRequest(.prefix(prefix), limit: 1, sortOrder: .descend, sortTarget: .mod, keysOnly: true)
-        let newest = try await within(Self.timeout) { try await store.range(request) }
+        let newest = try await Deadline.within(Self.timeout) { try await store.range(request) }
         if let mark, mark == (newest.count, newest.kvs.first?.modRevision) { return false }
-        let kvs = try await within(Self.timeout) { [prefix] in try await store.list(prefix: prefix) }.kvs
+        let kvs = try await Deadline.within(Self.timeout) { [prefix] in try await store.list(prefix: prefix) }.kvs
         entries = Dictionary(uniqueKeysWithValues: kvs.map { (Bytes($0.key.array.dropFirst(prefix.count)), $0) })
         mark = (kvs.count, kvs.map(\.modRevision).max())
         return true

@@ -76,7 +76,7 @@ public struct SiteOperator: Sendable {
         var reasons: [String] = []
         for link in links {
             do {
-                return try await within(Self.timeout) { try await link.call(method, input) }
+                return try await Deadline.within(Self.timeout) { try await link.call(method, input) }
             } catch is ResilienceError {
                 reasons.append("\(link.address) does not answer within \(Self.timeout)")
             } catch {

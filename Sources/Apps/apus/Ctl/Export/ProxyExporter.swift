@@ -39,7 +39,7 @@ struct ProxyExporter {
             do {
                 try await export()
                 try await Task.sleep(for: interval)
-                try? await Deadline(after: Self.refreshInterval, from: TimeSource.continuous.now()).run {
+                try? await Deadline.within(Self.refreshInterval) {
                     for await _ in changes { break }
                 }
                 try Task.checkCancellation()
