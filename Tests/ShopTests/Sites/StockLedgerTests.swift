@@ -1,4 +1,5 @@
 import ApusPrimitives
+import ApusSQL
 import TestSupport
 import Testing
 
@@ -30,6 +31,26 @@ struct StockLedgerTests {
         }
         for site in 0..<3 { for ledger in sent { ledgers[site].entries.merge(ledger.entries, uniquingKeysWith: max) } }
         #expect((0..<3).map { available($0) + sold[$0] }.reduce(0, +) == 100)
+    }
+
+    /// The backup has 5 pieces reserved, and the site's share is 20.
+    @Test(arguments: [(0, 20), (18, 2), (20, 0), (30, 0)], [false, true])
+    func `a reservation of the backup gives back only what lost orders have left`(
+        pieces: (lost: Int64, left: Int64), expires: Bool
+    ) async throws {
+        let database = try await Fixtures.database(InventoryService.migrations + [StockLedger.migration])
+        let (store, product) = (InventoryStore(database: database, site: "a"), Catalogue.entries[0].id)
+        _ = try await store.reserve([.init(productID: product, quantity: 5)], for: "o", token: 1, expiresAt: 1, now: 0)
+        try await database.transaction { connection in
+            try connection.execute("INSERT INTO lost_stock VALUES (\(product), \(pieces.lost))")
+            try StockLedger(entries: ["a": 20]).apply(to: product, at: "a", connection)
+        }
+        if expires {
+            #expect(try await store.expireReservations(now: 2, limit: 1) == 1)
+        } else {
+            _ = try await store.release(orderID: "o", token: 1, now: 0)
+        }
+        #expect(try await store.products(ids: [product]).first?.available == pieces.left)
     }
 
     @Test func `levelling comes to rest`() {

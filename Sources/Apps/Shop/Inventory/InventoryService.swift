@@ -26,7 +26,7 @@ struct InventoryService: Sendable {
         shares: StockShares? = nil
     ) {
         self.shares = shares
-        store = InventoryStore(database: database)
+        store = InventoryStore(database: database, site: shares?.site.name)
         self.tunables = tunables
         self.clock = clock
     }

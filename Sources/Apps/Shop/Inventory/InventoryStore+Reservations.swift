@@ -40,7 +40,7 @@ extension InventoryStore {
     ) async throws -> ReservationOutcome {
         let lines = lines.sorted { $0.productID < $1.productID }
         return try await database.transaction { connection in
-            let book = ReservationBook(connection: connection, now: now)
+            let book = ReservationBook(connection: connection, now: now, site: site)
             let found = try book.find(orderID)
             if let found {
                 if found.token > token { return .superseded(by: found.token) }
@@ -64,7 +64,7 @@ extension InventoryStore {
     /// Sells what is set aside. When the lease has ended meanwhile, takes the stock again if it is there and nobody waits for it.
     func commit(orderID: String, token: Int64, now: Int64) async throws -> ReservationOutcome {
         try await database.transaction { connection in
-            let book = ReservationBook(connection: connection, now: now)
+            let book = ReservationBook(connection: connection, now: now, site: site)
             guard let found = try book.find(orderID) else { return .noReservation }
             if found.token > token { return .superseded(by: found.token) }
             switch found.state {
@@ -84,7 +84,7 @@ extension InventoryStore {
     /// Puts everything back, whatever has happened so far, and refuses what may still arrive for this order.
     func release(orderID: String, token: Int64, now: Int64) async throws -> ReservationOutcome {
         try await database.transaction { connection in
-            let book = ReservationBook(connection: connection, now: now)
+            let book = ReservationBook(connection: connection, now: now, site: site)
             let found = try book.find(orderID)
             if let found {
                 if found.token > token { return .superseded(by: found.token) }
@@ -107,7 +107,7 @@ extension InventoryStore {
     /// - Returns: how many were ended; fewer than `limit` means that none is left.
     func expireReservations(now: Int64, limit: Int) async throws -> Int {
         try await database.transaction { connection in
-            let book = ReservationBook(connection: connection, now: now)
+            let book = ReservationBook(connection: connection, now: now, site: site)
             let due = try connection.query(
                 """
                 SELECT order_id, fencing_token FROM reservations
@@ -127,7 +127,7 @@ extension InventoryStore {
 
     func reservation(orderID: String) async throws -> Reservation? {
         try await database.read { connection in
-            try ReservationBook(connection: connection, now: 0).find(orderID).map {
+            try ReservationBook(connection: connection, now: 0, site: site).find(orderID).map {
                 Reservation(orderID: orderID, state: $0.state, lines: $0.lines, expiresAt: $0.expiresAt)
             }
         }

@@ -3,6 +3,8 @@ import ApusSQL
 /// The rows of the inventory: stock, and what of it is set aside for whom.
 struct InventoryStore: Sendable {
     let database: any SQLDatabase
+    /// The site whose share the rows show; nil for a shop on its own.
+    var site: String?
 
     /// `initial = available + reserved + sold` holds in every row at every moment: the database checks it.
     static let migrations = [

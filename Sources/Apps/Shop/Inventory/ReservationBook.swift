@@ -24,6 +24,8 @@ struct ReservationBook {
     let connection: any SQLConnection
     /// Milliseconds since 1970.
     let now: Int64
+    /// Nil for a shop on its own.
+    let site: String?
 
     var line: StockLine { StockLine(connection: connection, now: now) }
 
@@ -90,6 +92,7 @@ struct ReservationBook {
                     AND reserved + \(change(.reserved)) >= 0 AND sold + \(change(.sold)) >= 0
                 """)
             guard moved == 1 else { throw Inconsistent(productID: line.productID) }
+            if target == .available, let site { try StockLedger.limitToShare(line.productID, at: site, connection) }
         }
     }
 

@@ -59,7 +59,7 @@ struct StockLedger: Sendable, Equatable {
             })
     }
 
-    /// Stores the entries, and makes the product's row show the site's share. Until the site has an entry, the row is left alone.
+    /// Stores the entries, and makes the product's row show the site's share.
     func apply(to product: String, at site: String, _ connection: any SQLConnection) throws {
         for (entry, pieces) in entries.sorted(by: <) {
             try connection.execute(
@@ -68,6 +68,16 @@ struct StockLedger: Sendable, Equatable {
                 ON CONFLICT (product_id, entry) DO UPDATE SET pieces = excluded.pieces
                 """)
         }
+        try showShare(of: product, at: site, connection)
+    }
+
+    /// After a restore a site may have reserved more than its share. Pieces that come back make up for that before they are for sale.
+    static func limitToShare(_ product: String, at site: String, _ connection: any SQLConnection) throws {
+        try read(connection)[product]?.showShare(of: product, at: site, connection)
+    }
+
+    /// Until the site has an entry, the row is left alone.
+    private func showShare(of product: String, at site: String, _ connection: any SQLConnection) throws {
         guard entries[site] != nil else { return }
         let lost: Int64 = try connection.queryValue("SELECT pieces FROM lost_stock WHERE product_id = \(product)") ?? 0
         let initial = share(of: site) - lost

@@ -39,8 +39,8 @@ final class StockShares: Sendable {
     /// For so long after an order has asked for a product, it is not levelled: that would take back what the order gathers.
     private static let gathering = Duration.seconds(5)
 
+    let site: ShopSite
     private let store: CRDTStore<Entries>
-    private let site: ShopSite
     private let database: any SQLDatabase
     private let client: PeerClient
     /// What each site last said it has.
