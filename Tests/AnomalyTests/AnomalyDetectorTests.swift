@@ -30,14 +30,15 @@ struct AnomalyDetectorTests {
     }
 
     @Test func `the reason has what was seen, what was expected, and who agrees`() {
-        let verdicts = judge((0..<100).map { 20 + Double($0 % 3) } + [250, 251, 252])
+        let ripple: [Double] = (0..<100).map { (place: Int) in Double(place % 3) }
+        let verdicts = judge(ripple.map { $0 + 20 } + [250, 251, 252])
         #expect(verdicts[0].reason == "saw 20, still learning")
         #expect(
             verdicts[102].reason == """
                 saw 252, expected 21 (usually 17 to 24.9); above that for 3 samples; 4 of 4 detectors agree: \
                 range (a new level), seasonal EWMA (forecast 74.8), LSTM (forecast 23.3), change point (rose 3 samples ago)
                 """)
-        let large = judge((0..<100).map { 1e9 + Double($0 % 3) } + [1e9 - 50])
+        let large = judge(ripple.map { $0 + 1e9 } + [999_999_950])
         #expect(large[100].reason.hasPrefix("saw 999999950, expected 1000000001 "))
     }
 
@@ -87,11 +88,13 @@ struct AnomalyDetectorTests {
     }
 
     @Test mutating func `a day without its usual peak is found by the season`() throws {
-        let values = (0..<24 * 20).map { hour in
-            noise.normal() + ((9..<17).contains(hour % 24) && hour < 24 * 19 ? 100 : 20)
+        let values = (0..<24 * 20).map { (hour: Int) -> Double in
+            let isPeak = (9..<17).contains(hour % 24) && hour < 24 * 19
+            return noise.normal() + (isPeak ? 100 : 20)
         }
         let verdicts = judge(values, every: .seconds(3600))
-        #expect(!verdicts[(24 * 2)..<(24 * 19)].contains { $0.isAnomalous })
+        let usual = verdicts[(24 * 2)..<(24 * 19)]
+        #expect(!usual.contains { $0.isAnomalous })
         let morning = verdicts[24 * 19 + 9]
         #expect(morning.isAlarm && morning.findings.contains { $0.detector == .seasonal })
         #expect(!morning.findings.contains(.range))

@@ -55,8 +55,9 @@ struct LSTMTests {
             forecaster.learn(pattern[place % 5])
         }
         // The best forecast from the last sample alone is off by 4 on average.
-        #expect(errors[10..<60].reduce(0, +) / 50 > 4)
-        #expect(errors.suffix(50).reduce(0, +) / 50 < 1)
+        func mean(_ errors: ArraySlice<Double>) -> Double { errors.reduce(0, +) / Double(errors.count) }
+        #expect(mean(errors[10..<60]) > 4)
+        #expect(mean(errors.suffix(50)) < 1)
     }
 
     @Test func `exp, log and tanh agree with the C library`() {

@@ -163,5 +163,8 @@ func cqlsh(_ cluster: TestCluster, _ statements: String, _ more: String...) asyn
 
 private func bytes(_ hex: String) -> [UInt8] {
     let digits = hex.compactMap(\.hexDigitValue)
-    return stride(from: 0, to: digits.count, by: 2).map { UInt8(digits[$0] * 16 + digits[$0 + 1]) }
+    return stride(from: 0, to: digits.count, by: 2).map { (place: Int) in
+        let (high, low) = (digits[place], digits[place + 1])
+        return UInt8(high * 16 + low)
+    }
 }

@@ -99,9 +99,10 @@ extension ConsulDialect {
     /// Drains what was registered from the caller's machine, where it would have an agent of its own.
     private func maintainNode(_ call: ConsulCall) async throws {
         let maintenance = try Self.maintenance(call, isOfNode: true)
-        let affected = try await view().services().filter(\.isOfAgent).map(\.registration).filter {
-            $0.details["NodeAddress"] == .string(call.caller)
-                && (maintenance == .null ? $0.details["Maintenance"]["OfNode"] == true : !$0.instance.isDraining)
+        let affected = try await view().services().filter(\.isOfAgent).map(\.registration).filter { registration in
+            guard registration.details["NodeAddress"] == .string(call.caller) else { return false }
+            guard maintenance == .null else { return !registration.instance.isDraining }
+            return registration.details["Maintenance"]["OfNode"] == true
         }
         try await affected.concurrently { try await set(maintenance, of: $0.key) }
         var check = HealthCheck(id: "_node_maintenance", .manual, status: .critical)
