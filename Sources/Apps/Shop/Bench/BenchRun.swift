@@ -2,6 +2,7 @@ import ApusChannels
 import ApusHTTP
 import ApusPrimitives
 import ApusSecurity
+import ApusText
 
 /// One run of the bench, from the sign-ups to the report.
 struct BenchRun: Sendable {
@@ -35,7 +36,7 @@ struct BenchRun: Sendable {
                 product, available: plan.scenario == .flashSale ? plan.pieces : InventoryService.maxStock)
         }
         let (pieces, buyers) = (try await available(), try await signUp())
-        StandardError.print("\(buyers.count) buyers are logged in.")
+        StandardStream.error.print("\(buyers.count) buyers are logged in.")
         let start = time.now()
         let window =
             plan.scenario == .flashSale
@@ -71,7 +72,9 @@ struct BenchRun: Sendable {
         let (run, buyers) = (Identifiers.next(at: .system).lowercased(), Locked([BenchBuyer]()))
         try await withWaitGroup(atMost: Self.signUpsAtOnce) { group in
             for number in 0..<plan.buyers {
-                if number > 0, number % 1_000 == 0 { StandardError.print("Signing up: \(number) of \(plan.buyers)") }
+                if number > 0, number % 1_000 == 0 {
+                    StandardStream.error.print("Signing up: \(number) of \(plan.buyers)")
+                }
                 try await group.go {
                     let buyer = try await BenchBuyer(number, of: run, client: client, tally: tally)
                     buyers.withLock { $0.append(buyer) }
@@ -144,7 +147,7 @@ struct BenchRun: Sendable {
         for second in 1... {
             guard (try? await time.sleep(until: start + .seconds(second))) != nil else { return }
             let now = tally.state.counts
-            StandardError.print(
+            StandardStream.error.print(
                 "\(second) s: \(now.requests - last.requests) requests, \(now.accepted - last.accepted) orders accepted, "
                     + "\(now.confirmed - last.confirmed) confirmed, \(now.cancelled - last.cancelled) cancelled, "
                     + "\(now.refused - last.refused) refused; \(now.accepted - now.confirmed - now.cancelled) open")

@@ -1,4 +1,5 @@
 import ApusDeployment
+import ApusText
 import Foundation
 
 /// A shop that the bench starts for itself, in a temporary folder.
@@ -46,7 +47,7 @@ struct BenchShop {
         var isKept = true
         defer {
             if isKept {
-                StandardError.print("The data and the log are kept in \(folder.path)")
+                StandardStream.error.print("The data and the log are kept in \(folder.path)")
             } else {
                 try? FileManager.default.removeItem(at: folder)
             }

@@ -1,5 +1,6 @@
 import ApusHTTP
 import ApusRPC
+import ApusText
 import ArgumentParser
 import Foundation
 import NIOCore
@@ -74,7 +75,7 @@ struct LoadCommand: AsyncParsableCommand {
             keeper: keeper)
         return try await withTaskExecutorPreference(LoopExecutor(loop)) {
             if isOwn { try await keeper?.makeSignUpCheap() }
-            StandardError.print("Watch it at \(gateways[0])/sale")
+            StandardStream.error.print("Watch it at \(gateways[0])/sale")
             return try await run.report()
         }
     }

@@ -3,6 +3,7 @@ import ApusCoordination
 import ApusDeployment
 import ApusEtcd
 import ApusObservability
+import ApusText
 import Foundation
 import Logging
 import ServiceLifecycle
@@ -54,7 +55,7 @@ enum ClusterProcess {
     }
 
     static func write(_ line: String) {
-        FileHandle.standardOutput.write(Data((line + "\n").utf8))
+        StandardStream.output.print(line)
     }
 
     private static func plan(_ settings: ClusterSettings, consolePort: Int?) async throws -> ShopCluster {

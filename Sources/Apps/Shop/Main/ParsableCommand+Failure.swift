@@ -1,4 +1,5 @@
 import ApusSQL
+import ApusText
 import ArgumentParser
 
 extension ParsableCommand {
@@ -7,7 +8,7 @@ extension ParsableCommand {
         do {
             return try await body()
         } catch {
-            StandardError.print(
+            StandardStream.error.print(
                 "shop \(Self.configuration.commandName ?? ""): \((error as? SQLError)?.message ?? "\(error)")")
             throw ExitCode(status)
         }

@@ -1,4 +1,5 @@
 import ApusObservability
+import ApusText
 import ArgumentParser
 import Foundation
 import Logging
@@ -160,7 +161,7 @@ struct RunCommand: AsyncParsableCommand {
         do {
             try await ShopProcess.run(settings)
         } catch let failure as StartFailure {
-            StandardError.print("shop: \(failure)")
+            StandardStream.error.print("shop: \(failure)")
             throw ExitCode(1)
         }
     }

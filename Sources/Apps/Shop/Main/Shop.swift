@@ -1,4 +1,5 @@
 import ApusObservability
+import ApusText
 import ArgumentParser
 
 /// The reference order platform on Apus.
@@ -25,7 +26,7 @@ struct Shop: AsyncParsableCommand {
             if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }
         } catch  where exitCode(for: error) == .validationFailure {
             // Without the usage: a service manager shows the last line.
-            StandardError.print("shop: \(message(for: error))")
+            StandardStream.error.print("shop: \(message(for: error))")
             exit(withError: ExitCode.validationFailure)
         } catch {
             exit(withError: error)

@@ -4,6 +4,7 @@ import ApusHosting
 import ApusOTLP
 import ApusObservability
 import ApusSQL
+import ApusText
 import Foundation
 import Logging
 import NIOCore
@@ -93,7 +94,7 @@ private struct Announcer: Service {
     func run() async throws {
         let text = try? await cancelWhenGracefulShutdown { try await announcement() }
         if let text {
-            FileHandle.standardOutput.write(Data((text + "\n").utf8))
+            StandardStream.output.print(text)
             await cancelWhenGracefulShutdown {
                 await ServiceManager.attend(logger: logger) {
                     for loop in MultiThreadedEventLoopGroup.singleton.makeIterator() { try await loop.submit {}.get() }

@@ -42,7 +42,7 @@ struct AnomalyCommand: ParsableCommand {
         } catch let error as TextFile.Unreadable {
             complaint = error.description
         }
-        FileHandle.standardError.write(Data("Error: \(file): \(complaint)\n".utf8))
+        StandardStream.error.print("Error: \(file): \(complaint)")
         throw ExitCode.failure
     }
 

@@ -50,10 +50,10 @@ struct BenchCommand: AsyncParsableCommand {
         do {
             try await measure()
         } catch let failure as CtlFailure {
-            complain("Error: \(failure.message)")
+            StandardStream.error.print("Error: \(failure.message)")
             throw ExitCode(failure.status)
         } catch let error as GRPCError {
-            complain("Error: \(error.explained)")
+            StandardStream.error.print("Error: \(error.explained)")
             throw ExitCode.failure
         }
     }
@@ -96,6 +96,6 @@ struct BenchCommand: AsyncParsableCommand {
         let numbers = String(
             format: "rate=%.0f/s p50=%.2fms p99=%.2fms max=%.1fms", report.rate, p50, p99, report.quantile(1))
         print("op=\(operation.rawValue) \(what) \(numbers) n=\(report.latencies.count) errs=\(report.errorCount)")
-        if let error = report.firstError { complain("first error: \(error)") }
+        if let error = report.firstError { StandardStream.error.print("first error: \(error)") }
     }
 }

@@ -1,4 +1,5 @@
 import ApusConsole
+import ApusText
 import ArgumentParser
 import Foundation
 import Logging
@@ -40,7 +41,7 @@ struct LogsCommand: AsyncParsableCommand {
         ]
         try await access.client().logs(
             fields, follows: follow, format: access.format, print: ConsoleAccessOptions.print,
-            remark: { try? FileHandle.standardError.write(contentsOf: Data("apus logs: \($0)\n".utf8)) })
+            remark: { StandardStream.error.print("apus logs: \($0)") })
     }
 
     static func level(_ text: String, flag: String) throws -> Logger.Level {

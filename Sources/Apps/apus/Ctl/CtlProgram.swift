@@ -1,4 +1,5 @@
 import ApusGRPC
+import ApusText
 import ArgumentParser
 import Foundation
 
@@ -26,6 +27,14 @@ struct CtlFailure: Error {
     init(exitStatus: Int32) {
         status = exitStatus
         message = "exit status \(exitStatus)"
+    }
+
+    /// For an answer that could not be printed. A pipe whose reader has left ends the command silently, with the status of SIGPIPE.
+    init(writing error: any Error) {
+        let cause = (error as NSError).userInfo[NSUnderlyingErrorKey] as? NSError
+        let code = cause.map { Int32($0.code) } ?? EIO
+        status = code == EPIPE ? 128 + SIGPIPE : Status.error.rawValue
+        message = code == EPIPE ? "" : "cannot write the output: \(String(cString: strerror(code)))"
     }
 
     static func arguments(_ message: String) -> CtlFailure { CtlFailure(.badArguments, message) }
@@ -82,7 +91,7 @@ enum CtlProgram {
     }
 
     private static func complain(_ message: String) {
-        FileHandle.standardError.write(Data("Error: \(message)\n".utf8))
+        StandardStream.error.print("Error: \(message)")
     }
 }
 

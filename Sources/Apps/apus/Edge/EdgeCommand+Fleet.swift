@@ -1,4 +1,5 @@
 import ApusEdge
+import ApusText
 import ArgumentParser
 import Foundation
 
@@ -111,7 +112,7 @@ extension EdgeCommand {
             var page = try await fleet.reports(after: after)
             while !page.reports.isEmpty {
                 if page.hasGap {
-                    try FileHandle.standardError.write(contentsOf: Data("Earlier reports are no longer kept.\n".utf8))
+                    StandardStream.error.print("Earlier reports are no longer kept.")
                 }
                 for report in page.reports {
                     let id = "\(String(report.stream, radix: 16))-\(report.sequence)"

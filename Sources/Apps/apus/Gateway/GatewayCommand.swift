@@ -3,6 +3,7 @@ import ApusGateway
 import ApusGatewayConfig
 import ApusOTLP
 import ApusObservability
+import ApusText
 import ArgumentParser
 import Foundation
 import Logging
@@ -104,7 +105,7 @@ struct GatewayCommand: AsyncParsableCommand {
             let url = files.remove(at: words.firstIndex { $0.contains("://") } ?? words.count - 1)
             let (read, directory) = try await options.read(files)
             for warning in read.warnings {
-                try FileHandle.standardError.write(contentsOf: Data("warning: \(warning)\n".utf8))
+                StandardStream.error.print("warning: \(warning)")
             }
             let explainer = RequestExplainer(read.policy, settings: read.settings) {
                 directory?.instances(of: $0) ?? []

@@ -3,6 +3,7 @@ import ApusConfig
 import ApusCoordination
 import ApusEtcd
 import ApusMesh
+import ApusText
 import ArgumentParser
 import Foundation
 import Logging
@@ -33,7 +34,7 @@ extension MeshPolicyCommand {
     }
 
     /// On the standard error.
-    func tell(_ line: String) { FileHandle.standardError.write(Data("\(line)\n".utf8)) }
+    func tell(_ line: String) { StandardStream.error.print(line) }
 
     func read(_ files: [String], namespace: String) throws -> [MeshDocument] {
         let (documents, skipped) = try MeshDocument.read(PolicyText.read(files), namespace: namespace)

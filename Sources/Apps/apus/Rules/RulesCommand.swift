@@ -1,4 +1,5 @@
 import ApusAlerting
+import ApusText
 import ArgumentParser
 import Foundation
 
@@ -78,7 +79,7 @@ struct RulesCommand: ParsableCommand {
     /// Without a prefix, so that editors can jump to `file:line`.
     private static func finish(_ problems: [String]) throws {
         guard !problems.isEmpty else { return }
-        FileHandle.standardError.write(Data((problems.joined(separator: "\n") + "\n").utf8))
+        StandardStream.error.print(problems.joined(separator: "\n"))
         throw ExitCode.failure
     }
 }

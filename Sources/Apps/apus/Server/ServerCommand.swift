@@ -1,3 +1,4 @@
+import ApusText
 import ArgumentParser
 import Foundation
 
@@ -31,6 +32,6 @@ struct ServerCommand: AsyncParsableCommand {
     }
 
     private func complain(_ flaw: ServerFlaw) {
-        FileHandle.standardError.write(Data("apus server: \(flaw)\n".utf8))
+        StandardStream.error.print("apus server: \(flaw)")
     }
 }

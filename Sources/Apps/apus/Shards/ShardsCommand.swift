@@ -1,5 +1,6 @@
 import ApusSQL
 import ApusSharding
+import ApusText
 import ArgumentParser
 import Foundation
 
@@ -181,14 +182,14 @@ extension ShardsLeaf {
         do {
             try await work()
         } catch let error as SQLError {
-            FileHandle.standardError.write(Data("Error: \(error.message)\n".utf8))
+            StandardStream.error.print("Error: \(error.message)")
             throw ExitCode.failure
         }
     }
 
     /// Unbuffered, for whoever watches a long move through a pipe.
     func tell(_ progress: ShardMoveProgress) {
-        FileHandle.standardOutput.write(Data("\(progress.slotsDone) of \(progress.slots) slots\n".utf8))
+        StandardStream.output.print("\(progress.slotsDone) of \(progress.slots) slots")
     }
 
     func report(_ progress: ShardMoveProgress) {

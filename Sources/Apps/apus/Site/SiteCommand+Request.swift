@@ -38,7 +38,7 @@ extension SiteCommand {
             let lines =
                 response.passedOver.map { "passed over \($0)" }
                 + ["\(response.status) from \(source) after \(SiteText.time(ContinuousClock.now - start))"]
-            try FileHandle.standardError.write(contentsOf: Data((lines.joined(separator: "\n") + "\n").utf8))
+            StandardStream.error.print(lines.joined(separator: "\n"))
             try FileHandle.standardOutput.write(contentsOf: response.body)
             if response.status >= 400 { throw ExitCode.failure }
         }

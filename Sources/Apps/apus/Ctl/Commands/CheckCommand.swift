@@ -45,7 +45,7 @@ struct CheckCommand: ParsableCommand {
                 throw CtlFailure(
                     .invalidInput, "prefix \"\(prefix)\" has keys. Delete with 'apus ctl del --prefix \(prefix)' first")
             }
-            complain("writing \(rate) keys a second for \(duration)")
+            StandardStream.error.print("writing \(rate) keys a second for \(duration)")
             let value = Data(count: 1_024)
             let load = LoadRun(
                 connections: [session.client], clients: clients, duration: length, rateLimit: Double(rate))

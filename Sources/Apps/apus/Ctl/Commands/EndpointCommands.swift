@@ -3,6 +3,7 @@ import ApusEtcd
 import ApusEtcdAPI
 import ApusGRPC
 import ApusPrimitives
+import ApusText
 import ArgumentParser
 import Foundation
 import SwiftProtobuf
@@ -32,7 +33,7 @@ struct EndpointCommand: ParsableCommand {
                 do {
                     return (name, try await member.status())
                 } catch let error as GRPCError {
-                    complain("Failed to get the status of endpoint \(name) (\(error.explained))")
+                    StandardStream.error.print("Failed to get the status of endpoint \(name) (\(error.explained))")
                     return (name, nil)
                 }
             }
@@ -97,7 +98,8 @@ struct EndpointCommand: ParsableCommand {
                     if member.error.isEmpty {
                         text.line("\(member.name) is healthy: successfully committed proposal: took = \(member.took)")
                     } else {
-                        complain("\(member.name) is unhealthy: failed to commit proposal: \(member.error)")
+                        StandardStream.error.print(
+                            "\(member.name) is unhealthy: failed to commit proposal: \(member.error)")
                     }
                 }
             } fields: { text in
@@ -132,7 +134,7 @@ struct EndpointCommand: ParsableCommand {
                 do {
                     return (name, .success(try await member.hashKV(revision: revision)))
                 } catch let error as GRPCError {
-                    complain("Failed to get the hash of endpoint \(name) (\(error.explained))")
+                    StandardStream.error.print("Failed to get the hash of endpoint \(name) (\(error.explained))")
                     return (name, .failure(error))
                 }
             }
@@ -161,11 +163,6 @@ struct EndpointCommand: ParsableCommand {
             if let failure { throw failure }
         }
     }
-}
-
-/// What is said beside the answer.
-func complain(_ message: String) {
-    FileHandle.standardError.write(Data("\(message)\n".utf8))
 }
 
 extension CtlText {

@@ -1,6 +1,7 @@
 import ApusEtcd
 import ApusEtcdAPI
 import ApusGRPC
+import ApusText
 import ArgumentParser
 import SwiftProtobuf
 
@@ -40,7 +41,7 @@ struct DefragCommand: CtlLeaf {
                 print("Finished defragmenting etcd member[\(name)]")
                 return false
             } catch let error as GRPCError {
-                complain("Failed to defragment etcd member[\(name)] (\(error.explained))")
+                StandardStream.error.print("Failed to defragment etcd member[\(name)] (\(error.explained))")
                 return true
             }
         }

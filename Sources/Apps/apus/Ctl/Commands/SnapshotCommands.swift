@@ -1,6 +1,7 @@
 import ApusEtcd
 import ApusEtcdAPI
 import ApusGRPC
+import ApusText
 import ArgumentParser
 import Crypto
 import Foundation
@@ -75,7 +76,7 @@ private struct SnapshotFile {
         if shows {
             let whole = Int64(written) + Int64(clamping: left)
             let text = "\rsnapshot: \(GoText.size(Int64(written))) of \(GoText.size(whole))   "
-            FileHandle.standardError.write(Data((left == 0 ? text + "\n" : text).utf8))
+            StandardStream.error.print(text, terminator: left == 0 ? "\n" : "")
         }
     }
 

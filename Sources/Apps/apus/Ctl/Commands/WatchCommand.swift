@@ -3,6 +3,7 @@ import ApusEtcd
 import ApusEtcdAPI
 import ApusGRPC
 import ApusPrimitives
+import ApusText
 import ArgumentParser
 import Foundation
 import SwiftProtobuf
@@ -84,7 +85,7 @@ struct WatchCommand: CtlLeaf {
     private func line(_ text: String) -> Line? {
         let words = (try? TxnText.words(text)) ?? []
         switch words.first {
-        case nil: complain("Invalid command: \(text) (watch and progress supported)")
+        case nil: StandardStream.error.print("Invalid command: \(text) (watch and progress supported)")
         case "progress": return .progress
         case "watch":
             if let command = try? WatchCommand.parse(CtlArguments.normalized(words)),
@@ -92,8 +93,8 @@ struct WatchCommand: CtlLeaf {
             {
                 return .watch(command, request)
             }
-            complain("Invalid command \(text) (command type or key is not provided)")
-        default: complain("Invalid command \(text) (only support watch)")
+            StandardStream.error.print("Invalid command \(text) (command type or key is not provided)")
+        default: StandardStream.error.print("Invalid command \(text) (only support watch)")
         }
         return nil
     }
@@ -130,7 +131,7 @@ struct WatchCommand: CtlLeaf {
             let reason =
                 response.compactRevision > 0
                 ? "etcdserver: mvcc: required revision has been compacted" : response.cancelReason
-            complain("watch was canceled (\(reason))")
+            StandardStream.error.print("watch was canceled (\(reason))")
         } else if response.created {
             return
         } else if response.events.isEmpty {

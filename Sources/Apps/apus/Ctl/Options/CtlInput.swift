@@ -1,3 +1,4 @@
+import ApusText
 import Foundation
 
 /// What a person types, or a pipe brings.
@@ -11,13 +12,13 @@ enum CtlInput {
             if let line = readLine() { return line }
             throw CtlFailure.arguments("cannot prompt for the password without a terminal; use --password")
         }
-        FileHandle.standardError.write(Data(question.utf8))
+        StandardStream.error.print(question, terminator: "")
         var silent = old
         silent.c_lflag &= ~tcflag_t(ECHO)
         tcsetattr(STDIN_FILENO, TCSAFLUSH, &silent)
         defer {
             tcsetattr(STDIN_FILENO, TCSAFLUSH, &old)
-            FileHandle.standardError.write(Data("\n".utf8))
+            StandardStream.error.print("")
         }
         return readLine() ?? ""
     }

@@ -43,7 +43,7 @@ struct CtlOutput: Sendable {
         }
         // After what was printed before.
         fflush(nil)
-        FileHandle.standardOutput.write(Data(text.bytes))
+        do { try FileHandle.standardOutput.write(contentsOf: text.bytes) } catch { throw CtlFailure(writing: error) }
     }
 
     private var unsupported: CtlFailure {

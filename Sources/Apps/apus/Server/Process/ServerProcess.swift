@@ -1,6 +1,7 @@
 import ApusControlPlane
 import ApusOTLP
 import ApusObservability
+import ApusText
 import Foundation
 import Logging
 import NIOCore
@@ -77,7 +78,7 @@ private struct Announcer: Service {
     func run() async throws {
         let address = try? await cancelWhenGracefulShutdown { try await server.clientAddress }
         if let address {
-            FileHandle.standardOutput.write(Data("client \(url(address))\n".utf8))
+            StandardStream.output.print("client \(url(address))")
         }
         if (try? await cancelWhenGracefulShutdown({ try await server.waitUntilJoined() })) != nil {
             // Etcd's words: scripts and test containers wait for them.
