@@ -124,8 +124,8 @@ resilience-figures:
 # Only Primitives and Channels are built. A planted race must be found, or the sanitizer does not look.
 tsan:
 	@scripts/prepare
-	swift build --sanitize=thread --scratch-path .build-tsan --product channels-stress
-	@stress="$$(swift build --scratch-path .build-tsan --show-bin-path)/channels-stress"; \
+	scripts/build --sanitize=thread --scratch-path .build-tsan --product channels-stress
+	@stress=.build-tsan/debug/channels-stress; \
 	export TSAN_OPTIONS="halt_on_error=1 suppressions=$(CURDIR)/scripts/thread-sanitizer.txt"; \
 	if "$$stress" plant-a-race 2> /dev/null; then \
 		echo 'the thread sanitizer missed a planted race' >&2; exit 1; \
