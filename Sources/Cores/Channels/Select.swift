@@ -42,13 +42,14 @@ public func select<Cases: SelectCases & ~Copyable>(
 @inlinable
 func selectWaiting<Cases: SelectCases & ~Copyable>(_ cases: inout Cases, _ ticket: SelectTicket) async -> Int {
     var performed: Int?
-    _ = await suspendCancellably {
+    let wake = await suspendCancellably {
         ticket.cancel()
     } _: { continuation in
         performed = parkSelect(&cases, ticket, continuation)
     }
     if let performed { return performed }
     let won = ticket.outcome
+    ticket.wake = wake
     cases.leave(won, ticket)
     return won
 }

@@ -18,6 +18,7 @@ public final class SelectTicket: @unchecked Sendable {
 
     @usableFromInline let winner = Atomic<Int>(Mark.open)
     @usableFromInline var continuation: UnsafeContinuation<ChannelWake, Never>?
+    /// What it was resumed with. The select itself stores it, so that no other thread touches it.
     @usableFromInline var wake = ChannelWake.done
 
     @inlinable
@@ -36,7 +37,6 @@ public final class SelectTicket: @unchecked Sendable {
     /// By whoever won.
     @inlinable
     func resume(_ wake: ChannelWake) {
-        self.wake = wake
         continuation.unsafelyUnwrapped.resume(returning: wake)
     }
 
