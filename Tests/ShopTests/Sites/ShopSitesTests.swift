@@ -1,3 +1,4 @@
+import ApusRPC
 import AsyncHTTPClient
 import Foundation
 import NIOHTTP1
@@ -92,9 +93,44 @@ extension LiveTests {
             try await LiveShop.expect(0, "verified", "restore", "--from", backup, "--data", sites.a.data)
             try await sites.start()
             #expect(try await ada.checkOut(key: "lost").id == lost.id)
-            #expect(try await ada.buy(2, Self.print, key: "last").status == "confirmed")
-            #expect(try await ada.buy(1, Self.print, key: "too-many").status == "cancelled")
+            // Not Ada: if the emptying of her cart was not copied, it has the eight again.
+            let last = try await older.buy(2, Self.print, key: "last")
+            #expect(last.status == "confirmed", "\(last)")
+            #expect(try await older.buy(1, Self.print, key: "too-many").status == "cancelled")
             #expect(try await sites.audit().contains("order \(lost.id) (confirmed"))
+        }
+
+        /// One order runs at a time, and two slow ones are ahead of it. After the restore the first may wait for its lease; the second holds it up.
+        @Test(.timeLimit(.minutes(5)))
+        func `an order that a backup has as waiting, and other sites as confirmed, keeps its pieces`() async throws {
+            let sites = try await LiveSites()
+            try await sites.start()
+            let boss = try Operator(of: sites.a, client: .shared)
+            try await boss.mustSet("order", "max_running", to: 1)
+            try await boss.mustSet("payment", "bank_slow_milliseconds", to: 3_000)
+            let ada = try await Customer("ada", client: .shared, url: sites.a.url)
+            let bob = try await Customer("bob", client: .shared, url: sites.b.url)
+            let eve = try await Customer("eve", client: .shared, url: sites.a.url)
+            let orders = [
+                (eve, "nest-box", 1, TestCard.isSlow), (eve, "wind-vane", 1, .isSlow), (ada, Self.print, 8, .approves),
+            ]
+            for (buyer, product, pieces, card) in orders {
+                try await eventually { try await buyer.get("/cart").decode(Customer.Cart.self).lines.isEmpty }
+                try #require(try await buyer.add(product, quantity: pieces).status == 200)
+                _ = try await Customer.untilAnswered { try await buyer.order(card: card.rawValue, key: product) }
+            }
+            let backup = sites.folder.file("backup")
+            try await LiveShop.expect(0, "verified", "backup", "--data", sites.a.data, "--to", backup)
+            try await eventually { try await ada.at(sites.b).orders().map(\.status) == ["confirmed"] }
+
+            try await sites.a.kill()
+            try FileManager.default.removeItem(atPath: sites.a.data)
+            try await LiveShop.expect(0, "verified", "restore", "--from", backup, "--data", sites.a.data)
+            try await sites.start()
+            #expect(try await bob.buy(3, Self.print, key: "too-many").status == "cancelled")
+            let last = try await Customer("last", client: .shared, url: sites.a.url)
+            #expect(try await last.buy(2, Self.print, key: "last").status == "confirmed")
+            try await sites.audit()
         }
     }
 }

@@ -91,7 +91,7 @@ struct InventoryService: Sendable {
                 "lines[\(index)].product_id", "must be a product identifier, without duplicates")
         }
         try errors.throwIfAny()
-        try await shares?.waitUntilSettled()
+        try await shares?.waitUntilSettled(for: request.orderID)
         let now = clock.milliseconds
         let lease = tunables[InventoryTunable.reservationSeconds] * 1000
         let terms = StockLine.Terms(

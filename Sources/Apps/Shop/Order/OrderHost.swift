@@ -34,7 +34,7 @@ enum OrderHost {
                 try await rush.wait(with: $0)
                 try await brokers.publish($0, to: $1)
             }
-            let sagas = sites?.replica.delaying(service.coordinator) ?? service.coordinator
+            let sagas = sites?.delaying(service.coordinator) ?? service.coordinator
             services += [relay, AfterPeers(peers: OrderSaga.peers, directory: platform.directory, work: sagas)]
         }
         let auditor = LiveAuditor(

@@ -84,6 +84,16 @@ struct OrderCopies: Sendable {
         try await copies("chore IS NOT NULL AND chore = \(chore) AND id > \(id) ORDER BY id LIMIT \(RowSweep.pageRows)")
     }
 
+    /// The orders that came back as confirmed and are not checked yet. That of a backup which has it as open stays until it has ended again.
+    func reruns() async throws -> [String] {
+        try await database.query(
+            """
+            SELECT id FROM order_copies
+            WHERE chore IS NOT NULL AND chore = \(Chore.check) AND stage = \(OrderCopy.Stage.confirmed.rawValue)
+            """
+        ).map { try $0.decode(at: 0) }
+    }
+
     /// The earliest confirmed order with the user and key of `copy`.
     func original(of copy: OrderCopy) async throws -> String? {
         try await database.read { try Self.confirmed(like: copy, $0).first }

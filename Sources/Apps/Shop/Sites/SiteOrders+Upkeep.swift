@@ -6,6 +6,9 @@ import ServiceLifecycle
 
 /// Publishes this site's orders, and mends what a cut or a restore has left.
 extension SiteOrders {
+    /// Runs the sagas once the inventory has written off what a restore has lost.
+    func delaying(_ sagas: any Service) -> any Service { SiteReplica.Delayed(opening: stockIsKnown, work: sagas) }
+
     func part(of platform: ShopPlatform, door: WaitingRoom) -> SitePart {
         var publishing = desk.services.flatMap { service in
             RowSweep.services("copying orders", of: platform) { try await publish(after: $0, in: service.store) }
@@ -24,7 +27,9 @@ extension SiteOrders {
             service.on(Self.lostMethod) { _ in
                 guard replica.hasCaughtUp else { return Losses() }
                 try await each(.check, check)
-                return Losses(areKnown: true, pieces: try await copies.lostPieces())
+                // Read first, so that an order that is found lost meanwhile is in one of the two.
+                let reruns = try await copies.reruns()
+                return Losses(areKnown: true, pieces: try await copies.lostPieces(), reruns: reruns)
             }
         }
         return SitePart(replica: replica, services: [copies.store, mending] + publishing, rpc: [rpc])

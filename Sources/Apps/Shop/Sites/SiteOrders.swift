@@ -1,3 +1,4 @@
+import ApusChannels
 import ApusPrimitives
 import ApusRPC
 import ApusResilience
@@ -26,6 +27,8 @@ struct SiteOrders: Sendable {
         var areKnown = false
         /// Of this site's orders that only other sites still had, by product.
         var pieces = Books.Quantities()
+        /// The orders that a backup has as open, and other sites as confirmed. Each will take its pieces again, or add to `pieces`.
+        var reruns: [String]?
     }
 
     static let placeMethod = RPCMethod<Request, Reply>("shop.SiteOrders.Place")
@@ -37,6 +40,7 @@ struct SiteOrders: Sendable {
     let copies: OrderCopies
     let replica: SiteReplica
     let logger: Logger
+    let stockIsKnown = Signal<Void>()
     private let client: PeerClient
     private let homes = Locked<[String: String]>([:])
 
@@ -46,12 +50,15 @@ struct SiteOrders: Sendable {
         (self.desk, client, logger) = (desk, platform.client, platform.logger)
         copies = OrderCopies(platform, at: site)
         replica = SiteReplica(copies.store, of: .order, at: site, logger: logger, load: { try await desk.load() }) {
-            [client] in
+            [client, copies, stockIsKnown] in
             // Until then the inventory may count pieces that were sold after a backup.
-            guard !site.others.isEmpty else { return }
-            guard try await client.call(SiteReplica.state(of: .inventory), NoContent(), of: .inventory).isReady else {
-                throw site.notCaughtUp
+            if !site.others.isEmpty {
+                let inventory = try await client.call(SiteReplica.state(of: .inventory), NoContent(), of: .inventory)
+                guard inventory.isReady else { throw site.notCaughtUp }
             }
+            stockIsKnown.send()
+            // New orders would wait for their pieces, and take the turns of those that they wait for.
+            guard try await copies.reruns().isEmpty else { throw site.notCaughtUp }
         }
     }
 

@@ -143,7 +143,7 @@ final class SiteReplica: Service {
         try? await gracefulShutdown()
     }
 
-    private struct Delayed: Service {
+    struct Delayed: Service {
         let opening: Signal<Void>
         let work: any Service
 

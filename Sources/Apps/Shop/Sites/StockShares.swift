@@ -52,6 +52,8 @@ final class StockShares: Sendable {
     private let turn = Semaphore(permits: 1)
     private let isSettled = Locked(false)
     private let settling = Signal<Void>()
+    /// `SiteOrders.Losses.reruns`. Until they have ended, no other order and no other site gets a piece.
+    private let reruns = Locked<Set<String>>([])
 
     init(_ platform: ShopPlatform, at site: ShopSite) {
         (self.site, database, client) = (site, platform.data.database, platform.client)
@@ -87,8 +89,9 @@ final class StockShares: Sendable {
     /// Before that, the rows may count pieces that were sold or given away after a backup.
     ///
     /// - Throws: `Problem` 503.
-    func waitUntilSettled() async throws {
+    func waitUntilSettled(for orderID: String? = nil) async throws {
         guard !isSettled.withLock({ $0 }) else { return }
+        if let orderID, reruns.withLock({ $0.contains(orderID) }) { return }
         do { try await Deadline.within(SiteReplica.patience) { [settling] in try await settling.value } } catch {
             throw site.notCaughtUp
         }
@@ -97,7 +100,11 @@ final class StockShares: Sendable {
     /// Sets what this site has available.
     func restock(_ product: String, available: Int64) async throws {
         try await waitUntilSettled()
-        try await change(product) { [site] _, row, _ in (site.name, available - row.available) }
+        try await change(product) { [name = site.name] ledger, row, connection in
+            // Not from `row.available`, which hides what lost orders have taken beyond the share.
+            let taken = row.reserved + row.sold + (try StockLedger.lost(connection)[product] ?? 0)
+            return (name, taken + available - ledger.share(of: name))
+        }
     }
 
     /// Fetches pieces for an order from other sites.
@@ -184,17 +191,15 @@ final class StockShares: Sendable {
 
     /// Writes off the pieces of orders that a restore has lost, and enters this site into each product's ledger.
     private func settle() async throws {
-        var lost = Books.Quantities()
-        if !site.others.isEmpty {
-            let losses = try await client.call(SiteOrders.lostMethod, NoContent(), of: .order)
-            guard losses.areKnown else { throw site.notCaughtUp }
-            lost = losses.pieces
-        }
+        let losses =
+            site.others.isEmpty
+            ? SiteOrders.Losses(areKnown: true) : try await client.call(SiteOrders.lostMethod, NoContent(), of: .order)
+        guard losses.areKnown else { throw site.notCaughtUp }
         let (products, ledgers, known) = try await database.read {
             (try Books.products(in: $0), try StockLedger.read($0), try StockLedger.lost($0))
         }
         for product in products {
-            let (ledger, gone) = (ledgers[product.id], max(lost[product.id] ?? 0, known[product.id] ?? 0))
+            let (ledger, gone) = (ledgers[product.id], max(losses.pieces[product.id] ?? 0, known[product.id] ?? 0))
             if let ledger, ledger.entries[site.name] != nil, ledger.share(of: site.name) - gone == product.initial {
                 continue
             }
@@ -211,6 +216,9 @@ final class StockShares: Sendable {
                 return (name, ledger.supply == 0 || row.reserved + row.sold > 0 ? row.initial : 0)
             }
         }
+        let open = Set(losses.reruns ?? [])
+        reruns.withLock { $0 = open }
+        guard open.isEmpty else { return }
         isSettled.withLock { $0 = true }
         settling.send()
     }
