@@ -4,13 +4,13 @@ import NIOPosix
 
 /// Ports of the loopback that are free now, for servers that are started again, or know each other's before any has started.
 ///
-/// Below those that the system gives to outgoing connections, which would otherwise take one between its choice and its use,
-/// and no port twice: its twin in UDP stays bound, which tells the tests of other processes.
+/// Below those of outgoing connections and of `LoopbackPorts`, which would otherwise take one while its server is down, or lose one.
+/// And no port twice: its twin in UDP stays bound, which tells the tests of other processes.
 public func freePorts(_ count: Int) async throws -> [Int] {
     var ports: [Int] = []
     while ports.count < count {
         let port = nextPort.withLock { next in
-            next = next < 32_000 ? next + 1 : 10_000
+            next = next < 19_999 ? next + 1 : 10_000
             return next
         }
         guard
@@ -26,4 +26,4 @@ public func freePorts(_ count: Int) async throws -> [Int] {
     return ports
 }
 
-private let nextPort = Locked(Int.random(in: 10_000..<26_000))
+private let nextPort = Locked(Int.random(in: 10_000..<20_000))

@@ -17,13 +17,13 @@ from comparison.wire import shown
 ETCDCTL = "/usr/bin/etcdctl"
 # How long something that must happen may take, and a command.
 PATIENCE = 60
-# Below those that the system gives to clients, so that nobody has taken one meanwhile.
-PORTS = range(20_000, 32_000)
+# As freePorts of Tests/TestSupport chooses them: a port is taken while its twin in UDP is bound.
+PORTS = range(10_000, 20_000)
 CERTIFICATES = ("--cacert={folder}/ca.pem", "--cert={folder}/client.pem", "--key={folder}/client.key")
 
 # All that run, for whoever ends early.
 clusters = []
-taken = set()
+twins = []
 taking = threading.Lock()
 
 
@@ -36,15 +36,17 @@ def free_ports(count):
     with taking:
         while len(ports) < count:
             port = random.choice(PORTS)
+            twin = socket.socket(type=socket.SOCK_DGRAM)
             with socket.socket() as probe:
                 probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
                 try:
+                    twin.bind(("127.0.0.1", port))
                     probe.bind(("127.0.0.1", port))
                 except OSError:
+                    twin.close()
                     continue
-            if port not in taken:
-                taken.add(port)
-                ports.append(port)
+            twins.append(twin)
+            ports.append(port)
     return ports
 
 
