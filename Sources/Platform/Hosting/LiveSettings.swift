@@ -40,8 +40,7 @@ final class LiveSettings: Sendable {
     }
 
     func waitUntilFetched() async {
-        let time = TimeSource.continuous
-        try? await Deadline.within(Self.patience, on: time) { try await self.fetched.value }
+        try? await Deadline.within(Self.patience) { try await self.fetched.value }
     }
 
     /// A logger is a value and keeps its level, so this one asks each time.

@@ -41,10 +41,11 @@ struct StockLedger: Sendable, Equatable {
         return min(available, max(wanted, levelling))
     }
 
-    /// By product.
-    static func read(_ connection: any SQLConnection) throws -> [String: StockLedger] {
+    /// By product; of all, or of the one that is named.
+    static func read(_ connection: any SQLConnection, of product: String? = nil) throws -> [String: StockLedger] {
+        let condition: SQLQuery = if let product { "product_id = \(product)" } else { "1 = 1" }
         var ledgers: [String: StockLedger] = [:]
-        for row in try connection.query("SELECT product_id, entry, pieces FROM stock_ledger") {
+        for row in try connection.query("SELECT product_id, entry, pieces FROM stock_ledger WHERE \(condition)") {
             ledgers[try row.decode(at: 0), default: StockLedger()].entries[try row.decode(at: 1)] =
                 try row.decode(at: 2, as: Int64.self)
         }
@@ -73,7 +74,7 @@ struct StockLedger: Sendable, Equatable {
 
     /// After a restore a site may have reserved more than its share. Pieces that come back make up for that before they are for sale.
     static func limitToShare(_ product: String, at site: String, _ connection: any SQLConnection) throws {
-        try read(connection)[product]?.showShare(of: product, at: site, connection)
+        try read(connection, of: product)[product]?.showShare(of: product, at: site, connection)
     }
 
     /// Until the site has an entry, the row is left alone.
