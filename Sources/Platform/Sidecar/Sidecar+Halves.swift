@@ -88,12 +88,7 @@ extension InboundVerdict {
             self = .allow(
                 target: admission.path, removing: admission.removedHeaders,
                 adding: admission.addedHeaders.map { ($0.name, $0.value) })
-        case .deny(let denial):
-            var problem =
-                denial.status == 401
-                ? Problem.unauthorized(denial.message) : Problem(status: denial.status, detail: denial.message)
-            problem.extensions["policy"] = .string(denial.rule)
-            self = .deny(problem)
+        case .deny(let denial): self = .deny(Problem.denied(denial, policy: denial.rule))
         }
     }
 }

@@ -46,12 +46,7 @@ extension HostMesh.Verdict {
             self = .allow(
                 target: admission.path, removing: admission.removedHeaders,
                 adding: admission.addedHeaders.map { ($0.name, $0.value) })
-        case .deny(let denial):
-            var problem =
-                denial.status == 401
-                ? .unauthorized(denial.message) : Problem(status: denial.status, detail: denial.message)
-            problem.extensions["policy"] = "mesh"
-            self = .refuse(problem)
+        case .deny(let denial): self = .refuse(Problem.denied(denial, policy: "mesh"))
         }
     }
 }
