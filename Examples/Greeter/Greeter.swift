@@ -8,7 +8,7 @@ struct Greeter {
         do {
             try await run()
         } catch {
-            FileHandle.standardError.write(Data("greeter: \(error)\n".utf8))
+            try? FileHandle.standardError.write(contentsOf: Data("greeter: \(error)\n".utf8))
             exit(1)
         }
     }

@@ -11,7 +11,7 @@ struct Vehicle {
             guard words.count == 4 else { throw EdgeError(.invalid, "usage: vehicle NODE CREDENTIAL FOLDER") }
             try await drive(node: words[1], key: words[2], folder: words[3])
         } catch {
-            FileHandle.standardError.write(Data("\(error)\n".utf8))
+            try? FileHandle.standardError.write(contentsOf: Data("\(error)\n".utf8))
             exit(1)
         }
     }
