@@ -99,13 +99,7 @@ import Testing
         let silence = try await service(bench).addSilence(
             AlertMatchers(parsing: "service=order"), endsAt: end, createdBy: "ann", comment: "known")
         gauge.value.withLock { $0 = 1 }
-        // The first one has the folder until the thread that wrote for it has let go of it.
-        var second: AlertService?
-        try await eventually {
-            second = try? service(bench)
-            return second != nil
-        }
-        try await running(#require(second)) { service in
+        try await running(service(bench)) { service in
             #expect(service.silences == [silence])
             try await eventually { service.alerts.map(\.silencedBy) == [[silence.id]] }
             try await service.expireSilence(silence.id, by: "bob")

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import ApusStorage
 import Foundation
 import Logging
@@ -46,8 +47,16 @@ final class AlertFolder: Sendable {
 
     /// Runs `body` on a thread that may wait for the disk, after all that came before.
     func inTurn<Value: Sendable>(_ body: @escaping @Sendable () throws -> Value) async throws(AlertingError) -> Value {
+        // The thread lets go of `body` before the caller goes on: it would keep the folder locked after its owner has gone.
+        let held = Locked<(@Sendable () throws -> Value)?>(body)
         let result = await withCheckedContinuation { continuation in
-            queue.async { continuation.resume(returning: Result(catching: body)) }
+            queue.async {
+                let result = Result {
+                    guard let body = held.withLock({ $0.take() }) else { throw CancellationError() }
+                    return try body()
+                }
+                continuation.resume(returning: result)
+            }
         }
         do { return try result.get() } catch { throw error as? AlertingError ?? AlertingError(.storage, "\(error)") }
     }
