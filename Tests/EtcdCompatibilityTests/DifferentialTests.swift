@@ -7,8 +7,8 @@ import Testing
 /// The same random requests to etcd 3.5.1 and to `apus server`, one by one: every field of every answer, every status and
 /// its text, and every event of every watch must be the same.
 @Suite struct DifferentialTests {
-    /// How many steps each seed makes; eight seeds ask over 20,000 requests.
-    static let steps = 2600
+    /// How many steps each seed makes; the whole search asks over 20,000 requests.
+    static let steps = Search.count(1300, of: 2600)
     static let seeds = Search.seeds(2, of: 1...8)
 
     static let parts: Set<TraceGenerator.Part> =

@@ -23,8 +23,9 @@ import Testing
                 $0.lingerTimeout = .milliseconds(100)
             }
         ) { harness in
-            var seeds = SeededRandom(seed: 2026)
-            let seen = try await Self.bother(harness, clients: 40, times: 150, &seeds)
+            var seeds = SeededRandom(seed: Search.seed(2026))
+            let times = Search.count(50, of: 150)
+            let seen = try await Self.bother(harness, clients: 40, times: times, &seeds)
             let statuses = seen.statuses
             #expect(statuses.isSuperset(of: [200, 400, 404, 405, 408, 413, 414, 417, 431]), "\(statuses)")
             #expect(try await harness.get("/api/alive").bodyText == "/api/alive")
@@ -34,7 +35,7 @@ import Testing
                 #expect(request.header("transfer-encoding") == nil || request.header("content-length") == nil)
             }
             try await harness.expectQuiet()
-            #expect(seen.traces.count > 500)
+            #expect(seen.traces.count > times * 10 / 3)
             try await eventually { seen.traces.allSatisfy { $0.client == nil } }
         }
     }

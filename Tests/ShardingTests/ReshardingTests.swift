@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 struct ReshardingTests {
-    private static let clients = 64
+    private static let clients = Search.count(16, of: 64)
     private static let kills = 10
     /// With an account's own row, ten rows.
     private static let entries = 9

@@ -1,13 +1,14 @@
 import ApusPrimitives
 import ApusRPC
 import Foundation
+import TestSupport
 import Testing
 
 @testable import shop
 
 /// Seeded random requests, most of them bad, against every service: none is answered with an error of the server's own.
 @Suite struct ServiceAbuseTests {
-    static let requestsPerService = 1200
+    static let requestsPerService = Search.count(400, of: 1200)
 
     struct Attack: Sendable {
         var method: String
@@ -56,7 +57,7 @@ import Testing
     func `random bad requests never get a 5xx`(part: ShopPart) async throws {
         try await ServiceBench.run([.user, .auth, .cart, .inventory, .payment]) { bench in
             let token = try await bench.newUser("mallory@example.org").tokens.accessToken
-            var random = SeededRandom(seed: 20_261_121)
+            var random = SeededRandom(seed: Search.seed(20_261_121))
             let attacks = (0..<Self.requestsPerService).map { _ in
                 Self.attack(on: part, token: token, using: &random)
             }

@@ -10,7 +10,7 @@ extension LiveTests {
     struct KillTests {
         @Test(.timeLimit(.minutes(5)), arguments: LiveShop.variants)
         func theBooksAreRightAfterManyKills(variant: [String: String]) async throws {
-            try await run(LiveShop(environment: variant), kills: Search.count(12, of: 36))
+            try await run(LiveShop(environment: variant), kills: Search.count(6, of: 36))
         }
 
         @Test(.timeLimit(.minutes(10)), arguments: LiveShop.provedVariants)
