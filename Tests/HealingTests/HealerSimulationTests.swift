@@ -113,14 +113,18 @@ struct HealerSimulationTests {
             let times = simulation.deeds.filter { isOfKind($0.step) }.map(\.time)
             #expect(zip(times, times.dropFirst(2)).allSatisfy { $1 - $0 >= 150_000 }, "\(simulation.deeds)")
         }
-        #expect(simulation.system.instances.count == 12 && simulation.system.instances.allSatisfy(\.isRouted))
         let incidents = simulation.finished + simulation.stored.incidents
+        // After `maximumUndoings` failures a remedy stays, and people are told.
+        let abandoned = incidents.flatMap(\.events).filter { $0.text.hasPrefix("could not undo") }
+        let instances = simulation.system.instances
+        #expect(instances.count == 12 && instances.allSatisfy(\.isRouted) || !abandoned.isEmpty)
         #expect(incidents.map(\.number).sorted() == Array(1..<incidents.count + 1))
         for incident in incidents {
             for (index, deed) in incident.events.enumerated()
             where deed.kind == .acted && !deed.text.hasPrefix("restart") {
-                let sequel = incident.events[index...].filter { $0.subject == deed.subject }.map(\.kind)
-                #expect(sequel.contains(.helped) || sequel.contains(.undone), "\(incident.events)")
+                let sequel = incident.events[index...].filter { $0.subject == deed.subject }
+                let isSettled = sequel.contains { [.helped, .undone].contains($0.kind) || abandoned.contains($0) }
+                #expect(isSettled, "\(incident.events)")
             }
         }
     }
