@@ -94,24 +94,23 @@ struct SiteMirrorTests {
         }
     }
 
-    @Test func `changes at random among restarts converge on the last of each key`() async throws {
-        for seed in Search.seeds(1, of: 1...100) {
-            try await SiteWorld.with(1, 1, 1) { world in
-                var (random, expected) = (SeededRandom(seed: seed), [String: String]())
-                world.start("a", "b", "c")
-                for number in 0..<30 {
-                    let (site, key) = (
-                        ["a", "b", "c"].randomElement(using: &random)!, ["x", "y", "z"].randomElement(using: &random)!
-                    )
-                    let restarts = Int.random(in: 0..<4, using: &random) == 0
-                    if restarts { await world.stop(site) }
-                    try await world.center(site).set(key, to: .string("\(number)"))
-                    if restarts { world.start(site) }
-                    expected[key] = "\(number)"
-                    if Int.random(in: 0..<6, using: &random) == 0 { try await world.wait(for: expected, at: site) }
-                }
-                try await world.wait(for: expected, at: "a", "b", "c")
+    @Test(arguments: Search.seeds(1, of: 1...100))
+    func `changes at random among restarts converge on the last of each key`(seed: UInt64) async throws {
+        try await SiteWorld.with(1, 1, 1) { world in
+            var (random, expected) = (SeededRandom(seed: seed), [String: String]())
+            world.start("a", "b", "c")
+            for number in 0..<30 {
+                let (site, key) = (
+                    ["a", "b", "c"].randomElement(using: &random)!, ["x", "y", "z"].randomElement(using: &random)!
+                )
+                let restarts = Int.random(in: 0..<4, using: &random) == 0
+                if restarts { await world.stop(site) }
+                try await world.center(site).set(key, to: .string("\(number)"))
+                if restarts { world.start(site) }
+                expected[key] = "\(number)"
+                if Int.random(in: 0..<6, using: &random) == 0 { try await world.wait(for: expected, at: site) }
             }
+            try await world.wait(for: expected, at: "a", "b", "c")
         }
     }
 
@@ -189,11 +188,17 @@ extension SiteWorld {
     func wait(for settings: [String: String], at sites: String...) async throws {
         let prefix: Bytes = "apus/config/app/"
         for site in sites {
-            try await eventually {
-                let all = try await store(site).list(prefix: prefix).kvs.map {
-                    (String($0.key.text.dropFirst(prefix.count)), $0.value.text)
+            var found: [String: String] = [:]
+            do {
+                try await eventually {
+                    let all = try await store(site).list(prefix: prefix).kvs.map {
+                        (String($0.key.text.dropFirst(prefix.count)), $0.value.text)
+                    }
+                    found = Dictionary(uniqueKeysWithValues: all.filter { !$0.0.hasPrefix(".") })
+                    return found == settings
                 }
-                return Dictionary(uniqueKeysWithValues: all.filter { !$0.0.hasPrefix(".") }) == settings
+            } catch is NeverHeld {
+                try #require(found == settings, "at site \(site)")
             }
         }
     }
