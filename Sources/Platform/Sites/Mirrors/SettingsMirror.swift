@@ -69,7 +69,7 @@ struct SettingsMirror: Sendable {
                 hasNews = true
             }
         }
-        let now = try await work.clock.read(network, store)
+        let lead = try await work.clock.lead(network, store)
         if hasNews {
             let others = fetched.values.reduce(into: [Bytes: SharedSetting]()) { newest, copy in
                 newest.merge(copy.table.compactMapValues { try? SharedSetting(decoding: $0) }) {
@@ -79,7 +79,7 @@ struct SettingsMirror: Sendable {
             var failure: (any Error)?
             for index in work.folders.indices {
                 do {
-                    try await settle(&work.folders[index], others: others, at: now, wasWatched: before != nil)
+                    try await settle(&work.folders[index], others: others, lead: lead, wasWatched: before != nil)
                 } catch {
                     failure = error
                 }
@@ -92,9 +92,11 @@ struct SettingsMirror: Sendable {
     }
 
     private func settle(
-        _ folder: inout MirroredFolder, others: [Bytes: SharedSetting], at now: SharedClock.Reading, wasWatched: Bool
+        _ folder: inout MirroredFolder, others: [Bytes: SharedSetting], lead: Int64, wasWatched: Bool
     ) async throws {
         for _ in 0..<Self.maxTransactions {
+            // Read after the folder: a change that is younger than the reading would be dated back to it.
+            let now = SharedClock.Reading(lead: lead)
             guard let request = try folder.next(site: site, others: others, at: now, wasWatched: wasWatched) else {
                 return
             }

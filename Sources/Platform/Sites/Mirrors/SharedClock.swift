@@ -10,9 +10,12 @@ import Foundation
 struct SharedClock: Sendable {
     /// One moment on two clocks, in microseconds since 1970.
     struct Reading: Sendable {
-        var shared: Int64
+        let shared: Int64
         /// The clock that the config center stamps with.
-        var machine: Int64
+        let machine = Int64(Date().timeIntervalSince1970 * 1e6)
+
+        /// Now.
+        init(lead: Int64) { shared = machine &+ lead }
     }
 
     /// In microseconds. A smaller offset may be an error of the measurement, and counts as none; one that has moved by more is
@@ -25,7 +28,8 @@ struct SharedClock: Sendable {
 
     init(site: String) { key = Bytes("apus/sites/clocks/\(site)") }
 
-    mutating func read(_ network: SiteNetwork, _ store: any CoordinationStore) async throws -> Reading {
+    /// How far it is ahead of the machine's clock, in microseconds.
+    mutating func lead(_ network: SiteNetwork, _ store: any CoordinationStore) async throws -> Int64 {
         if stored == nil {
             let found = try await Deadline.within(StoreFolder.timeout) { [key] in try await store.get(key) }
             stored = found.flatMap { ConfigLayout.decode($0.value) } ?? [:]
@@ -40,8 +44,6 @@ struct SharedClock: Sendable {
             _ = try await Deadline.within(StoreFolder.timeout) { [key] in try await store.put(key, value) }
             stored = offsets
         }
-        return Reading(
-            shared: network.microseconds &+ max(0, offsets.values.max() ?? 0),
-            machine: Int64(Date().timeIntervalSince1970 * 1e6))
+        return network.settings.clockError.nanoseconds / 1000 &+ max(0, offsets.values.max() ?? 0)
     }
 }
