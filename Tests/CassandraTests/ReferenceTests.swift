@@ -62,7 +62,7 @@ import Testing
 
     @Test func `random values of every type have the driver's bytes`() async throws {
         var names = Set<Substring>()
-        for sample in try await samples("values", Search.count(2_000, of: 100_000), as: ValueSample.self) {
+        for sample in try await samples("values", 2_000, seeds: 50, as: ValueSample.self) {
             var reader = CQLReader(ByteBuffer(bytes: bytes(sample.type)))
             let type = try CQLType(from: &reader)
             names.insert("\(type)".prefix { $0 != "(" })
@@ -81,7 +81,7 @@ import Testing
             let parts: [String]
             let token: Int64
         }
-        for sample in try await samples("tokens", Search.count(2_000, of: 200_000), as: Sample.self) {
+        for sample in try await samples("tokens", 2_000, seeds: 100, as: Sample.self) {
             try #require(Murmur3.token(ofPartitionKey: sample.parts.map(bytes)) == sample.token, "\(sample)")
         }
     }
@@ -97,7 +97,7 @@ import Testing
             let replication: [String: String]
             let keys: [String: [Int]]
         }
-        for sample in try await samples("rings", Search.count(300, of: 20_000), as: Sample.self) {
+        for sample in try await samples("rings", 300, seeds: 67, as: Sample.self) {
             let members = sample.nodes.enumerated().map { index, node in
                 TokenRing.Member(
                     endpoint: CassandraEndpoint(host: "", port: index), dataCenter: node.dataCenter, rack: node.rack,
@@ -140,13 +140,19 @@ import Testing
         #expect(try await cassandra.execute(get(7)).rows.first?["v"] == .text("it's"))
     }
 
-    private func samples<Sample: Decodable>(_ kind: String, _ count: Int, as _: Sample.Type) async throws -> [Sample] {
-        let seed = Search.randomSeeds(1, of: 1)[0]
-        print("\(kind): seed \(seed)")
-        let output = try await python("samples.py", kind, "\(seed)", "\(count)").run()
-        let samples = try JSONDecoder().decode([Sample].self, from: Data(output.utf8))
-        #expect(samples.count == count)
-        return samples
+    /// `count` of each seed, from a process of its own: the driver gets slower with every type that it has made.
+    private func samples<Sample: Decodable>(_ kind: String, _ count: Int, seeds: Int, as _: Sample.Type) async throws
+        -> [Sample]
+    {
+        var all: [Sample] = []
+        for seed in Search.randomSeeds(1, of: seeds) {
+            print("\(kind): seed \(seed)")
+            let output = try await python("samples.py", kind, "\(seed)", "\(count)").run()
+            let samples = try JSONDecoder().decode([Sample].self, from: Data(output.utf8))
+            #expect(samples.count == count)
+            all += samples
+        }
+        return all
     }
 
     private func python(_ script: String, _ arguments: String...) -> ForeignProgram {
