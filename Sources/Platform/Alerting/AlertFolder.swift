@@ -14,6 +14,10 @@ final class AlertFolder: Sendable {
         let content: Content
     }
 
+    private struct Work<Value>: Sendable {
+        let body: @Sendable () throws -> Value
+    }
+
     private static let version = 1
 
     private let folder: DiskFolder
@@ -48,12 +52,12 @@ final class AlertFolder: Sendable {
     /// Runs `body` on a thread that may wait for the disk, after all that came before.
     func inTurn<Value: Sendable>(_ body: @escaping @Sendable () throws -> Value) async throws(AlertingError) -> Value {
         // The thread lets go of `body` before the caller goes on: it would keep the folder locked after its owner has gone.
-        let held = Locked<(@Sendable () throws -> Value)?>(body)
+        let held = Locked<Work<Value>?>(Work(body: body))
         let result = await withCheckedContinuation { continuation in
             queue.async {
                 let result = Result {
-                    guard let body = held.withLock({ $0.take() }) else { throw CancellationError() }
-                    return try body()
+                    guard let work = held.withLock({ $0.take() }) else { throw CancellationError() }
+                    return try work.body()
                 }
                 continuation.resume(returning: result)
             }
