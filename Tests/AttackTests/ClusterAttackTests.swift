@@ -11,7 +11,7 @@ import Testing
         let folder = try TemporaryDirectory()
         let process = Process()
         process.executableURL = try BuiltProgram.url("attack")
-        let seconds = environment["APUS_ATTACK_SECONDS"] ?? "\(Search.count(30, of: 300))"
+        let seconds = environment["APUS_ATTACK_SECONDS"] ?? "\(Search.count(60, of: 300))"
         process.arguments = [
             "--program", "\(try BuiltProgram.url("apus").path) server", "--folder", folder.file("members"),
             "--seconds", seconds, "--seed", environment["APUS_ATTACK_SEED"] ?? "\(Search.seed(1))",
