@@ -117,7 +117,10 @@ struct HealerSimulationTests {
         // After `maximumUndoings` failures a remedy stays, and people are told.
         let abandoned = incidents.flatMap(\.events).filter { $0.text.hasPrefix("could not undo") }
         let instances = simulation.system.instances
-        #expect(instances.count == 12 && instances.allSatisfy(\.isRouted) || !abandoned.isEmpty)
+        #expect(instances.count == 12 || abandoned.contains { $0.text.contains("“scale") })
+        for instance in instances where !instance.isRouted {
+            #expect(abandoned.contains { $0.subject == "\(instance.place)" })
+        }
         #expect(incidents.map(\.number).sorted() == Array(1..<incidents.count + 1))
         for incident in incidents {
             for (index, deed) in incident.events.enumerated()

@@ -136,7 +136,7 @@ struct ReshardingTests {
                 try await eventually(within: patience) {
                     !mover.isRunning || mover.output.utf8.count >= slots * "moved\n".count
                 }
-                let calls = load.withLock { $0.calls } + Int.random(in: 0...Search.count(40, of: 1_000), using: &random)
+                let calls = load.withLock { $0.calls } + Int.random(in: 0...Search.count(10, of: 1_000), using: &random)
                 try await eventually { load.withLock { $0.calls } >= calls }
                 #expect(try await mover.end(SIGKILL) == SIGKILL, "\(mover.output)")
             }
