@@ -64,17 +64,22 @@ final class PostgresBatch {
         let patience = session.givesUp
         session.givesUp = givesUp
         defer { session.givesUp = patience }
+        // A job that joins after the snapshot would miss what was committed since, unless the turn keeps all other writers out.
+        let isOpen = route.lane == .turn && pool.target.settings.writesTakeTurns
+        while !isOpen, admitCompanion() {}
+        var next = 0
         let id = route.writes ? try session.beginWriting(inTurn: route.lane == .turn) : nil
         var replies: [(reply: PostgresReply, keep: (PostgresReply) -> Void)] = []
         repeat {
             repeat {
-                switch jobs[jobs.count - 1].work {
+                switch jobs[next].work {
                 case .statement(let query, let keep): replies.append((try session.queue(query), keep))
                 case .body(let body): try body(session)
                 }
-            } while admitCompanion()
+                next += 1
+            } while next < jobs.count || isOpen && admitCompanion()
             if route.writes || !replies.isEmpty { try session.roundTrip() }
-        } while route.writes && admitCompanion()
+        } while isOpen && admitCompanion()
         for (reply, keep) in replies { keep(reply) }
         return try id?.rows[0].decode(at: 0, as: String.self)
     }
