@@ -315,7 +315,7 @@ house.platform(
     "Console",
     on: [
         "Primitives", "Resilience", "KV", "PromQL", "Observability", "Coordination", "RPC", "Hosting", "Config",
-        "TelemetryStore", "Alerting", "Text", "GRPC", "OTLP",
+        "TelemetryStore", "Alerting", "Text", "GRPC", "OTLP", "HTTP",
     ],
     using: [.asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .nioCore, .nioHTTP1])
 house.platform(

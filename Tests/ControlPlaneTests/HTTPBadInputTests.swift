@@ -101,6 +101,19 @@ import Testing
         }
     }
 
+    @Test func `by default, cross-site requests and foreign names are rejected`() async throws {
+        try await TestCluster.with { _ in
+        } _: { members in
+            let port = try #require(try await members[0].server.clientAddress.port)
+            for (headers, status) in [
+                ("Host: localhost", 200), ("Host: other.example", 403), ("Host: localhost\r\nOrigin: null", 403),
+            ] {
+                let text = "GET /version HTTP/1.1\r\n\(headers)\r\n\r\n"
+                #expect(try await RawConnection.exchange(text, port: port).status == status)
+            }
+        }
+    }
+
     @Test("A page of another origin that pretends another host is turned away")
     func hosts() async throws {
         try await TestCluster.with { settings in

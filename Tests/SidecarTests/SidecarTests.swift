@@ -25,6 +25,12 @@ struct SidecarTests {
             #expect(try await order.get("/who", at: "upstream-stock").bodyText == "stock /who \(proven)")
             #expect(try await stock.get("/who", at: "inbound", headers: forged).bodyText == "stock /who")
 
+            for (member, listener) in [(order, "upstream-stock"), (order, "admin"), (stock, "inbound")] {
+                #expect(try await member.get("/metrics", at: listener, headers: "Origin: null\r\n").status == 403)
+                let rebound = "GET /metrics HTTP/1.1\r\nHost: other.example\r\n\r\n"
+                #expect(try await RawConnection.exchange(rebound, port: member.ports[listener] ?? 0).status == 403)
+            }
+
             let tunnel = try await order.connect()
             try await tunnel.send("CONNECT stock:80 HTTP/1.1\r\nHost: stock:80\r\n\r\n")
             #expect(try await tunnel.response(isHead: true).status == 200)

@@ -35,6 +35,8 @@ public struct ConsoleServer: Service {
         var hosting = HostSettings()
         (hosting.host, hosting.port, hosting.maxBodyBytes) = (settings.host, settings.port, Self.maximumFormBytes)
         hosting.deregistrationDelay = .zero
+        // With a token, programs may use any name; the pages check theirs in `BrowserGuard`.
+        hosting.allowedHosts = settings.token == nil ? settings.hostNames.sorted() : ["*"]
         let access = ProgramAccess(gate: pages.gate, settings: settings)
         let receiver = sources.telemetry.map { OTLPReceiver(store: $0, access: access) }
         telemetry = sources.telemetry

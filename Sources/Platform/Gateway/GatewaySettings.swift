@@ -92,6 +92,12 @@ public struct GatewaySettings: Sendable {
     /// The CORS policy for routes without their own, and for the gateway's own responses. Nil: the gateway adds no CORS
     /// headers, and services can add their own.
     public var cors: CORSPolicy?
+    /// Further domain names that the `Host` of a plaintext request over the loopback may have, where the gateway checks
+    /// it against DNS rebinding; see docs/security.md. `*` stands for any text.
+    public var allowedHosts: [String] = []
+    /// Further origins whose pages may send requests, where the gateway rejects cross-site ones. `*` stands for any
+    /// text. Origins that a route's CORS policy allows need no entry.
+    public var allowedOrigins: [String] = []
     /// Who may use the routes that have no policy of their own; nil lets everybody in.
     public var access: AccessPolicy?
     /// Where gateways divide their shared rate limits; the caller runs it.

@@ -18,7 +18,8 @@ extension HostSettings {
 
     /// Reads the settings in `config`; the others keep their defaults.
     ///
-    /// Keys: `host`, `port`, `rpcPort`, `advertisedHost`, `zone`, `maxBodyBytes`, `maxHeaderBytes`, `maxTargetBytes`,
+    /// Keys: `host`, `port`, `rpcPort`, `advertisedHost`, `zone`, `allowedHosts`, `allowedOrigins`,
+    /// `maxBodyBytes`, `maxHeaderBytes`, `maxTargetBytes`,
     /// `maxConcurrentRequests`, `minConcurrentRequests`, `maxRequestsPerSecond`, `maxRequestBurst`, `maxConnections`,
     /// `requestTimeoutSeconds`, `readTimeoutSeconds`, `idleTimeoutSeconds`, `deregistrationDelaySeconds`,
     /// `drainTimeoutSeconds`, `leaseTTLSeconds`, `logLevel`, `configNamespace`, `configEnvironment`, `configTags`,
@@ -36,6 +37,8 @@ extension HostSettings {
         host = reader.text("host") ?? host
         advertisedHost = reader.text("advertisedHost")
         zone = reader.text("zone")
+        allowedHosts = CrossSiteGuard.list(reader.text("allowedHosts"))
+        allowedOrigins = CrossSiteGuard.list(reader.text("allowedOrigins"))
         tls = reader.tls()
         reader.read("port", in: 0...65_535, into: &port)
         rpcPort = reader.number("rpcPort", in: 0...65_535)

@@ -21,6 +21,12 @@ public struct HostSettings: Sendable {
     public var advertisedHost: String?
     /// The data centre or rack, for the registration.
     public var zone: String?
+    /// Further domain names that a plaintext request over the loopback may have as its `Host`; others get 403, which
+    /// prevents DNS rebinding. `*` stands for any text, as in `*.shop.example`. See docs/security.md.
+    public var allowedHosts: [String] = []
+    /// Further origins whose pages may send requests, such as `https://app.example`; other cross-site requests get 403.
+    /// `*` stands for any text. Origins that the service's own CORS middleware allows need no entry.
+    public var allowedOrigins: [String] = []
 
     /// A longer body is rejected with 413, without reading the rest.
     public var maxBodyBytes = 1024 * 1024

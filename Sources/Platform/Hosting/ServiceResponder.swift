@@ -14,6 +14,7 @@ final class ServiceResponder: Sendable {
     private struct Terms {
         let control: ConnectionControl
         let peer: MutualPeer?
+        let rejection: CrossSiteGuard.Rejection?
         let deadline: Deadline
         /// The caller gave the service hardly any time: that its deadline passes tells nothing about how busy the service is.
         let isHurried: Bool
@@ -27,6 +28,7 @@ final class ServiceResponder: Sendable {
     /// Lets requests in.
     let policy: ResiliencePolicy
     let mesh: HostMesh?
+    let crossSite: CrossSiteGuard
     let time = TimeSource.continuous
     private let hasLongPolls: Bool
 
@@ -44,6 +46,9 @@ final class ServiceResponder: Sendable {
         settings = host.live
         policy = host.policy
         mesh = host.settings.mesh
+        crossSite = CrossSiteGuard(
+            hosts: host.settings.allowedHosts + [host.settings.host, host.settings.advertisedHost].compactMap(\.self),
+            origins: host.settings.allowedOrigins)
         hasLongPolls = host.settings.hasLongPolls
         self.metrics = metrics
     }
@@ -62,7 +67,9 @@ final class ServiceResponder: Sendable {
         let context = ServiceContext(
             source: source, trace: trace, deadline: deadline, maxUploadSize: control.maxBodyBytes)
         let terms = Terms(
-            control: control, peer: peer, deadline: deadline,
+            control: control, peer: peer,
+            rejection: peer?.identity == nil ? crossSiteRejection(of: request, on: source.channel) : nil,
+            deadline: deadline,
             isHurried: deadline.remaining(at: start) < min(Self.fairTime, timeout))
         let answer = await TraceContext.$current.withValue(trace) {
             // Each binding is copied into the handler's task.
@@ -94,6 +101,11 @@ final class ServiceResponder: Sendable {
         if request.head.path == "*" { return Response(status: .noContent) }
         var request = request
         do {
+            if let rejection = terms.rejection {
+                guard rejection == .crossSite, await allowsByCORS(request, context) else {
+                    throw Problem.forbidden(rejection.detail)
+                }
+            }
             let answer: Response
             if let mesh, let peer = terms.peer,
                 ![.get, .head].contains(request.method) || !Self.unlimitedPaths.contains(request.uri.path)

@@ -74,6 +74,8 @@ struct ShopApplication: Sendable {
         gatewaySettings.maxIdlePerInstance = 1_024
         gatewaySettings.mutualTLS = gatewayMember?.tls
         gatewaySettings.cors = try Self.cors(for: settings.corsOrigins)
+        // Every change here needs a token or a password, and OAuth clients may post to the login form.
+        (gatewaySettings.allowedHosts, gatewaySettings.allowedOrigins) = (["*"], ["*"])
         gateway =
             settings.parts.contains(.gateway)
             ? Gateway(routes: Self.routes, directory: directory, settings: gatewaySettings, logger: logger) : nil

@@ -1,4 +1,5 @@
 import ApusConfig
+import ApusHTTP
 import ApusHosting
 import Crypto
 import Foundation
@@ -106,9 +107,6 @@ struct Gate: Sendable {
     private static func digest(_ token: String) -> SHA256.Digest { SHA256.hash(data: Array(token.utf8)) }
 
     static func isLoopback(_ host: String) -> Bool {
-        guard let address = (try? SocketAddress(ipAddress: host, port: 0))?.ipAddress else {
-            return host == "localhost"
-        }
-        return address == "::1" || address.hasPrefix("127.")
+        (try? SocketAddress(ipAddress: host, port: 0))?.isLoopback ?? (host == "localhost")
     }
 }

@@ -1,10 +1,12 @@
+import ApusHTTP
 import ApusHosting
 import ApusRPC
 import HTTPTypes
 import Hummingbird
 import NIOCore
 
-/// Keeps other sites from using the console through an operator's browser.
+/// Adds to the host's `CrossSiteGuard` what pages with a session cookie need: the name is checked on every interface,
+/// and a change must prove that it comes from the console's own page.
 struct BrowserGuard: RouterMiddleware {
     private static let policy =
         "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; "
@@ -35,9 +37,8 @@ struct BrowserGuard: RouterMiddleware {
     }
 
     func isOurs(_ authority: String) -> Bool {
-        let host =
-            authority.hasPrefix("[") ? authority.dropFirst().prefix { $0 != "]" } : authority.prefix { $0 != ":" }
-        return hostNames.contains(String(host)) || (try? SocketAddress(ipAddress: String(host), port: 0)) != nil
+        let host = CrossSiteGuard.split(authority).name
+        return hostNames.contains(host) || (try? SocketAddress(ipAddress: host, port: 0)) != nil
     }
 
     /// `Sec-Fetch-Site` holds behind a proxy that rewrites the host, but browsers send it only over HTTPS and loopback.

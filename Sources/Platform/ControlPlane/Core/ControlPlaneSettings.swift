@@ -56,10 +56,11 @@ public struct ControlPlaneSettings: Sendable {
     /// A client that does not answer a ping within this time is disconnected.
     public var keepaliveTimeout = Duration.seconds(20)
 
-    /// Allowed CORS origins for the HTTP endpoints; "*" allows all.
-    public var corsOrigins = ["*"]
-    /// Allowed Host headers of HTTP requests without TLS; "*" allows all.
-    public var allowedHosts = ["*"]
+    /// The origins whose pages may call the HTTP endpoints; "*" allows all. Other cross-site requests get 403.
+    public var corsOrigins: [String] = []
+    /// Allowed Host headers of HTTP requests without TLS; "*" allows all. If empty, foreign domain names get 403 on the
+    /// loopback, which prevents DNS rebinding.
+    public var allowedHosts: [String] = []
 
     /// At least 1 ms, and the same on all members.
     public var heartbeatInterval = Duration.milliseconds(100)

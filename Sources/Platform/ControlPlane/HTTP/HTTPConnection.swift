@@ -123,7 +123,9 @@ final class HTTPConnection: ChannelDuplexHandler {
     private func answer(_ head: HTTPRequestHead, _ context: ChannelHandlerContext) {
         state = .answering
         timer?.cancel()
-        let request = HTTPRequest(head: head, body: body, isSecure: isSecure, remote: context.channel.remoteAddress)
+        let request = HTTPRequest(
+            head: head, body: body, isSecure: isSecure, remote: context.channel.remoteAddress,
+            local: context.channel.localAddress)
         body = ByteBuffer()
         let channel = context.channel
         let answer = answer

@@ -1,5 +1,6 @@
 import ApusEtcdAPI
 import ApusGRPC
+import ApusHTTP
 import ApusObservability
 import ApusPrimitives
 import NIOCore
@@ -24,6 +25,7 @@ final class HTTPFrontend: Sendable {
     let counts = Locked(HealthCounts())
     let origins: [String]
     let hosts: [String]
+    private let crossSite: CrossSiteGuard
 
     /// - Parameter services: what the gateway calls; nil for a port that has no gateway.
     init(_ member: LocalMember, watches: WatchHub, memory: GRPCMemoryBudget, services: [GRPCService]?) {
@@ -35,6 +37,8 @@ final class HTTPFrontend: Sendable {
         limits = Limits(bodyBytes: messageBytes * 2)
         origins = member.settings.corsOrigins
         hosts = member.settings.allowedHosts
+        let advertised = member.settings.advertiseClientURLs.compactMap { try? ServiceURL($0).authority }
+        crossSite = CrossSiteGuard(hosts: hosts + advertised, origins: origins)
     }
 
     /// Makes `channel` an HTTP/1.1 connection; on its event loop.
@@ -48,6 +52,12 @@ final class HTTPFrontend: Sendable {
             return try await replier.send(
                 .text(.misdirectedRequest, "etcd received your request, but the Host header was unrecognized.\n"))
         }
+        let rejection = crossSite.rejection(
+            authority: request.head.headers.first(name: "host") ?? "",
+            isRead: request.method == .GET || request.method == .HEAD,
+            checksHost: !request.isSecure && request.local?.isLoopback == true,
+            header: request.head.headers.first(name:))
+        if let rejection { return try await replier.send(.text(.forbidden, rejection.detail + "\n")) }
         if let origin = allowedOrigin(request) {
             replier.headers.add(name: "Access-Control-Allow-Headers", value: "accept, content-type, authorization")
             replier.headers.add(name: "Access-Control-Allow-Methods", value: "POST, GET, OPTIONS, PUT, DELETE")

@@ -10,17 +10,19 @@ struct HTTPRequest: Sendable {
     /// It came by TLS.
     let isSecure: Bool
     let remote: SocketAddress?
+    let local: SocketAddress?
     /// Decoded, without the query. Escaped slashes are slashes, as in Go: no segment of ours is a value.
     let path: String
     /// The host that the request is for, without its port: that of an absolute URL, else that of the field.
     let host: String
     private let query: Substring
 
-    init(head: HTTPRequestHead, body: ByteBuffer, isSecure: Bool, remote: SocketAddress?) {
+    init(head: HTTPRequestHead, body: ByteBuffer, isSecure: Bool, remote: SocketAddress?, local: SocketAddress?) {
         self.head = head
         self.body = body
         self.isSecure = isSecure
         self.remote = remote
+        self.local = local
         var target = head.uri[...]
         var authority = Substring(head.headers.first(name: "host") ?? "")
         if let scheme = ["http://", "https://"].first(where: { target.prefix($0.count).lowercased() == $0 }) {

@@ -73,6 +73,7 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget {
     }
 
     func channelActive(context: ChannelHandlerContext) {
+        if let local = context.localAddress, local.isLoopback { peer.loopbackPort = local.port }
         guard origin != .parked else { return state.phase == .closed ? abort() : armTimer() }
         peer.address = context.remoteAddress?.sourceAddress ?? peer.address
         switch worker.opened(self) {

@@ -9,6 +9,8 @@ final class Peer {
     let listener: String
     /// The port in the listener's settings.
     let port: Int
+    /// The port that the client connected to, if it came over the loopback.
+    var loopbackPort: Int?
     let isTLS: Bool
     /// The verified certificate of the client, DER in Base64.
     var certificate: String?

@@ -82,7 +82,9 @@ final class Request {
         isGRPC = isHTTP2 && head.isGRPC
         do throws(RequestFault) {
             if let forwarding { return try begin(forwarding) }
-            switch try worker.router?.route(self) {
+            let decision = try worker.router?.route(self)
+            if let rejection = crossSiteRejection(decision) { return respond(rejection) }
+            switch decision {
             case .forward(let forwarding): try begin(forwarding)
             case .answer(let response, let policy):
                 cors = policy

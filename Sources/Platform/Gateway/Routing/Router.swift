@@ -13,6 +13,7 @@ final class Router {
 
     /// Nil unless it is a sidecar's.
     let outbound: OutboundRoutes?
+    let crossSite: CrossSiteGuard
     private let routing: Routing
     /// With one target for each rule of the table.
     private let listeners: [(name: String, table: RouteTable, targets: [RouteTarget])]
@@ -20,6 +21,7 @@ final class Router {
     init(_ routing: Routing, worker: Worker) {
         self.routing = routing
         outbound = OutboundRoutes(worker.core.sidecar)
+        crossSite = CrossSiteGuard(hosts: worker.settings.allowedHosts, origins: worker.settings.allowedOrigins)
         var known: [RuleTable.Rule: RouteTarget] = [:]
         listeners = worker.settings.allListeners.map { listener in
             let table = RouteTable(routing.policy, listener: listener.name, settings: worker.settings)
@@ -66,6 +68,12 @@ final class Router {
         let kind = outbound?.kind(of: authority, on: request.worker)
         guard kind == .foreign, !authority.hasSuffix(":443") else { return kind == .http }
         return listeners.contains { $0.name == request.peer.listener && $0.table.hasHost(of: request.head, to: nil) }
+    }
+
+    /// Returns whether a route of the request's listener names its host, other than by a catch-all.
+    func namesHost(of request: Request) -> Bool {
+        let rules = listeners.first { $0.name == request.peer.listener }?.table.rules
+        return request.head.withView(to: nil) { rules?.host(of: $0)?.pattern ?? .any } != .any
     }
 
     private var sharedListener: Int? { routing.policy.tables.isEmpty ? 0 : nil }

@@ -58,11 +58,12 @@ extension ServerFlag {
             help: "Allowed cipher suites of TLS 1.2, by their IANA names. Those of TLS 1.3 are always allowed."
         ),
         ServerFlag(
-            name: "cors", kind: .names, standard: "*", section: .security,
-            help: "Allowed CORS origins for the HTTP endpoints; * allows all."),
+            name: "cors", kind: .names, standard: "", section: .security,
+            help: "Origins whose pages may call the HTTP endpoints; * allows all. By default, none."),
         ServerFlag(
-            name: "host-whitelist", kind: .names, standard: "*", section: .security,
-            help: "Allowed Host headers of HTTP requests without TLS; * allows all. Protects against DNS rebinding."),
+            name: "host-whitelist", kind: .names, standard: "", section: .security,
+            help: "Allowed Host headers of HTTP requests without TLS; * allows all. By default, foreign domain names "
+                + "are rejected on the loopback, which prevents DNS rebinding."),
         ServerFlag(
             name: "client-crl-file", kind: .text, standard: "", section: .security,
             help: "Revocation list for client certificates.", effect: .refused(notChecked)),

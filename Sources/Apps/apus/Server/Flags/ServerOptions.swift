@@ -40,8 +40,8 @@ struct ServerOptions: Sendable {
     /// Names that certificates must have, if any.
     var clientNames = CertificateNames()
     var peerNames = CertificateNames()
-    var corsOrigins: [String] = ["*"]
-    var hosts: [String] = ["*"]
+    var corsOrigins: [String] = []
+    var hosts: [String] = []
     var log = LogChoices()
     var dialects: DialectOptions?
     /// Given flags that have no effect, with the reason.

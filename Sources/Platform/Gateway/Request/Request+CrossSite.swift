@@ -1,0 +1,48 @@
+import ApusHTTP
+import ApusRPC
+
+extension Request {
+    /// Applies the `CrossSiteGuard`. A forwarded request gets `Via`, so the service behind relies on this check.
+    ///
+    /// - Returns: the response to a request that is rejected.
+    func crossSiteRejection(_ decision: Router.Decision?) -> OwnResponse? {
+        // No browser sends these to a server.
+        guard peer.mutual?.identity == nil, !isGRPC, head.method != .connect else { return nil }
+        let forwarding: Forwarding? = if case .forward(let forwarding) = decision { forwarding } else { nil }
+        let isRead = head.method == .get || head.method == .head
+        // Behind another proxy, `Host` names that proxy's port. A browser that connects directly names ours.
+        var isDirect: Bool {
+            peer.loopbackPort != nil && CrossSiteGuard.split(authority ?? "").port ?? 80 == peer.loopbackPort
+        }
+        let checksHost: Bool
+        switch peer.role {
+        case nil where forwarding == nil:
+            guard peer.listener == GatewayPolicy.adminListener else { return nil }
+            checksHost = true
+        case nil:
+            // Routes are public, and other sites may link to them, embed them and post forms to them. Only a gateway
+            // that the browser reaches on its own machine stands in for services that nobody else could reach.
+            let changes = head.wantsWebSocket || !isRead && head.method != .options
+            guard changes, head.withValue(of: "origin", { $0 != nil }), isDirect else { return nil }
+            checksHost = worker.router?.namesHost(of: self) != true
+        case .inbound: checksHost = true
+        case .upstream(let service): checksHost = authority?.hasPrefix(service) != true || isDirect
+        case .proxy:
+            // `Host` is the destination here. A page can send neither an absolute URL nor CONNECT.
+            guard head.authority == nil, peer.destination == nil else { return nil }
+            checksHost = isDirect
+        case .inboundTCP, .redirected: return nil
+        }
+        let rejection = worker.router?.crossSite.rejection(
+            authority: authority ?? "", isRead: isRead,
+            checksHost: checksHost && !peer.isTLS && peer.loopbackPort != nil, header: header)
+        guard let rejection else { return nil }
+        if rejection == .crossSite, let cors = forwarding?.cors,
+            head.withValue(of: "origin", { $0.map(cors.allows) }) == true
+        {
+            return nil
+        }
+        worker.metrics.refused(status: 403, method: head.method)
+        return OwnResponse(.forbidden(rejection.detail))
+    }
+}
