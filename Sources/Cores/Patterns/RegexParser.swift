@@ -119,7 +119,7 @@ struct RegexParser {
         var set = ScalarSet()
         repeat { set.ranges += try bracketItem().ranges } while !skip("]")
         if ignoresCase { set = set.folded }
-        return isInverted ? set.inverted : set
+        return isInverted ? set.inverted : set.merged
     }
 
     private mutating func bracketItem() throws(Invalid) -> ScalarSet {

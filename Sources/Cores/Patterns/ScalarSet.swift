@@ -12,7 +12,17 @@ struct ScalarSet: Hashable {
         "xdigit": "09AFaf",
     ].mapValues { ScalarSet(bounds: $0) }
 
-    func contains(_ scalar: UInt32) -> Bool { ranges.contains { $0.contains(scalar) } }
+    func contains(_ scalar: UInt32) -> Bool {
+        var (low, high) = (0, ranges.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if ranges[middle].upperBound < scalar { low = middle + 1 } else { high = middle }
+        }
+        return low < ranges.count && ranges[low].lowerBound <= scalar
+    }
+
+    /// The same set with ascending, disjoint ranges, as `contains` needs them.
+    var merged: ScalarSet { inverted.inverted }
 
     /// The member, if there is exactly one.
     var only: UInt32? { ranges.count == 1 && ranges[0].count == 1 ? ranges[0].lowerBound : nil }
@@ -36,7 +46,7 @@ struct ScalarSet: Hashable {
                 result.ranges.append((common.lowerBound ^ 0x20)...(common.upperBound ^ 0x20))
             }
         }
-        return result
+        return result.merged
     }
 }
 

@@ -13,6 +13,8 @@ import ApusText
 public struct ConfigSchema: Hashable, Codable, Sendable {
     /// Keys and their types.
     public let items: [ConfigItem]
+    /// The total size of the keys with wildcards; every key of a file may be compared with all of them.
+    private static let maxPatternBytes = 8192
 
     /// - Throws: `.invalid`, with the line.
     public init(_ text: String, format: ConfigFormat = .yaml) throws(ConfigRefusal) {
@@ -22,6 +24,12 @@ public struct ConfigSchema: Hashable, Codable, Sendable {
             throw .invalid(
                 "not a type; use string, bool, list, int, double or duration (with a range such as 1..100), or one of a, b",
                 line: bad.lines.lowerBound, key: bad.item.key)
+        }
+        guard
+            located.lazy.map(\.item.key).filter(Self.isPattern).reduce(0, { $0 + $1.utf8.count })
+                <= Self.maxPatternBytes
+        else {
+            throw .invalid("the keys with * or ? have more than \(Self.maxPatternBytes) bytes in all")
         }
         items = located.map(\.item)
     }
@@ -33,10 +41,13 @@ public struct ConfigSchema: Hashable, Codable, Sendable {
 
     /// A host's own settings are checked without a schema too.
     static func check(_ items: some Sequence<LocatedItem>, against schema: Self?) throws(ConfigRefusal) {
-        let types = Dictionary(schema?.items.map { ($0.key, $0.value) } ?? []) { $1 }
+        let rules = (schema?.items ?? []).map { (key: $0.key, rule: Rule($0.value)) }
+        let exact = Dictionary(rules.map { ($0.key, $0.rule) }) { $1 }
+        let patterns = rules.filter { isPattern($0.key) }
+        func rule(_ key: String) -> Rule? { exact[key] ?? patterns.first { Wildcard.matches($0.key, key) }?.rule }
         for located in items where !located.item.isProfileCondition {
             let item = located.item
-            let flaw = item.key.hasPrefix(HostKey.prefix) ? hostFlaw(of: item) : schema?.flaw(of: item, types)
+            let flaw = item.key.hasPrefix(HostKey.prefix) ? hostFlaw(of: item) : schema?.flaw(of: item, rule: rule)
             if let flaw { throw .invalid(flaw, line: located.lines.lowerBound, key: item.key) }
         }
     }
@@ -53,12 +64,11 @@ public struct ConfigSchema: Hashable, Codable, Sendable {
         }
     }
 
-    private func flaw(of item: ConfigItem, _ types: [String: String]) -> String? {
-        func rule(_ key: String) -> Rule? {
-            (types[key] ?? items.first { Wildcard.matches($0.key, key) }?.value).flatMap(Rule.init)
-        }
+    private static func isPattern(_ key: String) -> Bool { key.contains { $0 == "*" || $0 == "?" } }
+
+    private func flaw(of item: ConfigItem, rule: (String) -> Rule?) -> String? {
         if let rule = rule(item.key) { return rule.allows(item.value) ? nil : "must be \(rule.wanted)" }
-        guard item.key.hasSuffix("]"), let bracket = item.key.lastIndex(of: "["),
+        guard item.key.hasSuffix("]"), let bracket = item.key.unicodeScalars.lastIndex(of: "["),
             let rule = rule(String(item.key[..<bracket]))
         else {
             return "the schema has no such key"
@@ -74,13 +84,13 @@ public struct ConfigSchema: Hashable, Codable, Sendable {
 
         private(set) var example: SettingValue = ""
         private(set) var wanted: String
-        private var choices: [String]?
+        private var choices: Set<String>?
         private var range: ClosedRange<Double>?
 
         init?(_ text: String) {
             wanted = text
             if text.hasPrefix("one of ") {
-                choices = text.trimmingPrefix("one of ").split(separator: ",").map(\.trimmed)
+                choices = Set(text.trimmingPrefix("one of ").split(separator: ",").map(\.trimmed))
                 return
             }
             let name = text.prefix { $0 != " " }

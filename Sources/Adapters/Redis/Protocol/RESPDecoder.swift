@@ -16,6 +16,8 @@ struct RESPDecoder {
     private var open: [Open] = []
     /// Of the reply that is being read.
     private var bytesSoFar = 0
+    /// The part of an incomplete line that has been searched for its end, so that no byte is searched twice.
+    private var scannedLineBytes = 0
 
     init(maxBytes: Int) { self.maxBytes = maxBytes }
 
@@ -25,11 +27,12 @@ struct RESPDecoder {
     {
         while position < input.count {
             let (type, start) = (input[position], position + 1)
-            var end = start
+            var end = start + scannedLineBytes
             while end < input.count, input[end] != UInt8(ascii: "\r") { end += 1 }
             guard Self.types.contains(type), end - start <= Self.maxLineBytes else {
                 throw Self.garbage(input, position)
             }
+            scannedLineBytes = end + 1 < input.count ? 0 : end - start
             guard end + 1 < input.count else { return nil }
             guard input[end + 1] == UInt8(ascii: "\n") else { throw Self.garbage(input, position) }
             let line = UnsafeRawBufferPointer(rebasing: input[start..<end])

@@ -18,7 +18,7 @@ package struct PathTemplate: Hashable, Sendable {
             let literal = [.slash] + (isOperator ? [] : Array(segment.utf8))
             if tail == nil { middle += literal } else { tail? += literal }
             if segment == "{**}" { tail = [] }
-            if segment == "{*}" { (heads, middle) = (heads + [middle], []) }
+            if segment == "{*}" { heads.append(exchange(&middle, with: [])) }
         }
     }
 

@@ -225,12 +225,20 @@ struct TemplateParser {
 
     private mutating func string() throws -> String {
         rest = rest.drop { $0.properties.isWhitespace }
-        let text = String(rest)
-        guard let literal = try? QueryScanner.literal(startOf: text) else {
+        guard let literal = try? QueryScanner.literal(startOf: String(rest[..<endOfLiteral])) else {
             throw unexpected("a valid string in quotes")
         }
-        rest = String(decoding: text.utf8.dropFirst(literal.length), as: UTF8.self).unicodeScalars[...]
-        return literal.value
+        rest = rest[endOfLiteral...]
+        return literal
+    }
+
+    /// The position after the quote that closes the string at the start of `rest`.
+    private var endOfLiteral: String.Index {
+        var inside = rest.dropFirst()
+        while let scalar = inside.popFirst(), scalar != rest.first {
+            if scalar == "\\", rest.first != "`" { inside = inside.dropFirst() }
+        }
+        return inside.startIndex
     }
 
     private mutating func word() -> String {

@@ -156,15 +156,17 @@ extension Field {
     /// Marks the fields that `Connection` names as concerning this connection only. What the message needs to be
     /// understood cannot be named away.
     package static func markNominated(_ bytes: UnsafeRawBufferPointer, in fields: inout [Field]) {
+        var names: Set<[UInt8]> = []
         for connection in fields where connection.kind == .connection {
             bytes[connection.value].forEachListElement { name in
-                guard !name.isText("close"), !name.isText("keep-alive") else { return }
-                for index in fields.indices where bytes[fields[index].name].isSameText(as: name) {
-                    switch fields[index].kind {
-                    case .host, .contentLength, .transferEncoding, .connection, .expect, .upgrade: break
-                    default: fields[index].kind = .hopByHop
-                    }
-                }
+                if !name.isText("close"), !name.isText("keep-alive") { names.insert(name.map(ASCII.lowercase)) }
+            }
+        }
+        guard !names.isEmpty else { return }
+        for index in fields.indices where names.contains(bytes[fields[index].name].map(ASCII.lowercase)) {
+            switch fields[index].kind {
+            case .host, .contentLength, .transferEncoding, .connection, .expect, .upgrade: break
+            default: fields[index].kind = .hopByHop
             }
         }
     }

@@ -148,9 +148,10 @@ extension TokenRule.Location {
                 values.append(pair.value)
             }
         case .cookie(let name):
+            var seen: Set<String> = []
             for pair in http.header("cookie")?.split(whereSeparator: { $0 == ";" || $0 == "," }) ?? [] {
                 let parts = pair.split(separator: "=", maxSplits: 1).map { $0.trimmingCharacters(in: [" ", "\""]) }
-                if parts.count == 2, parts[0] == name, !values.contains(parts[1]) { values.append(parts[1]) }
+                if parts.count == 2, parts[0] == name, seen.insert(parts[1]).inserted { values.append(parts[1]) }
             }
         }
         return values.isEmpty ? nil : values.joined(separator: ",")

@@ -92,7 +92,9 @@ struct GobInput {
     /// Walks on through the open value; returns it at its end.
     private mutating func goOn() throws(GobMalformed) -> GobValue? {
         var (value, scanner, position) = open!
-        var types = types
+        // Moved, not copied: otherwise every definition would copy all earlier ones.
+        var types = GobTypes()
+        swap(&types, &self.types)
         let result = value.bytes.withCursor { (cursor) throws(GobMalformed) in
             cursor.position = position
             defer { position = cursor.position }
@@ -100,8 +102,8 @@ struct GobInput {
             if isWhole, cursor.remaining > 0 { throw GobMalformed("\(cursor.remaining) bytes after the value") }
             return isWhole
         }
-        let isWhole = try result.get()
         self.types = types
+        let isWhole = try result.get()
         open = isWhole ? nil : (value, scanner, position)
         value.types = types
         return isWhole ? value : nil

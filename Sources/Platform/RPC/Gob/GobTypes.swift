@@ -42,6 +42,8 @@ struct GobTypes: Sendable {
     /// Number of types, and bytes of their definitions, that a stream may define.
     static let maxCount = 4096
     static let maxBytes = 1 << 20
+    /// Bounds the search for interfaces, which a peer can cause again with every small message.
+    private static let maxSearchedTypes = 256
 
     static let (bool, int, uint, float, bytes, string, complex, interface) = (1, 2, 3, 4, 5, 6, 7, 8)
     /// Of the first type that a stream defines.
@@ -73,16 +75,22 @@ struct GobTypes: Sendable {
     }
 
     /// Whether a value may contain one whose type it says itself, with definitions of types before it.
+    /// The result is also true for a type of more than `maxSearchedTypes` parts, which only costs a scan of its values.
     func containsInterface(_ id: Int) -> Bool {
         var seen: Set<Int> = []
         var open = [id]
+        var searched = 0
         while let id = open.popLast() {
+            searched += 1
+            guard searched <= Self.maxSearchedTypes else { return true }
             guard seen.insert(id).inserted, let type = try? type(id) else { continue }
             switch type {
             case .interface: return true
             case .list(let element, _): open.append(element)
             case .map(let key, let value): open += [key, value]
-            case .structure(let structure): open += structure.fields.map(\.type)
+            case .structure(let structure):
+                guard searched + open.count + structure.fields.count <= Self.maxSearchedTypes else { return true }
+                open += structure.fields.map(\.type)
             default: break
             }
         }
