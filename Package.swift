@@ -212,7 +212,7 @@ house.platform(
     "ControlPlane",
     on: [
         "Primitives", "Channels", "Resilience", "KV", "Raft", "Bcrypt", "Observability", "GRPC", "EtcdAPI", "Storage",
-        "Bolt", "Node", "HTTP",
+        "Bolt", "Node", "HTTP", "Text",
     ],
     using: [
         .crypto, .cryptoExtras, .deque, .heap, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL,
@@ -223,11 +223,13 @@ house.platform(
     on: ["Primitives", "Channels", "Resilience", "Placement", "Text", "Observability", "GRPC", "Coordination", "HTTP"],
     using: [.asyncHTTPClient, .deque, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .protobuf])
 house.platform(
-    "OTLP", on: ["Primitives", "Resilience", "Observability", "GRPC", "RPC"],
+    "OTLP", on: ["Primitives", "Resilience", "Text", "Observability", "GRPC", "RPC"],
     using: [.asyncHTTPClient, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .protobuf])
 house.platform(
     "Messaging",
-    on: ["Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Storage", "Coordination", "RPC"],
+    on: [
+        "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Storage", "Coordination", "RPC",
+    ],
     using: [.deque, .heap, .lifecycle, .logging, .metrics, .nioCore])
 house.platform(
     "Cache", on: ["Primitives", "Channels", "Resilience", "Placement", "KV", "Coordination"],

@@ -6,24 +6,23 @@ extension StringProtocol {
     /// Unicode NFC; every blank is a space, every hyphen and minus sign `-`, every decimal digit 0 to 9; marks that only
     /// steer the layout (byte-order mark, soft hyphen, direction) are gone. Line breaks, letters and emoji stay. Every
     /// rule about lengths, equality or form comes after it.
+    ///
+    /// The work is linear in the size: in text of more than 8 KiB, a run of combining marks is split by U+034F after every
+    /// 128 marks before it is normalized.
     public var plain: String {
         if utf8.allSatisfy({ $0 < 0x80 && $0 != 0x09 }) { return String(self) }
-        var text = ""
-        text.unicodeScalars.append(contentsOf: unicodeScalars.lazy.compactMap(Plain.scalar))
-        return text.precomposedStringWithCanonicalMapping
+        return mapped(Plain.scalar).nfc
     }
 
     /// `plain` for what has no other characters than a program's: identifiers, numbers, addresses, codes.
     ///
     /// Also NFKC (full-width letters and ligatures become the usual ones), every dash `-`, every apostrophe `'`, no
-    /// joiners, and nothing around it.
+    /// joiners, and nothing around it. Long runs of combining marks are split in text of any size.
     public var plainCode: String {
         if utf8.allSatisfy({ $0 < 0x80 && $0 != 0x09 }) { return trimmed }
-        var text = ""
-        text.unicodeScalars.append(
-            contentsOf: plain.precomposedStringWithCompatibilityMapping.unicodeScalars.lazy.compactMap(Plain.codeScalar)
-        )
-        return text.trimmed
+        // Each mapping leaves characters out, which can join runs of marks.
+        let text = CombiningMarks.bounded(mapped(Plain.scalar)).nfkc
+        return CombiningMarks.bounded(text.mapped(Plain.codeScalar)).trimmed
     }
 
     /// Without the white space at both ends, nor what cannot be seen there.
@@ -32,6 +31,10 @@ extension StringProtocol {
             let last = unicodeScalars.lastIndex(where: Plain.isSeen)
         else { return "" }
         return String(self[first...last])
+    }
+
+    fileprivate func mapped(_ transform: (Unicode.Scalar) -> Unicode.Scalar?) -> String {
+        String(String.UnicodeScalarView(unicodeScalars.compactMap(transform)))
     }
 }
 

@@ -20,6 +20,7 @@ struct CSVTable {
 
     /// - Throws: `ValidationError` for a quote that is not closed.
     init(_ text: String) throws {
+        if CombiningMarks.exceed(in: text) { throw ValidationError("the text has \(CombiningMarks.excess())") }
         let sample = text.split(maxSplits: Self.sampledLines, whereSeparator: \.isNewline).prefix(Self.sampledLines)
         let lines = sample.filter { !$0.hasPrefix("#") }
         // What is outside quotes is every other piece.
@@ -35,7 +36,9 @@ struct CSVTable {
             if character.isNewline { line += 1 }
             if isComment {
                 (isComment, row) = (!character.isNewline, Row(line: line, cells: []))
-            } else if character == "\"", isQuoted || wasQuoted || cell.allSatisfy(\.isWhitespace) {
+            } else if character == "\"",
+                isQuoted || wasQuoted || cell.unicodeScalars.reversed().allSatisfy(\.properties.isWhitespace)
+            {
                 if wasQuoted { cell.append(character) }
                 (isQuoted, wasQuoted) = (!isQuoted, isQuoted)
             } else if isQuoted {

@@ -41,6 +41,7 @@ extension ConfigFormat {
         guard text.utf8.count <= Self.maximumBytes else {
             throw .invalid("the file has \(text.utf8.count) bytes, the limit is \(Self.maximumBytes)")
         }
+        try ConfigNode.checkMarks(in: text)
         let text = text.withoutByteOrderMark
         guard self == .text || !text.hasPrefix("```") else {
             throw .invalid("remove the Markdown fence (```) around the file", line: 1)

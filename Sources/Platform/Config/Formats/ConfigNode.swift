@@ -1,4 +1,5 @@
 package import ApusCoordination
+import ApusText
 
 /// An item, and where it is in its file.
 struct LocatedItem {
@@ -28,13 +29,17 @@ package struct ConfigNode: Sendable {
     package let line: Int
     private var depth = 0
     private var leaves = 0
-    private var bytes = 0
+    private(set) var bytes = 0
 
     init(_ content: Content, line: Int) throws(ConfigRefusal) {
         self.content = content
         self.line = line
-        if case .scalar(let text, _) = content { bytes = text.utf8.count }
+        if case .scalar(let text, _) = content {
+            try Self.checkMarks(in: text, line: line)
+            bytes = text.utf8.count
+        }
         for member in members {
+            try Self.checkMarks(in: member.name, line: member.line)
             depth = max(depth, member.node.depth + 1)
             leaves += member.node.leaves
             bytes += member.node.bytes + member.node.leaves * (member.name.utf8.count + 1)
@@ -48,6 +53,11 @@ package struct ConfigNode: Sendable {
 
     static func check(depth: Int, line: Int) throws(ConfigRefusal) {
         if depth > maximumDepth { throw .invalid("nested more than \(maximumDepth) levels deep", line: line) }
+    }
+
+    /// Applies to the source and to decoded text, where escapes can produce runs of marks.
+    static func checkMarks(in text: String, line: Int? = nil) throws(ConfigRefusal) {
+        if CombiningMarks.exceed(in: text) { throw .invalid("the text has \(CombiningMarks.excess())", line: line) }
     }
 
     /// The elements of a list are called `[0]`, `[1]` and so on.

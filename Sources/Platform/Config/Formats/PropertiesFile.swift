@@ -97,6 +97,8 @@ struct PropertiesFile {
             throw .invalid(
                 #"\u needs the four hexadecimal digits of a character; write a backslash as \\"#, line: line, key: key)
         }
+        try ConfigNode.checkMarks(in: key, line: line)
+        try ConfigNode.checkMarks(in: value, line: line)
         return ConfigItem(key: key, value: value)
     }
 

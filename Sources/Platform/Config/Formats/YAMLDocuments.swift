@@ -18,9 +18,12 @@ package struct YAMLDocuments {
     private var anchors: [String: ConfigNode] = [:]
     private var mergedMembers = 0
     private static let maximumMergedMembers = 100_000
+    /// The bytes of keys and values that each byte of a file may add to the limit of one document, in all its documents.
+    private static let maxExpansionFactor = 16
 
     package static func read(_ text: String) throws(ConfigRefusal) -> [ConfigNode] {
         guard !text.isEmpty else { return [] }
+        try ConfigNode.checkMarks(in: text)
         let parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
         yaml_parser_initialize(parser)
         defer {
@@ -31,10 +34,17 @@ package struct YAMLDocuments {
             yaml_parser_set_input_string(parser, bytes.baseAddress, bytes.count)
             var reader = YAMLDocuments(parser: parser, bytes: bytes)
             var documents: [ConfigNode] = []
+            let maxExpandedBytes = ConfigNode.maximumBytes + maxExpansionFactor * bytes.count
+            var expandedBytes = 0
             while let event = try reader.next(until: YAML_STREAM_END_EVENT) {
                 guard event.type == YAML_DOCUMENT_START_EVENT else { continue }
                 reader.anchors = [:]
-                documents.append(try reader.node(reader.next(), depth: 0))
+                let document = try reader.node(reader.next(), depth: 0)
+                expandedBytes += document.bytes
+                guard expandedBytes <= maxExpandedBytes else {
+                    throw .invalid("the documents expand to more than \(maxExpandedBytes) bytes", line: document.line)
+                }
+                documents.append(document)
             }
             return documents
         }
@@ -114,6 +124,7 @@ package struct YAMLDocuments {
             let scalar = raw.data.scalar
             anchor = scalar.anchor
             event.text = String(decoding: UnsafeBufferPointer(start: scalar.value, count: scalar.length), as: UTF8.self)
+            try ConfigNode.checkMarks(in: event.text, line: event.line)
             event.isPlain = scalar.plain_implicit == 1
             if scalar.tag != nil, scalar.length == 0, scalar.style == YAML_PLAIN_SCALAR_STYLE {
                 throw .invalid("a tag without a value; quote a value that begins with !", line: event.line)

@@ -1,4 +1,5 @@
 import ApusObservability
+import ApusText
 
 /// Reads Prometheus's text format 0.0.4. Times in the text are ignored: every sample has that of the scrape.
 enum PrometheusText {
@@ -108,7 +109,7 @@ enum PrometheusText {
         guard take("\"", &rest) else { return nil }
         var value: [UInt8] = []
         while let byte = rest.popFirst() {
-            if byte == UInt8(ascii: "\"") { return string(value[...]) }
+            if byte == UInt8(ascii: "\"") { return CombiningMarks.bounded(string(value[...])) }
             let escaped = byte == UInt8(ascii: "\\") ? rest.popFirst() : nil
             value.append(escaped == UInt8(ascii: "n") ? 0x0A : escaped ?? byte)
         }

@@ -2,6 +2,7 @@ import ApusEtcdAPI
 import ApusGRPC
 import ApusKV
 import ApusPrimitives
+import ApusText
 import Foundation
 import SwiftProtobuf
 
@@ -60,7 +61,8 @@ struct AccessControlService: Sendable {
             return EtcdAuthUserAddResponse.with { $0.header = header }
         }
         service.unary("UserGet", by: member) { (request: EtcdAuthUserGetRequest, caller) async throws(EtcdError) in
-            try await member.read(linearizable: true) { machine throws(EtcdError) in
+            try Self.check(request.name)
+            return try await member.read(linearizable: true) { machine throws(EtcdError) in
                 try machine.auth.check(caller, lookAtUser: request.name)
                 guard let user = machine.auth.users[request.name] else { throw .userNotFound }
                 return EtcdAuthUserGetResponse.with {
@@ -107,7 +109,8 @@ struct AccessControlService: Sendable {
             return EtcdAuthRoleAddResponse.with { $0.header = header }
         }
         service.unary("RoleGet", by: member) { (request: EtcdAuthRoleGetRequest, caller) async throws(EtcdError) in
-            try await member.read(linearizable: true) { machine throws(EtcdError) in
+            try Self.check(request.role)
+            return try await member.read(linearizable: true) { machine throws(EtcdError) in
                 try machine.auth.check(caller, lookAtRole: request.role)
                 guard let role = machine.auth.roles[request.role] else { throw .roleNotFound }
                 return EtcdAuthRoleGetResponse.with {
@@ -146,12 +149,29 @@ struct AccessControlService: Sendable {
     }
 
     private func change(_ command: AuthCommand, _ caller: Caller?) async throws(EtcdError) -> EtcdResponseHeader {
-        member.header(try await member.propose(.auth(command, caller)).1)
+        switch command {
+        case .addUser(let name, _, _), .deleteUser(let name), .changePassword(let name, _), .addRole(let name),
+            .deleteRole(let name), .grantPermission(let name, _), .revokePermission(let name, _, _):
+            try Self.check(name)
+        case .grantRole(let user, let role), .revokeRole(let user, let role):
+            try Self.check(user)
+            try Self.check(role)
+        default: break
+        }
+        return member.header(try await member.propose(.auth(command, caller)).1)
+    }
+
+    /// Rejects a name that would stall every member when it is looked up.
+    private static func check(_ name: String) throws(EtcdError) {
+        if CombiningMarks.exceed(in: name) {
+            throw EtcdError(.invalidArgument, "auth: a name has \(CombiningMarks.excess())")
+        }
     }
 
     private func authenticate(
         _ name: String, _ password: String
     ) async throws(EtcdError) -> EtcdAuthenticateResponse {
+        try Self.check(name)
         for _ in 0..<Self.maximumLoginAttempts {
             let (user, authRevision, revision) = try await member.read(linearizable: true) {
                 machine throws(EtcdError) in

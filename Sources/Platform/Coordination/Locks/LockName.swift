@@ -1,5 +1,6 @@
 import ApusKV
 import ApusPrimitives
+import ApusText
 import Foundation
 
 /// A valid name of a lock. Its claims have the keys `apus/locks/<name>#<lease>`.
@@ -12,7 +13,7 @@ package struct LockName: Sendable, CustomStringConvertible {
     package let text: String
 
     package init(_ name: String) throws {
-        text = name.precomposedStringWithCanonicalMapping
+        text = name.nfc
         guard (1...Self.maxBytes).contains(text.utf8.count),
             !text.utf8.contains(where: { $0 == Self.separator || $0 < 0x20 || $0 == 0x7F })
         else {

@@ -2,6 +2,7 @@ import ApusCoordination
 import ApusKV
 import ApusPrimitives
 import ApusRPC
+import ApusText
 import Foundation
 
 /// An instance with its checks. It is stored as the instance's JSON with one more member, so `ServiceDirectory` reads it.
@@ -86,7 +87,7 @@ struct Registration: Hashable, Sendable {
 
     /// Others could never be deregistered: no URL takes a null, and two spellings would be two keys but one string.
     private static func isPlain(_ name: String) -> Bool {
-        name.utf8.allSatisfy { $0 >= 0x20 } && name.utf8.elementsEqual(name.precomposedStringWithCanonicalMapping.utf8)
+        name.utf8.allSatisfy { $0 >= 0x20 } && name.utf8.elementsEqual(name.nfc.utf8)
     }
 
     private var problem: String? {

@@ -17,6 +17,7 @@ struct EurekaXMLReader {
             throw Problem.badRequest("Invalid XML: \(error).")
         }
         var reader = Self(bytes: bytes, rest: bytes[...])
+        try checkMarks(in: String(decoding: bytes, as: UTF8.self))
         let (members, text) = try reader.content(depth: 0)
         guard reader.rest.isEmpty, members.count == 1, text.isEmpty else { throw reader.expected("one root element") }
         return .object(members)
@@ -41,6 +42,7 @@ struct EurekaXMLReader {
                 text += try characters(before: "<")
             }
         }
+        try Self.checkMarks(in: text)
         return (members, text.trimmed)
     }
 
@@ -65,6 +67,7 @@ struct EurekaXMLReader {
         skipSpace()
         guard let quote: Unicode.Scalar = take("\"") ? "\"" : take("'") ? "'" : nil else { throw expected("a quote") }
         let value = try characters(before: quote)
+        try Self.checkMarks(in: value)
         guard take(String(quote)) else { throw expected("a closing quote") }
         skipSpace()
         return value
@@ -99,6 +102,11 @@ struct EurekaXMLReader {
         }
         defer { rest = rest[(position + end.utf8.count)...] }
         return String(decoding: rest[..<position], as: UTF8.self)
+    }
+
+    /// Applies to the source and to decoded text, where references and comments can join runs of marks.
+    private static func checkMarks(in text: String) throws {
+        if CombiningMarks.exceed(in: text) { throw Problem.badRequest("Invalid XML: \(CombiningMarks.excess()).") }
     }
 
     private mutating func skipSpace() { _ = take { $0 <= UInt8(ascii: " ") } }

@@ -1,4 +1,5 @@
 import ApusRPC
+import ApusText
 import Foundation
 import SwiftProtobuf
 
@@ -46,10 +47,19 @@ struct NacosPayload: Message, Hashable {
         var unknownFields = UnknownStorage()
 
         mutating func decodeMessage(decoder: inout some SwiftProtobuf.Decoder) throws {
-            let textMap = _ProtobufMap<ProtobufString, ProtobufString>.self
+            // The map is read as a list, so that its keys are bounded before they are hashed.
+            var entries: [Header] = []
+            defer {
+                for entry in entries {
+                    headers[CombiningMarks.bounded(entry.name)] = CombiningMarks.bounded(entry.value)
+                }
+            }
             while let number = try decoder.nextFieldNumber() {
-                if number == 3 { try decoder.decodeSingularStringField(value: &type) }
-                if number == 7 { try decoder.decodeMapField(fieldType: textMap, value: &headers) }
+                if number == 3 {
+                    try decoder.decodeSingularStringField(value: &type)
+                    type = CombiningMarks.bounded(type)
+                }
+                if number == 7 { try decoder.decodeRepeatedMessageField(value: &entries) }
                 if number == 8 { try decoder.decodeSingularStringField(value: &clientIP) }
             }
         }
@@ -58,6 +68,26 @@ struct NacosPayload: Message, Hashable {
         func traverse(visitor: inout some Visitor) throws {
             try visitor.visitSingularStringField(value: type, fieldNumber: 3)
         }
+
+        func isEqualTo(message: any Message) -> Bool { message as? Self == self }
+    }
+
+    /// An entry of the map of headers, which is only ever read.
+    private struct Header: Message, Hashable {
+        static let protoMessageName = "Metadata.HeadersEntry"
+
+        var name = ""
+        var value = ""
+        var unknownFields = UnknownStorage()
+
+        mutating func decodeMessage(decoder: inout some SwiftProtobuf.Decoder) throws {
+            while let number = try decoder.nextFieldNumber() {
+                if number == 1 { try decoder.decodeSingularStringField(value: &name) }
+                if number == 2 { try decoder.decodeSingularStringField(value: &value) }
+            }
+        }
+
+        func traverse(visitor: inout some Visitor) throws {}
 
         func isEqualTo(message: any Message) -> Bool { message as? Self == self }
     }

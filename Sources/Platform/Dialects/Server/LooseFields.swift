@@ -1,4 +1,5 @@
 import ApusRPC
+import ApusText
 
 /// Reads an object as leniently as Consul and Eureka do: names in any case and with or without underscores, numbers and
 /// Booleans also as strings. A member of another type throws `Problem` 400 with its path.
@@ -88,6 +89,8 @@ struct LooseFields {
     private func path(of name: String) -> String { path.isEmpty ? name : "\(path).\(name)" }
 
     private static func folded(_ name: String) -> String {
-        String(decoding: name.lowercased().utf8.filter { $0 != UInt8(ascii: "_") }, as: UTF8.self)
+        // Without the underscores, runs of marks are joined.
+        CombiningMarks.bounded(
+            String(decoding: name.lowercased().utf8.filter { $0 != UInt8(ascii: "_") }, as: UTF8.self))
     }
 }

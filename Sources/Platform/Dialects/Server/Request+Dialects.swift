@@ -1,5 +1,6 @@
 import ApusHosting
 import ApusRPC
+import ApusText
 import Foundation
 import HTTPTypes
 import Hummingbird
@@ -33,6 +34,7 @@ extension Request {
         guard let text = String(validating: spaced, as: UTF8.self)?.removingPercentEncoding else {
             throw Problem.badRequest("The form is not percent-encoded UTF-8.")
         }
+        if CombiningMarks.exceed(in: text) { throw Problem.badRequest("A field has \(CombiningMarks.excess()).") }
         return text
     }
 }

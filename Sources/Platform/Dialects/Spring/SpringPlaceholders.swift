@@ -1,4 +1,5 @@
 import ApusRPC
+import ApusText
 
 /// Replaces `${key}` and `${key:default}` by settings, never by the server's own environment. An unknown key stays as it
 /// is, and so does `\${key}`, without the backslash.
@@ -44,6 +45,9 @@ struct SpringPlaceholders {
         }
         let colon = Self.outermost(":", in: placeholder)
         let key = try expand(placeholder[..<(colon ?? placeholder.endIndex)], depth: depth)
+        if key.withUnsafeBytes({ CombiningMarks.exceed(in: $0) }) {
+            throw Problem.unprocessable("A placeholder has \(CombiningMarks.excess()).")
+        }
         let known = values[String(decoding: key, as: UTF8.self)].map { Text($0.utf8) }
         guard let text = known ?? colon.map({ placeholder[($0 + 1)...] }) else { return nil }
         return try expand(text, depth: depth)

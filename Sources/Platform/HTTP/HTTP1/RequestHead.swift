@@ -1,3 +1,4 @@
+import ApusText
 public import NIOCore
 
 /// How long a message's body is.
@@ -105,6 +106,7 @@ package struct RequestHead: Sendable {
                 } catch {
                     throw error == .tooMany ? .tooManyFields : .malformedField
                 }
+                guard !CombiningMarks.exceed(in: bytes) else { throw .malformedField }
                 try understandFields(bytes, checksHost: checksHost)
                 return nil
             } catch {

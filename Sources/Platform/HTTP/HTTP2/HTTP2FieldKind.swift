@@ -1,3 +1,5 @@
+import ApusText
+
 /// What RFC 9113, section 8.2 says about a field name.
 enum HTTP2FieldKind: UInt8 {
     case regular
@@ -39,12 +41,13 @@ enum HTTP2FieldKind: UInt8 {
         return false
     }
 
-    /// Whether RFC 9113, section 8.2.1 takes a field value: no NUL, CR or LF, no blank at either end.
+    /// Whether RFC 9113, section 8.2.1 takes a field value: no NUL, CR or LF, no blank at either end. An
+    /// overlong run of combining marks is invalid too.
     static func isValue(_ value: UnsafeRawBufferPointer) -> Bool {
         guard let first = value.first, let last = value.last else { return true }
         if isBlank(first) || isBlank(last) { return false }
         for byte in value where byte == 0 || byte == 0x0A || byte == 0x0D { return false }
-        return true
+        return !CombiningMarks.exceed(in: value)
     }
 
     private static func isBlank(_ byte: UInt8) -> Bool { byte == 0x20 || byte == 0x09 }

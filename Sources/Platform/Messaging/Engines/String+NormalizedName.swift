@@ -1,6 +1,6 @@
-import Foundation
+import ApusText
 
 extension String {
     /// In NFC. Swift finds both spellings of an umlaut equal; hashes, databases and servers compare bytes.
-    package var normalizedName: String { utf8.allSatisfy { $0 < 0x80 } ? self : precomposedStringWithCanonicalMapping }
+    package var normalizedName: String { nfc }
 }

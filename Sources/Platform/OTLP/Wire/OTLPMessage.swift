@@ -1,5 +1,6 @@
 import ApusPrimitives
 import ApusRPC
+import ApusText
 
 /// A message of OTLP in either encoding. A field is asked for by its number and its name in JSON; an absent one is nil or empty.
 enum OTLPMessage {
@@ -48,8 +49,8 @@ enum OTLPMessage {
     func string(_ field: Field) throws -> String? {
         switch try last(field) {
         case nil: nil
-        case .block(let bytes): String(decoding: bytes, as: UTF8.self)
-        case .json(.string(let text)): text
+        case .block(let bytes): CombiningMarks.bounded(String(decoding: bytes, as: UTF8.self))
+        case .json(.string(let text)): CombiningMarks.bounded(text)
         default: throw Self.wrong(field, "a string")
         }
     }

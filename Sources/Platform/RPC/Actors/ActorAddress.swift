@@ -1,4 +1,4 @@
-import Foundation
+import ApusText
 
 /// Names a distributed actor wherever it runs, and whether it runs or not.
 public struct ActorAddress: Hashable, Codable, Sendable, CustomStringConvertible {
@@ -12,5 +12,5 @@ public struct ActorAddress: Hashable, Codable, Sendable, CustomStringConvertible
     public var description: String { "\(service)/\(type)/\(key)" }
 
     /// Its place on the hash ring. Keys that are equal as strings have the same bytes here.
-    var routingKey: String { "\(type)/\(key)".precomposedStringWithCanonicalMapping }
+    var routingKey: String { "\(type)/\(key)".nfc }
 }

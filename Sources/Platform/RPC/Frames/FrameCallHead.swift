@@ -1,6 +1,7 @@
 import ApusObservability
 import ApusPrimitives
 import ApusResilience
+import ApusText
 import NIOCore
 
 /// What a call carries besides its values: method, deadline, priority and trace.
@@ -24,6 +25,9 @@ struct FrameCallHead: Equatable, Sendable {
         func text(_ field: String) throws(Problem) -> String {
             guard let length = bytes.readInteger(as: UInt16.self), let text = bytes.readString(length: Int(length))
             else { throw .badRequest("The call ends within \"\(field)\".", field: field) }
+            if CombiningMarks.exceed(in: text) {
+                throw .badRequest("\"\(field)\" has \(CombiningMarks.excess()).", field: field)
+            }
             return text
         }
         method = try text("method")

@@ -94,7 +94,7 @@ extension String: GobScalar {
         guard let text = String(validating: bytes, as: UTF8.self) else {
             throw DecodingError.invalid("the text is not UTF-8.")
         }
-        return text
+        return try text.checkingMarks()
     }
     static func zero() -> String { "" }
 }
@@ -140,6 +140,7 @@ extension Dictionary: GobReadableMap where Key: Decodable, Value: Decodable {
         map.reserveCapacity(count)
         for _ in 0..<count {
             let key = try reader.value(Key.self, of: keyID)
+            try checkMarks(in: key)
             do {
                 map[key] = try reader.value(Value.self, of: valueID)
             } catch let error as DecodingError {

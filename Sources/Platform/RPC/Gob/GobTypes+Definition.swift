@@ -1,3 +1,5 @@
+import ApusText
+
 extension GobTypes {
     /// Reads what gob calls a `wireType`: a structure with one field for each kind of type, one of which is there.
     static func definition(_ cursor: inout GobCursor) throws(GobMalformed) -> GobType {
@@ -54,6 +56,9 @@ extension GobTypes {
         while try cursor.next(&field, of: 2) {
             if field == 0 {
                 result.name = String(decoding: try cursor.counted(), as: UTF8.self)
+                if CombiningMarks.exceed(in: result.name) {
+                    throw GobMalformed("a name with \(CombiningMarks.excess())")
+                }
             } else {
                 result.type = Int(try cursor.int())
             }

@@ -50,6 +50,7 @@ public enum JSONCoding {
         do {
             try JSONScanner.check(bytes)
         } catch {
+            if error.hasTooManyMarks { throw Problem.unprocessable("The body is not valid: \(error).") }
             throw Problem.malformedJSON(
                 "Invalid JSON: \(error).", line: error.line, column: error.column)
         }

@@ -1,3 +1,5 @@
+import ApusText
+
 /// Checks text against the JSON grammar (RFC 8259) before anything else looks at it.
 ///
 /// It refuses what other readers take differently or break on: nesting deeper than `maxDepth`, bytes that are not UTF-8,
@@ -13,6 +15,8 @@ public struct JSONScanner {
         public let column: Int
         /// Whether the text is JSON so far: it is refused for its depth, or for a name that occurs twice.
         var isGrammatical = false
+        /// Whether the text is valid JSON, but has a string with too many combining marks.
+        var hasTooManyMarks = false
 
         public var description: String { "\(reason) at line \(line), column \(column)" }
     }
@@ -127,6 +131,7 @@ public struct JSONScanner {
         let start = position
         let isEscaped = try string()
         let name = JSONToken(start: start, end: position, next: tokens.count + 1, isEscaped: isEscaped)
+        try checkMarks(from: start, isEscaped: isEscaped, limit: CombiningMarks.maxRun)
         guard !hasMember(name) else {
             position = start
             throw refused("duplicate member name \"\(String(decoding: content(name).prefix(64), as: UTF8.self))\"")
@@ -172,11 +177,28 @@ public struct JSONScanner {
         JSONString.content(UnsafeBufferPointer(rebasing: text[name.start + 1..<name.end - 1]))
     }
 
+    /// Rejects the string that ends at `position` if comparing or hashing it would take quadratic time.
+    private mutating func checkMarks(from start: Int, isEscaped: Bool, limit: Int) throws(Malformed) {
+        guard position - start > limit else { return }
+        let string = UnsafeBufferPointer(rebasing: text[start + 1..<position - 1])
+        let isExceeded =
+            isEscaped
+            ? JSONString.content(string).withUnsafeBytes { CombiningMarks.exceed(limit, in: $0) }
+            : CombiningMarks.exceed(limit, in: UnsafeRawBufferPointer(string))
+        guard isExceeded else { return }
+        position = start
+        var error = refused("a string has \(CombiningMarks.excess(over: limit))")
+        error.hasTooManyMarks = true
+        throw error
+    }
+
     private mutating func scalar() throws(Malformed) {
         let start = position
         var isEscaped = false
         switch text[position] {
-        case UInt8(ascii: "\""): isEscaped = try string()
+        case UInt8(ascii: "\""):
+            isEscaped = try string()
+            try checkMarks(from: start, isEscaped: isEscaped, limit: CombiningMarks.maxRunInValue)
         case UInt8(ascii: "t"): try word("true")
         case UInt8(ascii: "f"): try word("false")
         case UInt8(ascii: "n"): try word("null")

@@ -1,3 +1,4 @@
+import ApusText
 import NIOCore
 
 /// What comes before the arguments of a call, and before its result: `rpc.Request` and `rpc.Response`.
@@ -31,6 +32,7 @@ struct NetRPCHeader: Equatable {
     init(_ value: GobValue) throws(GobMalformed) {
         let fields = try value.fields(["serviceMethod", "seq", "error"])
         if case .text(let text)? = fields[0] { method = text }
+        if CombiningMarks.exceed(in: method) { throw GobMalformed("a method with \(CombiningMarks.excess())") }
         if case .number(let number)? = fields[1] { sequence = number }
         if case .text(let text)? = fields[2] { error = text }
     }

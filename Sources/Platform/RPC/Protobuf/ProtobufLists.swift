@@ -90,6 +90,7 @@ extension Dictionary: ProtobufReadableList where Key: Decodable, Value: Decodabl
             let parts = entry.pointee.message!.pointee.fields
             try reader.message(slot, entry) { own in
                 let key = try reader.value(Key.self, parts.baseAddress!, reader.slot(own + 1))
+                try checkMarks(in: key)
                 map[key] = try reader.value(Value.self, parts.baseAddress! + 1, reader.slot(own + 2))
             }
         }

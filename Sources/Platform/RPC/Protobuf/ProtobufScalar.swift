@@ -115,6 +115,6 @@ extension String: ProtobufScalar {
         guard isSame else {
             throw DecodingError.invalid("the text is not UTF-8.")
         }
-        return text
+        return try text.checkingMarks()
     }
 }

@@ -1,3 +1,4 @@
+import ApusText
 import Foundation
 
 /// The parameters of a query or of an `application/x-www-form-urlencoded` body.
@@ -15,6 +16,9 @@ public struct OAuthForm: Sendable {
             let head = pair.prefix { $0 != UInt8(ascii: "=") }
             guard let name = Self.decode(head), let value = Self.decode(pair.dropFirst(head.count + 1)) else {
                 throw OAuthError(.invalidRequest, "The parameters are not URL-encoded UTF-8.")
+            }
+            if CombiningMarks.exceed(in: name) || CombiningMarks.exceed(CombiningMarks.maxRunInValue, in: value) {
+                throw OAuthError(.invalidRequest, "A parameter has too many combining marks in a row.")
             }
             if !value.isEmpty { values[name, default: []].append(value) }
         }

@@ -39,7 +39,8 @@ public struct PasswordHasher: Sendable {
         let salt = hash?.salt ?? [UInt8](repeating: 0, count: PasswordHash.saltLength)
         let cost = hash?.cost ?? cost()
         return try await onLane {
-            let spellings = password.plain == password ? [password] : [password.plain, password]
+            let plain = password.plain
+            let spellings = plain == password ? [password] : [plain, password]
             let keys = try spellings.map { try Self.derive($0, salt: salt, cost: cost) }
             guard let hash else { return false }
             return keys.contains { Secrets.equal($0, hash.key) }
@@ -59,7 +60,7 @@ public struct PasswordHasher: Sendable {
     static func derive(_ password: String, salt: [UInt8], cost: PasswordHash.Cost) throws -> [UInt8] {
         guard cost.isAcceptable else { throw SecurityError("the cost of scrypt is out of range: \(cost)") }
         let key = try KDF.Scrypt.deriveKey(
-            from: Array(password.precomposedStringWithCompatibilityMapping.utf8), salt: salt,
+            from: Array(password.nfkc.utf8), salt: salt,
             outputByteCount: PasswordHash.keyLength, rounds: 1 << cost.log2N, blockSize: cost.r, parallelism: cost.p)
         return key.withUnsafeBytes { Array($0) }
     }
