@@ -647,6 +647,13 @@ house.tests(
         "apus", "vehicle", "edge-fleet", "Primitives", "Resilience", "KV", "Fleet", "Storage", "Coordination", "Device",
         "Edge",
     ], support: ["EdgeSimulation", "DiskSimulation", "TestSupport"], using: [.logging])
+house.program(
+    "ParserWork", product: "parser-work",
+    on: [
+        "Patterns", "Authorization", "PromQL", "Text", "Observability", "HTTP", "Security", "Coordination", "RPC",
+        "Gateway", "Config", "DNS", "Dialects", "Alerting", "Console", "Redis", "Cassandra", "RabbitMQ",
+    ], using: [.nioCore])
+house.tests("ParserWork", on: ["parser-work"], support: ["TestSupport"])
 house.tests("Tidy", on: [], support: ["TestSupport"])
 
 let package = Package(
