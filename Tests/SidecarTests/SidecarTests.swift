@@ -76,6 +76,17 @@ struct SidecarTests {
         }
     }
 
+    @Test func `a sidecar with the identity of another service does not start`() async throws {
+        try await TestMesh.run { mesh throws in
+            do {
+                _ = try await mesh.join("cart") { $0.service = "payment" }
+                Issue.record("it has started")
+            } catch {
+                #expect("\(error)".contains("--allow-other-account"))
+            }
+        }
+    }
+
     @Test func `a call goes neither to an impostor nor around the mesh`() async throws {
         try await TestMesh.run { mesh throws in
             let stock = try await mesh.serve("stock")
@@ -90,8 +101,12 @@ struct SidecarTests {
             }
             #expect(!stock.metrics.exposition().contains("http_server_request_duration_seconds_count"))
             // A connection that was made for one identity does not serve for another.
-            for (name, status) in [("stock", 200), ("payment", 503)] {
+            // The identity of another service counts only if the instance declares it.
+            for (name, isDeclared, status) in [
+                ("stock", true, 200), ("stock", false, 503), ("stock", true, 200), ("payment", false, 503),
+            ] {
                 claim.metadata["mesh.id"] = TestMesh.identity(name)
+                claim.metadata["mesh.other-account"] = isDeclared ? "true" : nil
                 try await registry.register(claim)
                 try await eventually { try await order.get("http://payment/who").status == status }
             }

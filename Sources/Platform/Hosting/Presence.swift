@@ -42,7 +42,8 @@ struct Presence: Service {
             host.health.register("mesh") { .down("it waits for its certificate and its policies") }
             try await mesh.waitUntilReady()
             host.health.unregister("mesh")
-            metadata[MutualTLS.metadataKey] = mesh.tls.identity
+            let identity = try mesh.tls.registration(as: host.name, allowsOtherAccount: mesh.allowsOtherAccount)
+            metadata.merge(identity) { $1 }
         }
         await host.live.waitUntilFetched()
         if !host.rpc.isEmpty {

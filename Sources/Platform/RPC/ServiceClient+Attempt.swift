@@ -96,7 +96,9 @@ extension ServiceClient {
         if let exchange = request.exchange { return try await exchange(lease) }
         let instance = lease.instance
         let address = ServiceClient.authority(instance.host, instance.port)
-        let http = try MutualTLS.Dialing(settings.mutualTLS, to: instance.metadata).map(meshClients.client) ?? http
+        let http =
+            try MutualTLS.Dialing(settings.mutualTLS, to: instance.service, metadata: instance.metadata).map(
+                meshClients.client) ?? http
         var message = HTTPClientRequest(url: "http://\(address)\(request.target)")
         message.method = HTTPMethod(rawValue: request.method)
         for (name, value) in request.headers { message.headers.add(name: name, value: value) }

@@ -127,6 +127,7 @@ package final class Sidecar: Service {
 
     @Sendable private func join() async throws {
         try await member.waitUntilReady()
+        _ = try identityMetadata()
         hasJoined.withLock { $0 = true }
         try await directory.waitUntilReady()
     }
@@ -143,7 +144,7 @@ package final class Sidecar: Service {
 
     private func announce(_ port: Int) async throws {
         guard try await unlessStopped({ _ = try await self.addresses }) else { return }
-        let instance = instance(at: settings.isTransparent ? port : try await addresses["inbound"]?.port ?? 0)
+        let instance = try instance(at: settings.isTransparent ? port : try await addresses["inbound"]?.port ?? 0)
         let watch = ServiceWatch(
             instance: instance,
             probe: settings.readinessPath.map { .http("http://127.0.0.1:\(port)\($0)") }
@@ -159,9 +160,12 @@ package final class Sidecar: Service {
         try await Task.sleep(for: settings.deregistrationDelay)
     }
 
-    private func instance(at port: Int) -> ServiceInstance {
-        var metadata = settings.labels
-        metadata[MutualTLS.metadataKey] = member.tls.identity
+    private func identityMetadata() throws -> [String: String] {
+        try member.tls.registration(as: settings.service, allowsOtherAccount: member.allowsOtherAccount)
+    }
+
+    private func instance(at port: Int) throws -> ServiceInstance {
+        var metadata = settings.labels.merging(try identityMetadata()) { $1 }
         metadata[SidecarSettings.wireKey] = settings.wire == .tcp ? settings.wire.rawValue : nil
         metadata[SidecarHalf.multiplexingKey] = settings.wire == .tcp ? nil : "true"
         return ServiceInstance(

@@ -78,6 +78,17 @@ struct MeshMemberTests {
         }
     }
 
+    @Test func `nothing is sent to an instance that is registered with the identity of another service`() async throws {
+        try await JoinedHosts.run(policy: Self.permissive) { mesh, _ in
+            var mint = try #require(mesh.directory.instances(of: "bank").first)
+            mint.service = "mint"
+            try await mesh.store.put(mint.key, Bytes(try JSONEncoder().encode(mint)))
+            try await eventually { !mesh.directory.instances(of: "mint").isEmpty }
+            let teller = try await mesh.client(mesh.member("teller"))
+            for wire in Self.wires { #expect(try await ask(teller, by: wire, of: "mint").hasPrefix("50"), "\(wire)") }
+        }
+    }
+
     @Test func `nothing is sent to a workload that is not the registered one, or of another authority`() async throws {
         try await JoinedHosts.run(policy: Self.permissive) { mesh, _ in
             var mint = try #require(mesh.directory.instances(of: "bank").first)

@@ -59,6 +59,7 @@ struct SidecarCommand: AsyncParsableCommand {
     @Option(help: "host:port or unix:path. (default: APUS_MESH_AUTHORITY, or \(IdentitySettings.defaultAuthority))")
     var authority: String?
     @Option(help: "A file with a join token. (default: APUS_MESH_TOKEN)") var tokenFile: String?
+    @Flag(help: "Accept an identity whose account is not the service's name.") var allowOtherAccount = false
     @Option(help: "Where the certificate is kept for a restart. (default: APUS_MESH_DIR)") var dir: String?
     @Option(help: ArgumentHelp("For the Workload API. (default: in a temporary folder)", valueName: "path"))
     var socket: String?
@@ -133,6 +134,7 @@ struct SidecarCommand: AsyncParsableCommand {
         if tokenFile != nil { (all["APUS_MESH_TOKEN"], all["APUS_MESH_SERVICE_ACCOUNT_FILE"]) = (nil, nil) }
         let flags = [
             "AUTHORITY": authority, "TOKEN_FILE": tokenFile, "DIR": dir,
+            "ALLOW_OTHER_ACCOUNT": allowOtherAccount ? "1" : nil,
             "POLICY": policy.isEmpty ? nil : policy.joined(separator: ","),
         ]
         for case (let name, let value?) in flags { all["APUS_MESH_\(name)"] = value }

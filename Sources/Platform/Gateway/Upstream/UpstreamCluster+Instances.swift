@@ -35,6 +35,7 @@ extension UpstreamCluster {
         switch source {
         case .registry(let service, let labels):
             instances = registered(service)
+            instances.removeAll { MutualTLS.isMisregistered(service: $0.service, metadata: $0.metadata) }
             for (key, value) in labels {
                 let takesAny = key == MutualTLS.metadataKey && value == "*"
                 instances.removeAll { takesAny ? $0.metadata[key] == nil : $0.metadata[key] != value }

@@ -118,8 +118,10 @@ extension MutualTLS {
 
         /// - Parameter metadata: of the instance.
         /// - Returns: nil for an instance that is not in the mesh.
-        package init?(_ tls: MutualTLS?, to metadata: [String: String]) {
-            guard let tls, let identity = metadata[MutualTLS.metadataKey] else { return nil }
+        package init?(_ tls: MutualTLS?, to service: String, metadata: [String: String]) {
+            guard let tls, let identity = MutualTLS.expectedIdentity(service: service, metadata: metadata) else {
+                return nil
+            }
             (self.tls, self.identity) = (tls, identity)
         }
 

@@ -37,6 +37,8 @@ package struct HostMesh: Sendable {
     /// Keeps certificate and policy current.
     let member: any Service
     let waitUntilReady: @Sendable () async throws -> Void
+    /// Whether the host may register with the identity of another service.
+    package var allowsOtherAccount = false
     /// Nil when it would have to wait.
     let check: @Sendable (Call) -> Verdict?
     let decide: @Sendable (Call) async -> Verdict

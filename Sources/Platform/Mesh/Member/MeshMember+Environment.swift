@@ -6,7 +6,7 @@ public import Logging
 
 extension MeshMember {
     /// A workload as its environment describes it: the proof as for `IdentitySettings`, and `APUS_MESH_POLICY`, paths with commas
-    /// between, in place of the policies of the store.
+    /// between, in place of the policies of the store. `APUS_MESH_ALLOW_OTHER_ACCOUNT=1` sets `allowsOtherAccount`.
     ///
     /// - Parameter labels: what selectors of policies look at; `app` is `name` unless they have it.
     /// - Throws: `MeshError` or `IdentityError`, for a proof that is missing or cannot work.
@@ -26,5 +26,6 @@ extension MeshMember {
                 workload: MeshWorkload(name: name, namespace: namespace, labels: labels),
                 source: paths.isEmpty ? .store(store) : .files(paths, reportingTo: store), logger: logger),
             logger: logger)
+        allowsOtherAccount = ["1", "true"].contains(environment["APUS_MESH_ALLOW_OTHER_ACCOUNT"])
     }
 }

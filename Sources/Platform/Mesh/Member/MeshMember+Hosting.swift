@@ -13,6 +13,7 @@ extension HostSettings {
             tls: member.tls, member: member, waitUntilReady: { try await member.waitUntilReady() },
             check: { HostMesh.Verdict(policy.check(MeshRequest($0))) },
             decide: { HostMesh.Verdict(await policy.decide(MeshRequest($0))) ?? .refuse(.internalError()) })
+        mesh?.allowsOtherAccount = member.allowsOtherAccount
     }
 }
 

@@ -1,6 +1,7 @@
 import ApusAuthorization
 package import ApusHTTP
 public import ApusIdentity
+import ApusPrimitives
 public import Logging
 public import ServiceLifecycle
 
@@ -15,6 +16,14 @@ public final class MeshMember: Service {
     public let identity: WorkloadIdentity
     public let policy: PolicyGuard
     package let tls: MutualTLS
+    private let otherAccount = Locked(false)
+
+    /// Whether the workload may register as a service whose name is not the account of its identity; otherwise its host
+    /// or sidecar fails to start. Set it before the member joins a host.
+    public var allowsOtherAccount: Bool {
+        get { otherAccount.withLock { $0 } }
+        set { otherAccount.withLock { $0 = newValue } }
+    }
 
     public init(identity: WorkloadIdentity, policy: PolicyGuard, logger: Logger = Logger(label: "apus.mesh")) {
         (self.identity, self.policy, tls) = (identity, policy, MutualTLS(logger: logger))

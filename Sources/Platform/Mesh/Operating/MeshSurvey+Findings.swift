@@ -1,5 +1,6 @@
 import ApusAuthorization
 import ApusCoordination
+import ApusHTTP
 
 extension MeshSurvey {
     /// What `apus mesh check` looks for.
@@ -12,6 +13,8 @@ extension MeshSurvey {
         case rules
         /// Policies that are wrong.
         case policies
+        /// Instances that are registered with the identity of another service.
+        case identities
     }
 
     /// A sentence for each, which says what to do.
@@ -21,6 +24,7 @@ extension MeshSurvey {
         switch topic {
         case .clear: clearCalls(within: window) { _, _ in true }.map { $0 + "; give it a sidecar" } + outsiders
         case .expiry: expiring
+        case .identities: misregistered
         case .rules: unmatchedRules + unusedPolicies + stored.shadowed
         case .policies:
             stored.problems
@@ -29,6 +33,13 @@ extension MeshSurvey {
                         report.problem.map { "\(report.title) refuses its files and keeps the last good ones: \($0)" }
                     }
                 ).sorted()
+        }
+    }
+
+    private var misregistered: [String] {
+        instances.filter { MutualTLS.isMisregistered(service: $0.service, metadata: $0.metadata) }.map {
+            "\($0.service) is registered at \($0.host):\($0.port) with the identity "
+                + "\($0.metadata[MutualTLS.metadataKey] ?? ""); give it its own, or start it with --allow-other-account"
         }
     }
 

@@ -61,7 +61,7 @@ final class WireConnections: Sendable {
             throw WireFailure.notSent(
                 "\(instance.id) does not speak \(wire.rawValue): its host has no port for RPC.", policy: "discovery")
         }
-        let mesh = MutualTLS.Dialing(mutualTLS, to: instance.metadata)
+        let mesh = MutualTLS.Dialing(mutualTLS, to: instance.service, metadata: instance.metadata)
         let key = Key(wire: wire, host: instance.host, port: port, identity: mesh?.identity)
         let connection = try lease(key, mesh)
         defer {
