@@ -39,6 +39,14 @@ struct AccessTests {
         #expect(gate.visitor(token: "", at: nil).isAdmitted != asks)
     }
 
+    @Test func `an address that guesses a short token is locked out`() {
+        var settings = ConsoleSettings()
+        settings.token = "secret"
+        let gate = Gate(settings: settings, config: nil, isPlain: false)
+        #expect((0..<20).contains { gate.visitor(token: "guess \($0)", at: "a").retryAfter != nil })
+        #expect(gate.visitor(token: "secret", at: "b").isAdmitted)
+    }
+
     @Test func `without a control plane, every page asks for the console's token`() async throws {
         var settings = ConsoleSettings(hostNames: ["console.test"])
         settings.token = Self.token

@@ -26,6 +26,16 @@ import Testing
         }
     }
 
+    @Test func `wrong passwords are throttled`() async throws {
+        try await TestCluster.with(Self.adjust) { members in
+            try await members[0].enableAuth()
+            try await eventually {
+                try await members[0].failure { _ = try await members[0].token("u", "wrong") } == .tooManyRequests
+            }
+            _ = try await members[0].token("root", "secret-root")
+        }
+    }
+
     @Test("Without a token nothing is allowed, with a wrong one neither")
     func refusals() async throws {
         try await TestCluster.with(Self.adjust) { members in

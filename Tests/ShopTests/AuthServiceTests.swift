@@ -340,7 +340,7 @@ import Testing
         let now = MonotonicTime.zero + .seconds(1)
         for _ in 0..<50 {
             #expect(throttle.begin("a", limits: .init(), at: now) == nil)
-            throttle.abandon("a", limits: .init())
+            throttle.abandon("a")
         }
         #expect(throttle.accountCount == 0)
     }

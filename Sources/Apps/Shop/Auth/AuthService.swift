@@ -18,12 +18,11 @@ struct AuthService: Sendable {
     let signingKeys: SigningKeys
     let clock: WallClock
     private let tunables: Tunables
-    private let time: TimeSource
     private let revocationStore: any CoordinationStore
     private let cache: Cache<Bool>?
     private let verifyPassword: @Sendable (UserAPI.VerifyRequest) async throws -> String
     private let sites: SiteSessions?
-    private let throttle = Locked(LoginThrottle())
+    private let logins: LoginGuard
 
     /// - Parameters:
     ///   - revocations: where ended sessions are made known.
@@ -41,7 +40,7 @@ struct AuthService: Sendable {
         self.cache = cache
         self.tunables = tunables
         self.clock = clock
-        self.time = time
+        logins = LoginGuard(time: time)
         self.sites = sites
         self.verifyPassword = verifyPassword
     }
@@ -62,22 +61,13 @@ struct AuthService: Sendable {
     /// - Throws: `Problem`: 401 `invalid-credentials`, 429 `too-many-failed-logins`, 503.
     func authenticate(_ request: AuthAPI.LoginRequest) async throws -> String {
         guard let email = EmailAddress(request.email) else { throw Problem.invalidCredentials }
-        let limits = AuthTunable.loginLimits(tunables)
-        let now = time.now()
-        if let pause = throttle.withLock({ $0.begin(email.text, limits: limits, at: now) }) {
-            throw Self.tooManyFailures(pause)
+        return try await logins.user(with: email, tunables: tunables) {
+            do {
+                return try await verifyPassword(.init(email: email.text, password: request.password))
+            } catch let problem as Problem where problem.status == 401 {
+                return nil
+            }
         }
-        let userID: String
-        do {
-            userID = try await verifyPassword(.init(email: email.text, password: request.password))
-        } catch let problem as Problem where problem.status == 401 {
-            throw Problem.invalidCredentials
-        } catch {
-            throttle.withLock { $0.abandon(email.text, limits: limits) }
-            throw error
-        }
-        throttle.withLock { $0.succeed(email.text) }
-        return userID
     }
 
     /// - Throws: as `authenticate`.
@@ -172,13 +162,6 @@ struct AuthService: Sendable {
         return AuthAPI.TokenResponse(
             accessToken: try await signingKeys.sign(token), refreshToken: refreshToken,
             tokenType: "Bearer", expiresIn: lifetimes.accessSeconds)
-    }
-
-    private static func tooManyFailures(_ pause: Duration) -> Problem {
-        Problem(
-            "too-many-failed-logins", status: 429, title: "Too Many Failed Logins",
-            detail: "Too many failed logins for this account.", extensions: ["policy": "login-throttle"]
-        ).retrying(after: pause)
     }
 
     private static func invalidRefreshToken(_ reason: String) -> Problem {

@@ -1,3 +1,4 @@
+import ApusResilience
 import ApusSecurity
 
 /// What the config center can change in the auth service.

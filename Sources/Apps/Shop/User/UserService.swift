@@ -1,4 +1,5 @@
 import ApusRPC
+import ApusResilience
 import ApusSQL
 import ApusSecurity
 import ApusText
@@ -16,6 +17,9 @@ struct UserService: Sendable {
     let store: UserStore
     let hasher: PasswordHasher
     let clock: WallClock
+    /// The settings of the auth service, whose login limits apply here too.
+    var authTunables = Tunables.defaults
+    private let logins = LoginGuard()
 
     init(database: any SQLDatabase, tunables: Tunables = .defaults, clock: WallClock = .system) {
         self.init(database: database, hasher: PasswordHasher { UserTunable.passwordCost(tunables) }, clock: clock)
@@ -55,18 +59,22 @@ struct UserService: Sendable {
 
     /// The user whose address and password these are. Takes the same time whether there is such a user or not.
     ///
-    /// - Throws: `Problem` 401 `invalid-credentials`, 503.
+    /// - Throws: `Problem` 401 `invalid-credentials`, 429 `too-many-failed-logins`, 503.
     func verify(_ request: UserAPI.VerifyRequest) async throws -> String {
         guard let email = EmailAddress(request.email), request.password.utf8.count <= Self.maxBytes else {
             throw Problem.invalidCredentials
         }
+        return try await logins.user(with: email, tunables: authTunables) { try await user(email, request.password) }
+    }
+
+    private func user(_ email: EmailAddress, _ password: String) async throws -> String? {
         let credentials = try await store.credentials(email: email.text)
         let hash = credentials?.passwordHash
-        let isRight = try await hashing { try await hasher.verify(request.password, against: hash) }
-        guard let credentials, let hash, isRight else { throw Problem.invalidCredentials }
+        let isRight = try await hashing { try await hasher.verify(password, against: hash) }
+        guard let credentials, let hash, isRight else { return nil }
         if hasher.isOutdated(hash) {
             // The login is right either way; a lane that is full now will be free at a later one.
-            if let newer = try? await hasher.hash(request.password) {
+            if let newer = try? await hasher.hash(password) {
                 try await store.replacePasswordHash(of: credentials.userID, from: hash, to: newer)
             }
         }

@@ -24,7 +24,7 @@ struct OTLPReceiver: Sendable {
     func addRoutes(to router: Router<ServiceContext>) {
         for signal in OTLPSignal.allCases {
             router.post(RouterPath(signal.path)) { request, context in
-                try access.check(request, toSend: true)
+                try access.check(request, context, toSend: true)
                 return try await receive(signal, request, context)
             }
         }
@@ -35,7 +35,11 @@ struct OTLPReceiver: Sendable {
         settings.maxReceiveBytes = Self.maximumBytes
         let services = GRPCService.otlpCollector(
             admit: { call in
-                guard access.admits(authorization: call.head.metadata["authorization"], toSend: true) else {
+                let authorization = call.head.metadata["authorization"]
+                guard
+                    (try? access.admits(authorization: authorization, from: call.head.peer.address, toSend: true))
+                        == true
+                else {
                     throw GRPCError(.unauthenticated, "the console needs its token as `authorization: Bearer …`")
                 }
             },

@@ -3,6 +3,7 @@ import ApusRPC
 import Crypto
 import HTTPTypes
 import Hummingbird
+import NIOCore
 
 /// Which programs may send telemetry and read it: whoever the pages admit, and senders with the token for that alone.
 struct ProgramAccess: Sendable {
@@ -16,22 +17,25 @@ struct ProgramAccess: Sendable {
         senderDigest = settings.ingestToken.map { SHA256.hash(data: Array($0.utf8)) }
     }
 
-    /// - Throws: `Problem` 401 or 403.
-    func check(_ request: Request, toSend: Bool = false) throws {
+    /// - Throws: `Problem` 401, 403 or 429.
+    func check(_ request: Request, _ context: ServiceContext, toSend: Bool = false) throws {
         // Where no token is asked for, a foreign site could point its own name at the console.
         guard gate.asks || browsers.isOurs(request.head.authority?.lowercased() ?? "") else {
             throw Problem.forbidden("Without a token, the console answers only under localhost and its addresses.")
         }
-        guard admits(authorization: request.headers[.authorization], toSend: toSend) else {
+        guard try admits(authorization: request.headers[.authorization], from: context.remoteAddress, toSend: toSend)
+        else {
             throw Problem.unauthorized("The console needs a token, as `Authorization: Bearer …`.")
         }
     }
 
-    func admits(authorization: String?, toSend: Bool) -> Bool {
+    /// - Throws: `Problem` 429.
+    func admits(authorization: String?, from address: SocketAddress?, toSend: Bool) throws -> Bool {
         let words = authorization?.split(separator: " ") ?? []
         let token = words.count == 2 && words[0].lowercased() == "bearer" ? String(words[1]) : nil
+        let visitor = gate.visitor(token: token, at: address?.ipAddress)
+        try visitor.checkLockout()
         if toSend, let token, SHA256.hash(data: Array(token.utf8)) == senderDigest { return true }
-        let visitor = gate.visitor(token: token, at: nil)
         guard toSend else { return visitor.isAdmitted }
         return visitor.mayChange && (gate.asks || senderDigest == nil)
     }

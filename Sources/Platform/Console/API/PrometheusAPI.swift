@@ -35,7 +35,7 @@ struct PrometheusAPI: Sendable {
     ) {
         for method in [HTTPRequest.Method.get, .post] {
             router.on(RouterPath("/api/v1/\(path)"), method: method) { request, context -> Response in
-                try access.check(request)
+                try access.check(request, context)
                 do {
                     let (fields, name) = (try await QueryFields(request, context), context.parameters.get("name") ?? "")
                     return try await querying.perform {

@@ -57,7 +57,7 @@ struct TelemetryAPI: Sendable {
         _ report: @escaping @Sendable (QueryFields, _ id: String) async throws -> Report
     ) {
         router.get(RouterPath("/api/\(path)")) { request, context -> Response in
-            try access.check(request)
+            try access.check(request, context)
             return try await Response(json: report(QueryFields(request, context), context.parameters.get("id") ?? ""))
         }
     }

@@ -1,6 +1,7 @@
 import ApusConfig
 import ApusHTTP
 import ApusHosting
+import ApusRPC
 import Crypto
 import Foundation
 import HTTPTypes
@@ -18,6 +19,13 @@ struct Visitor: Sendable {
     var mayChange: Bool
     /// The console is open to other machines, and has no token to ask for.
     var isUnguarded = false
+    /// Set while the address is locked out for its wrong tokens.
+    var retryAfter: Duration?
+
+    /// - Throws: `Problem` 429.
+    func checkLockout() throws {
+        if let retryAfter { throw Problem.tooManyRequests("Too many wrong tokens.", retryAfter: retryAfter) }
+    }
 }
 
 /// Decides who gets in; docs/console.md has the rules as a table.
@@ -28,6 +36,7 @@ struct Gate: Sendable {
 
     let config: ConfigManager?
     private let tokenDigest: SHA256.Digest?
+    private let throttle: TokenThrottle?
     private let isOpen: Bool
     /// It shows only what a control plane has. Such consoles have run without tokens, and an upgrade must not lock their
     /// operators out.
@@ -37,6 +46,7 @@ struct Gate: Sendable {
         self.config = config
         self.isPlain = isPlain && settings.token == nil
         tokenDigest = settings.token.flatMap { $0.isEmpty ? nil : Self.digest($0) }
+        throttle = TokenThrottle(tokens: [settings.token, settings.ingestToken].compactMap(\.self))
         isOpen = settings.isOpen
     }
 
@@ -50,22 +60,30 @@ struct Gate: Sendable {
 
     func visitor(_ request: Request, _ context: ServiceContext) -> Visitor {
         let address = context.remoteAddress?.ipAddress
+        let parts = (request.cookies[SignIn.cookieName]?.value ?? "").split(separator: ":").map {
+            $0.removingPercentEncoding ?? ""
+        }
+        let cookie = visitor(token: parts.first, name: parts.dropFirst().first ?? "", at: address)
+        // Otherwise the bearer token of a proxy would count as a guess.
+        if cookie.holder != nil, parts.first.map(Self.digest) == tokenDigest { return cookie }
         if let words = request.headers[.authorization]?.split(separator: " ", maxSplits: 1), words.count == 2,
             words[0].lowercased() == "bearer"
         {
             // A proxy in front may have a bearer token of its own.
             let bearer = visitor(token: String(words[1]), at: address)
-            if bearer.holder != nil { return bearer }
+            if bearer.holder != nil || bearer.retryAfter != nil { return bearer }
         }
-        let parts = (request.cookies[SignIn.cookieName]?.value ?? "").split(separator: ":").map {
-            $0.removingPercentEncoding ?? ""
-        }
-        return visitor(token: parts.first, name: parts.dropFirst().first ?? "", at: address)
+        return cookie
     }
 
     /// - Parameter name: what the visitor calls themselves; it counts only with the console's own token, which has no holder.
     func visitor(token: String?, name: String = "", at address: String?) -> Visitor {
         let place = "console at \(address ?? "an unknown address")"
+        if let throttle, let token, !token.isEmpty, config?.access(token: token).holder == nil,
+            let backoff = throttle.backoff(after: token, from: address ?? "")
+        {
+            return Visitor(author: place, isAdmitted: false, mayChange: false, retryAfter: backoff)
+        }
         // Digests, so that the time of the comparison says nothing about the token.
         if let token, Self.digest(token) == tokenDigest {
             let name = Self.plain(name)
@@ -104,7 +122,7 @@ struct Gate: Sendable {
         return String(String.UnicodeScalarView(kept.prefix(maximumNameLength)))
     }
 
-    private static func digest(_ token: String) -> SHA256.Digest { SHA256.hash(data: Array(token.utf8)) }
+    static func digest(_ token: String) -> SHA256.Digest { SHA256.hash(data: Array(token.utf8)) }
 
     static func isLoopback(_ host: String) -> Bool {
         (try? SocketAddress(ipAddress: host, port: 0))?.isLoopback ?? (host == "localhost")

@@ -21,7 +21,8 @@ struct SignIn {
         routes.get(Self.path) { page(next: $0["next"]) }
         routes.post(Self.path) { visit in
             let token = visit.trimmed("token")
-            let visitor = gate.visitor(token: token, at: nil)
+            let visitor = gate.visitor(token: token, at: visit.address)
+            try visitor.checkLockout()
             guard let holder = visitor.holder else { return try refusal("This token is unknown.", visit) }
             guard visitor.isAdmitted else {
                 return try refusal("\(holder) has no grant in the namespace \(Gate.namespace).", visit)

@@ -47,8 +47,10 @@ public struct PageRoutes {
         _ method: HTTPRequest.Method, _ path: String, _ handle: @escaping @Sendable (Visit) async throws -> Outcome
     ) {
         router.on(RouterPath(path), method: method) { [layout, gate] request, context -> Response in
-            let visitor = gate.visitor(request, context)
             let isDoor = path == SignIn.path || path == SignIn.signOutPath
+            // An outdated cookie must not renew the lockout of somebody who is signing in.
+            let visitor = isDoor && method == .post ? gate.visitor(token: nil, at: nil) : gate.visitor(request, context)
+            if !isDoor { try visitor.checkLockout() }
             guard visitor.isAdmitted || isDoor else {
                 let page = SignIn(gate: gate).page(next: method == .get ? request.uri.description : "")
                 var response = Response(

@@ -11,10 +11,12 @@ public struct Visit: Sendable {
     let visitor: Visitor
     /// Whether a form was posted from an HTTPS page, through a proxy.
     let isHTTPS: Bool
+    let address: String?
     private var fields: [String: String] = [:]
 
     init(_ request: Request, _ context: ServiceContext, from visitor: Visitor) async throws {
         self.visitor = visitor
+        address = context.remoteAddress?.ipAddress
         isHTTPS = request.headers[.origin]?.hasPrefix("https:") ?? false
         for (name, value) in try await QueryFields(request, context).pairs { fields[name] = value }
         for (name, value) in context.parameters { fields[String(name)] = String(value) }

@@ -2,8 +2,10 @@ import ApusEtcdAPI
 import ApusGRPC
 import ApusKV
 import ApusPrimitives
+import ApusResilience
 import ApusText
 import Foundation
+import NIOCore
 import SwiftProtobuf
 
 /// etcd's Auth service: users, roles and their permissions, and log-ins.
@@ -14,6 +16,7 @@ struct AccessControlService: Sendable {
     let member: LocalMember
     let tokens: AuthTokens
     let passwords: PasswordWorker
+    let logins = LoginGuard()
 
     var service: GRPCService {
         GRPCService(EtcdService.auth) { service in
@@ -43,9 +46,9 @@ struct AccessControlService: Sendable {
             }
         }
         // Nobody needs a token to get one.
-        service.unary("Authenticate") { (request: EtcdAuthenticateRequest, _) in
+        service.unary("Authenticate") { (request: EtcdAuthenticateRequest, call) in
             do throws(EtcdError) {
-                return try await authenticate(request.name, request.password)
+                return try await authenticate(request.name, request.password, from: call.head.peer.address?.ipAddress)
             } catch {
                 throw error.status
             }
@@ -169,7 +172,7 @@ struct AccessControlService: Sendable {
     }
 
     private func authenticate(
-        _ name: String, _ password: String
+        _ name: String, _ password: String, from address: String?
     ) async throws(EtcdError) -> EtcdAuthenticateResponse {
         try Self.check(name)
         for _ in 0..<Self.maximumLoginAttempts {
@@ -179,7 +182,7 @@ struct AccessControlService: Sendable {
                 return (machine.auth.users[name], machine.auth.revision, machine.store.revision)
             }
             if user?.hasNoPassword == true { throw .passwordForUserWithoutPassword }
-            guard try await passwords.verify(password, against: user?.passwordHash) else { throw .authenticationFailed }
+            try await verify(password, of: name, against: user?.passwordHash, from: address)
             let caller = Caller(user: name, authRevision: authRevision)
             if let signer = tokens.signer {
                 // A token ends with the next change of users, this one's password among them.
@@ -204,6 +207,22 @@ struct AccessControlService: Sendable {
             }
         }
         throw .oldAuthRevision
+    }
+
+    /// Failures are counted for each client address, so that a stranger cannot lock a user out of the cluster.
+    private func verify(
+        _ password: String, of name: String, against hash: Bytes?, from address: String?
+    ) async throws(EtcdError) {
+        let isRight: Bool?
+        do {
+            // A name may be of any length.
+            isRight = try await logins.attempt("\(address ?? "") \(name.hashValue)") {
+                try await passwords.verify(password, against: hash) ? true : nil
+            }
+        } catch {
+            throw error as? EtcdError ?? .tooManyRequests
+        }
+        guard isRight == true else { throw .authenticationFailed }
     }
 
     /// An empty password leaves what the client hashed itself, which is nothing as a rule: then no password fits.

@@ -1,22 +1,24 @@
-import ApusPrimitives
+package import ApusPrimitives
 
 /// Slows down the guessing of one account's password: after a few failures each further one doubles the pause.
 ///
 /// An attempt counts as failed from its beginning, so that many at once get no more guesses than many in turn. A pure
 /// value: the caller passes the time.
-struct LoginThrottle: Sendable {
-    struct Limits: Hashable, Sendable {
+package struct LoginThrottle: Sendable {
+    package struct Limits: Hashable, Sendable {
         /// Failures without a pause.
-        var freeFailures = 5
+        package var freeFailures = 5
         /// The pause after one failure more; it doubles from there.
         var firstPause = Duration.seconds(1)
-        var maxPause = Duration.seconds(300)
+        package var maxPause = Duration.seconds(300)
         /// Failures are forgotten when there has been none for this long.
         var memory = Duration.seconds(900)
+
+        package init() {}
     }
 
     /// The most accounts that are remembered; beyond it the one that failed longest ago is forgotten.
-    static let maxAccounts = 10_000
+    package static let maxAccounts = 10_000
 
     private struct Record {
         var failures: Int
@@ -30,10 +32,17 @@ struct LoginThrottle: Sendable {
     private var queue: [(order: UInt64, account: String)] = []
     private var nextOrder: UInt64 = 0
 
-    var accountCount: Int { records.count }
+    package init() {}
 
-    /// Begins an attempt, or answers for how long none may begin.
-    mutating func begin(_ account: String, limits: Limits, at now: MonotonicTime) -> Duration? {
+    package var accountCount: Int { records.count }
+
+    /// Returns for how long no attempt may begin, or nil if one may.
+    package func backoff(of account: String, at now: MonotonicTime) -> Duration? {
+        records[account].flatMap { now < $0.blockedUntil ? $0.blockedUntil - now : nil }
+    }
+
+    /// Begins an attempt, or returns for how long none may begin.
+    package mutating func begin(_ account: String, limits: Limits, at now: MonotonicTime) -> Duration? {
         var record = records[account] ?? Record(failures: 0, lastFailure: now, blockedUntil: .zero, order: 0)
         if now - record.lastFailure >= limits.memory { record.failures = 0 }
         if record.failures > 0, now < record.blockedUntil { return record.blockedUntil - now }
@@ -54,14 +63,15 @@ struct LoginThrottle: Sendable {
     }
 
     /// The attempt could not be decided, so it counts for nothing.
-    mutating func abandon(_ account: String, limits: Limits) {
+    package mutating func abandon(_ account: String) {
         guard var record = records[account] else { return }
         record.failures -= 1
         guard record.failures > 0 else {
             records[account] = nil
             return
         }
-        record.blockedUntil = record.lastFailure + Self.pause(after: record.failures, limits: limits)
+        // The account was not blocked when the attempt began.
+        record.blockedUntil = .zero
         records[account] = record
     }
 

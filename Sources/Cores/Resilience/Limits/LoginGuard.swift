@@ -1,0 +1,76 @@
+package import ApusChannels
+import ApusPrimitives
+
+/// Runs password checks under a `LoginThrottle`.
+///
+/// An attempt that is blocked while others for its account are undecided waits for them, so that many clients with the right
+/// password can log in concurrently.
+package final class LoginGuard: Sendable {
+    /// The account has had too many wrong passwords.
+    package struct BlockedError: Error {
+        package let retryAfter: Duration
+    }
+
+    /// The maximum number of attempts that wait; further ones are rejected.
+    private static let maxWaiting = 1_024
+
+    private struct State {
+        var throttle = LoginThrottle()
+        var undecided: [String: (count: Int, change: Signal<Void>)] = [:]
+        var waiting = 0
+    }
+
+    private let time: TimeSource
+    private let state = Locked(State())
+
+    package init(time: TimeSource = .continuous) {
+        self.time = time
+    }
+
+    /// Returns the result of `check`, for which nil means a wrong password. An attempt that throws is not counted.
+    ///
+    /// - Parameter account: one spelling for each account, of bounded length.
+    /// - Throws: `BlockedError`, `CancellationError`, or what `check` throws.
+    package func attempt<Value>(
+        _ account: String, limits: LoginThrottle.Limits = .init(), _ check: () async throws -> Value?
+    ) async throws -> Value? {
+        while let change = try begin(account, limits) {
+            defer { state.withLock { $0.waiting -= 1 } }
+            try await change.value
+        }
+        do {
+            let value = try await check()
+            let isRight = value != nil
+            end(account) { if isRight { $0.succeed(account) } }
+            return value
+        } catch {
+            end(account) { $0.abandon(account) }
+            throw error
+        }
+    }
+
+    /// Returns nil if the attempt has begun, or else what it has to wait for.
+    private func begin(_ account: String, _ limits: LoginThrottle.Limits) throws -> Signal<Void>? {
+        try state.withLock { state -> Signal<Void>? in
+            guard let backoff = state.throttle.begin(account, limits: limits, at: time.now()) else {
+                state.undecided[account, default: (0, Signal())].count += 1
+                return nil
+            }
+            guard let others = state.undecided[account], state.waiting < Self.maxWaiting else {
+                throw BlockedError(retryAfter: backoff)
+            }
+            state.waiting += 1
+            return others.change
+        }
+    }
+
+    private func end(_ account: String, _ record: @Sendable (inout LoginThrottle) -> Void) {
+        let change = state.withLock { state -> Signal<Void>? in
+            record(&state.throttle)
+            guard let (count, change) = state.undecided[account] else { return nil }
+            state.undecided[account] = count > 1 ? (count - 1, Signal()) : nil
+            return change
+        }
+        change?.send()
+    }
+}
