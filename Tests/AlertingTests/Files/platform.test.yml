@@ -154,3 +154,63 @@ tests:
     exp_alerts:
     - exp_labels: {job: apus, severity: warning}
       exp_annotations: {summary: "apus changed its leader 5 times in 15 minutes."}
+- name: lost or wrong data
+  interval: 1m
+  input_series:
+  - {series: 'shop_audit_breaches{job="a"}', values: 0 0 1x9}
+  - {series: 'apus_two_phase_vanished_total{job="a"}', values: _ _ 1x9}
+  - {series: 'apus_two_phase_recovery_failing{job="a"}', values: 0 0 1x9}
+  - {series: 'apus_workflow_overdue{job="a"}', values: 0 0 1x9}
+  - {series: 'apus_workflow_dropped_signals_total{job="a"}', values: _ _ 1x9}
+  - {series: 'apus_messages_expired{job="a"}', values: 0 0 1x9}
+  - {series: 'apus_console_dropped_total{job="a"}', values: _ _ 1x9}
+  - {series: 'apus_gateway_access_log_dropped_total{job="a"}', values: _ _ 1x9}
+  alert_rule_test:
+  - {eval_time: 1m, alertname: ShopAuditBreach}
+  - eval_time: 8m
+    alertname: ShopAuditBreach
+    exp_alerts:
+    - exp_labels: {job: a, severity: critical}
+      exp_annotations: {summary: "The live audit of a finds stock, orders and money inconsistent."}
+  - {eval_time: 1m, alertname: TransactionBranchVanished}
+  - eval_time: 8m
+    alertname: TransactionBranchVanished
+    exp_alerts:
+    - exp_labels: {job: a, severity: critical}
+      exp_annotations: {summary: "A prepared branch of a was gone before its second phase."}
+  - {eval_time: 1m, alertname: TransactionRecoveryFailing}
+  - eval_time: 8m
+    alertname: TransactionRecoveryFailing
+    exp_alerts:
+    - exp_labels: {job: a, severity: warning}
+      exp_annotations: {summary: "The two-phase recovery of a cannot reach a database."}
+  - {eval_time: 1m, alertname: WorkflowOverdue}
+  - eval_time: 8m
+    alertname: WorkflowOverdue
+    exp_alerts:
+    - exp_labels: {job: a, severity: warning}
+      exp_annotations: {summary: "Workflows of a are due, and no worker takes them."}
+  - {eval_time: 1m, alertname: WorkflowSignalsDropped}
+  - eval_time: 8m
+    alertname: WorkflowSignalsDropped
+    exp_alerts:
+    - exp_labels: {job: a, severity: warning}
+      exp_annotations: {summary: "A workflow of a ended without taking all its signals."}
+  - {eval_time: 1m, alertname: MessagesExpired}
+  - eval_time: 8m
+    alertname: MessagesExpired
+    exp_alerts:
+    - exp_labels: {job: a, severity: warning}
+      exp_annotations: {summary: "Messages in a expired before a group read them."}
+  - {eval_time: 1m, alertname: ConsoleTelemetryDropped}
+  - eval_time: 8m
+    alertname: ConsoleTelemetryDropped
+    exp_alerts:
+    - exp_labels: {job: a, severity: warning}
+      exp_annotations: {summary: "a drops telemetry that it has received."}
+  - {eval_time: 1m, alertname: AccessLogDropped}
+  - eval_time: 8m
+    alertname: AccessLogDropped
+    exp_alerts:
+    - exp_labels: {job: a, severity: warning}
+      exp_annotations: {summary: "a drops lines of its access log."}

@@ -112,6 +112,59 @@ enum PlatformRules {
             labels: {severity: warning}
             annotations:
               summary: "{{ $labels.group }} is {{ $value }} messages behind in {{ $labels.topic }}, and does not catch up."
+        - name: apus-data-loss
+          rules:
+          - alert: ShopAuditBreach
+            expr: max by (job) (max_over_time(shop_audit_breaches[5m])) > 0
+            labels: {severity: critical}
+            annotations:
+              summary: "The live audit of {{ $labels.job }} finds stock, orders and money inconsistent."
+          # A counter appears with its first count, which `increase` does not see.
+          - alert: TransactionBranchVanished
+            expr: >-
+              max by (job) ((apus_two_phase_vanished_total unless apus_two_phase_vanished_total offset 10m)
+              or increase(apus_two_phase_vanished_total[10m])) > 0
+            labels: {severity: critical}
+            annotations:
+              summary: "A prepared branch of {{ $labels.job }} was gone before its second phase."
+          - alert: TransactionRecoveryFailing
+            expr: max by (job) (apus_two_phase_recovery_failing) > 0
+            for: 5m
+            labels: {severity: warning}
+            annotations:
+              summary: "The two-phase recovery of {{ $labels.job }} cannot reach a database."
+          - alert: WorkflowOverdue
+            expr: max by (job) (apus_workflow_overdue) > 0
+            for: 5m
+            labels: {severity: warning}
+            annotations:
+              summary: "Workflows of {{ $labels.job }} are due, and no worker takes them."
+          - alert: WorkflowSignalsDropped
+            expr: >-
+              max by (job) ((apus_workflow_dropped_signals_total unless apus_workflow_dropped_signals_total offset 10m)
+              or increase(apus_workflow_dropped_signals_total[10m])) > 0
+            labels: {severity: warning}
+            annotations:
+              summary: "A workflow of {{ $labels.job }} ended without taking all its signals."
+          - alert: MessagesExpired
+            expr: max by (job) (delta(apus_messages_expired[10m])) > 0
+            labels: {severity: warning}
+            annotations:
+              summary: "Messages in {{ $labels.job }} expired before a group read them."
+          - alert: ConsoleTelemetryDropped
+            expr: >-
+              max by (job) ((apus_console_dropped_total unless apus_console_dropped_total offset 10m)
+              or increase(apus_console_dropped_total[10m])) > 0
+            labels: {severity: warning}
+            annotations:
+              summary: "{{ $labels.job }} drops telemetry that it has received."
+          - alert: AccessLogDropped
+            expr: >-
+              max by (job) ((apus_gateway_access_log_dropped_total unless apus_gateway_access_log_dropped_total offset 10m)
+              or increase(apus_gateway_access_log_dropped_total[10m])) > 0
+            labels: {severity: warning}
+            annotations:
+              summary: "{{ $labels.job }} drops lines of its access log."
         - name: apus-control-plane
           rules:
           - alert: NoRaftLeader
