@@ -172,6 +172,15 @@ import Testing
         #expect(number.isEmpty || !problem.description.contains(number))
     }
 
+    @Test func `a charge whose response was lost is approved after its card has expired`() async throws {
+        let service = try await service()
+        let request = try await Self.request(service, .failsAfterCharging)
+        #expect(try await Self.slug { _ = try await service.charge(request, token: .init(1)) } == "bank-silent")
+        clock.advance(seconds: 3600)
+        #expect(try await service.charge(request, token: .init(2)).state == .approved)
+        #expect(try await service.store.balance() == request.amount)
+    }
+
     @Test func `a card token ends`() async throws {
         let service = try await service()
         let request = try await Self.request(service, .approves)

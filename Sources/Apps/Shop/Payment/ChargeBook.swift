@@ -81,6 +81,10 @@ struct ChargeBook {
             """)
     }
 
+    func hasCharged(_ orderID: String) throws -> Bool {
+        try connection.queryOne("SELECT 1 FROM ledger WHERE order_id = \(orderID) AND kind = 'charge'") != nil
+    }
+
     /// Gives back what was taken.
     ///
     /// - Returns: false when nothing had been taken.

@@ -35,7 +35,13 @@ extension PaymentStore {
             let found = try book.find(request.orderID)
             if let found, let refusal = book.refusal(of: request, against: found) { return refusal }
             if let charge = found?.charge, charge.state != .pending { return .settled(charge) }
-            guard let card = try book.card(request.cardTokenDigest) else { return .unknownCard }
+            guard let card = try book.card(request.cardTokenDigest) else {
+                // The bank may have taken the money before the card expired, with only its response lost.
+                guard let found, try book.hasCharged(request.orderID) else { return .unknownCard }
+                let approved = found.charge.with(state: .approved)
+                try book.save(approved, token: request.fencingToken, isNew: false)
+                return .settled(approved)
+            }
             try book.save(
                 Charge(
                     orderID: request.orderID, state: .pending, amount: request.amount, currency: request.currency,
