@@ -107,8 +107,8 @@ struct BooksTests {
         let found = findings { $0.ledger.removeLast() }
         #expect(
             found == [
-                "order B: is cancelled: its balance should be 0 EUR and is 150",
-                "money: the balance is 450, the total of the confirmed orders is 300",
+                "order B: is cancelled: its balance should be 0.00 EUR and is 1.50 EUR",
+                "money: the balance is 4.50 EUR, the total of the confirmed orders is 3.00 EUR",
             ])
     }
 
@@ -119,14 +119,14 @@ struct BooksTests {
         }
         #expect(
             found == [
-                "order A: is confirmed: its balance should be 300 EUR and is 150",
-                "order B: is cancelled: its balance should be 0 EUR and is 150",
+                "order A: is confirmed: its balance should be 3.00 EUR and is 1.50 EUR",
+                "order B: is cancelled: its balance should be 0.00 EUR and is 1.50 EUR",
             ])
     }
 
     @Test func moneyOfNobody() {
         let found = findings { $0.ledger.append(.init(orderID: "X", amount: 5, currency: "EUR")) }
-        #expect(found.first == "charge X: moved 5 for an order that does not exist")
+        #expect(found.first == "charge X: moved 0.05 EUR for an order that does not exist")
     }
 
     @Test func aChargeThatStillWaitsForTheBank() {
@@ -164,7 +164,7 @@ struct BooksTests {
 
     @Test func linesThatDoNotAddUp() {
         let found = findings { $0.orders[0] = order("A", "confirmed", pieces: 2, lineTotal: 299) }
-        #expect(found == ["order A: its total is 300, but its lines add up to 299"])
+        #expect(found == ["order A: its total is 3.00 EUR, but its lines add up to 2.99 EUR"])
     }
 
     @Test func anOrderOfNobody() {

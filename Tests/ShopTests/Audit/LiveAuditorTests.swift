@@ -73,7 +73,10 @@ struct LiveAuditorTests {
         ),
         (["DELETE FROM reservations WHERE order_id = '00B'"], "order 00B: is confirmed, but no stock was sold"),
         (["UPDATE orders SET status = 'cancelled' WHERE id = '00A'"], "reservation 00A: has sold stock"),
-        (["UPDATE ledger SET amount = 20 WHERE order_id = '00B'"], "order 00B: is confirmed: its balance should be 10"),
+        (
+            ["UPDATE ledger SET amount = 20 WHERE order_id = '00B'"],
+            "order 00B: is confirmed: its balance should be 0.10"
+        ),
         (
             ["DROP INDEX orders_by_key", "UPDATE orders SET idempotency_key = 'k'"],
             "order 00A: has the same Idempotency-Key as order 00B"

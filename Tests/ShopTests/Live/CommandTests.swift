@@ -31,7 +31,8 @@ extension LiveTests {
             try await spoilLedger(shop.data)
             let wrong = try await shop.audit()
             #expect(wrong.status == 1)
-            #expect(wrong.output.contains("charge GHOST: moved \(Int64.max) for an order that does not exist"))
+            #expect(
+                wrong.output.contains("charge GHOST: moved 92233720368547758.07 EUR for an order that does not exist"))
 
             try Data("this is no database".utf8).write(to: URL(filePath: shop.data + "/order.db"))
             let damaged = try await shop.audit()

@@ -18,7 +18,8 @@ extension Books {
                 found.append(
                     .init(
                         subject: subject,
-                        text: "its total is \(order.total), but its lines add up to \(order.lineTotal)")
+                        text: "its total is \(Self.amount(order.total, in: order.currency)), "
+                            + "but its lines add up to \(Self.amount(order.lineTotal, in: order.currency))")
                 )
             }
             if !users.contains(order.userID) {

@@ -9,7 +9,7 @@ extension Books {
                 found.append(
                     .init(
                         subject: "charge \(entry.orderID)",
-                        text: "moved \(entry.amount) for an order that does not exist"
+                        text: "moved \(Self.amount(entry.amount, in: entry.currency)) for an order that does not exist"
                     ))
                 continue
             }
@@ -17,7 +17,9 @@ extension Books {
                 found.append(
                     .init(
                         subject: "order \(order.id)",
-                        text: "is in \(order.currency), but \(entry.amount) \(entry.currency) was moved for it"))
+                        text:
+                            "is in \(order.currency), but \(Self.amount(entry.amount, in: entry.currency)) was moved for it"
+                    ))
             }
         }
         for order in self.orders {
@@ -29,14 +31,17 @@ extension Books {
                 found.append(
                     .init(
                         subject: "order \(order.id)",
-                        text: "is \(order.status): its balance should be \(due) \(order.currency) and is \(money)"))
+                        text: "is \(order.status): its balance should be \(Self.amount(due, in: order.currency)) "
+                            + "and is \(Self.amount(money, in: order.currency))"))
             }
         }
         return found
     }
 
     func checkBalance() -> [Discrepancy] {
-        let text = "the balance is \(moneyKept), the total of the confirmed orders is \(moneyOfConfirmedOrders)"
+        let text =
+            "the balance is \(Self.amount(moneyKept)), "
+            + "the total of the confirmed orders is \(Self.amount(moneyOfConfirmedOrders))"
         return moneyKept == moneyOfConfirmedOrders ? [] : [.init(subject: "money", text: text)]
     }
 

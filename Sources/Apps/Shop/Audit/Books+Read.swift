@@ -46,7 +46,13 @@ extension Books {
         case .inventory: try await readInventory(database)
         case .payment: try await readPayments(database)
         case .cart: try await readCarts(database)
-        case .order: try await readOrders(database)
+        case .order:
+            try await readOrders(database)
+            let ids: [String] = try await database.read { connection in
+                guard try site.tables(connection).contains("order_drafts") else { return [] }
+                return try connection.query("SELECT order_id FROM order_drafts").map { try $0.decode(at: 0) }
+            }
+            drafts.formUnion(ids)
         }
     }
 

@@ -20,7 +20,7 @@ extension Books {
         return stock + "\nMoney\n" + money + "\nOrders\n" + counts
     }
 
-    private static func amount(_ minorUnits: Int64) -> String {
-        Money(minorUnits).text(in: Money.currency)
+    static func amount(_ minorUnits: Int64, in currency: String = Money.currency) -> String {
+        Money(minorUnits).text(in: currency)
     }
 }

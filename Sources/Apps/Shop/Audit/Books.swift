@@ -66,6 +66,8 @@ struct Books: Sendable {
     var checkouts: [Checkout] = []
     var orders: [Order] = []
     var sagas: [Saga] = []
+    /// The IDs of the orders that may have taken a cart, and do not exist yet.
+    var drafts: Set<String> = []
     var users: Set<String> = []
     /// What the databases said about their own files, by file.
     var damages: [Discrepancy] = []

@@ -1,5 +1,6 @@
 import ApusHosting
 import ApusRPC
+import HTTPTypes
 import Hummingbird
 
 /// The cart service over HTTP.
@@ -10,19 +11,28 @@ struct CartRoutes: Sendable {
 
     func add(to router: Router<ServiceContext>) {
         router.get("/cart") { request, _ in
-            try Response.json(try await service.cart(of: try await verifier.caller(of: request, needing: .cart).userID))
+            try Self.tagged(try await service.cart(of: try await verifier.caller(of: request, needing: .cart).userID))
         }
         router.post("/cart") { request, context in
             let caller = try await verifier.caller(of: request, needing: .cart)
             let body = try await request.decodeQuickly(as: CartAPI.AddRequest.self, context: context)
-            return try Response.json(try await door.admit { try await service.add(body, to: caller.userID) })
+            return try Self.tagged(try await door.admit { try await service.add(body, to: caller.userID) })
         }
         router.delete("/cart/:product_id") { request, context in
             let caller = try await verifier.caller(of: request, needing: .cart)
             try await service.remove(try context.identifier("product_id"), from: caller.userID)
-            return Response.noContent
+            var response = Response.noContent
+            // The line is removed even if the rest of the cart cannot be priced now.
+            response.headers[.eTag] = try? await CartTag.of(CartSnapshot(service.cart(of: caller.userID)).lines)
+            return response
         }
         addInternal(to: router)
+    }
+
+    private static func tagged(_ cart: CartAPI.CartResponse) throws -> Response {
+        var response = try Response.json(cart)
+        response.headers[.eTag] = CartTag.of(CartSnapshot(cart).lines)
+        return response
     }
 
     /// What `CartRPC` has, for callers by HTTP; the gateway does not lead here.

@@ -139,8 +139,8 @@ struct ShopApplication: Sendable {
         guard !origins.isEmpty else { return nil }
         return try CORSPolicy(
             origins: origins, methods: ["GET", "HEAD", "POST", "DELETE"],
-            headers: ["Authorization", "Content-Type", IdempotencyKey.headerName],
-            exposedHeaders: ["Location", "Retry-After"])
+            headers: ["Authorization", "Content-Type", "If-Match", IdempotencyKey.headerName],
+            exposedHeaders: ["ETag", "Location", "Retry-After"])
     }
 
     static let routes = [

@@ -34,6 +34,11 @@ enum OrderHost {
                 try await rush.wait(with: $0)
                 try await brokers.publish($0, to: $1)
             }
+            let drafts = platform.repeating("settling order drafts", every: .seconds(OrderService.draftTimeoutSeconds))
+            {
+                try await service.settleOldDrafts()
+            }
+            services.append(drafts)
             let sagas = sites?.delaying(service.coordinator) ?? service.coordinator
             services += [relay, AfterPeers(peers: OrderSaga.peers, directory: platform.directory, work: sagas)]
         }

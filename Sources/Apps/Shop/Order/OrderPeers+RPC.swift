@@ -42,7 +42,7 @@ extension OrderPeers.Call {
 }
 
 extension CartSnapshot {
-    fileprivate init(_ cart: CartAPI.CartResponse) {
+    init(_ cart: CartAPI.CartResponse) {
         let lines = cart.lines.map { line in
             OrderLine(
                 productID: line.productID, name: line.name, unitPrice: line.unitPrice.minorUnits,
@@ -79,6 +79,18 @@ extension Problem {
         // Of the client's errors, these say that the request came at a bad moment, not that it is refused.
         let passing: Set = [401, 403, 408, 421, 425, 429]
         guard (400..<500).contains(status), !passing.contains(status) else { return self }
-        return OrderRefusal(reason: String((detail ?? title).prefix(200)))
+        return OrderRefusal(reason: reasonForBuyer)
+    }
+
+    /// The details of most rejections are written for the calling service.
+    private var reasonForBuyer: String {
+        switch slug {
+        case "card-declined", "out-of-stock", "unknown-product": String((detail ?? title).prefix(200))
+        case "cart-changed", "cart-empty":
+            "Your cart has changed since you placed the order. Please check it and order again."
+        case "unknown-card-token":
+            "We could not process your order in time, and we keep card details only briefly. The items are back in your cart. Please order again."
+        default: "We could not complete your order. Please order again."
+        }
     }
 }

@@ -35,11 +35,15 @@ struct OrderRoutes: Sendable {
         guard let card = CardNumber(body.cardNumber) else {
             throw FieldErrors.fail("card_number", "must be a card number with a valid check digit")
         }
+        let condition = CartCondition(
+            tags: try CartTag.parse(ifMatch: request.headers[values: .ifMatch]), total: body.expectedTotal)
         let placement =
             if let sites {
-                try await sites.place(user: user, card: card, key: key, door: door)
+                try await sites.place(user: user, card: card, key: key, if: condition, door: door)
             } else {
-                try await door.admit { try await desk.service(of: user).place(user: user, card: card, key: key) }
+                try await door.admit {
+                    try await desk.service(of: user).place(user: user, card: card, key: key, if: condition)
+                }
             }
         var response = try Response.json(
             OrderReceipt(placement.order, queue: placement.place), status: placement.isNew ? .created : .ok)

@@ -28,33 +28,56 @@ struct OrderService: Sendable {
     private enum Obstacle: Sendable {
         case exists(Order, fingerprint: [UInt8])
         case refused(Problem)
+        case draft(OrderDraft)
     }
+
+    /// How often a request starts again because of concurrent requests of the same user.
+    private static let maxRounds = 8
 
     /// Accepts an order for what is in the user's cart now. Its saga runs on after this returns.
     ///
     /// - Parameter key: makes a repetition of the same request return the same order.
-    /// - Throws: `Problem`: 422 for an empty cart or a key that was used with another card; those of `BuyerLimits`; 503.
-    func place(user: String, card: CardNumber, key: IdempotencyKey?) async throws -> Placement {
+    /// - Parameter condition: with one, the cart is taken before the order exists.
+    /// - Throws: `Problem`: 409 `cart-changed`; 502; 422 for an empty cart or a key that was used with another card; those of `BuyerLimits`; 503.
+    func place(user: String, card: CardNumber, key: IdempotencyKey?, if condition: CartCondition? = nil) async throws
+        -> Placement
+    {
         let attempt = key.map { OrderStore.Attempt(key: $0, fingerprint: fingerprint(card)) }
+        for _ in 0..<Self.maxRounds {
+            if let placed = try await placeOnce(user, card, attempt, condition) { return placed }
+        }
+        throw Problem.busy("Your cart keeps changing.", policy: "order.cart", retryAfterSeconds: 1)
+    }
+
+    /// Returns nil if the cart has to be read again.
+    private func placeOnce(
+        _ user: String, _ card: CardNumber, _ attempt: OrderStore.Attempt?, _ condition: CartCondition?
+    ) async throws -> Placement? {
         if let placed = try await find(attempt, of: user) { return placed }
         let settings = settings()
         try await checkCapacity(settings)
         let cart = try await Self.needing("cart") { try await peers.cart(user) }
-        guard !cart.lines.isEmpty else {
+        let rejection = condition?.rejection(of: cart)
+        guard rejection == nil, !cart.lines.isEmpty else {
             // The first of two equal requests may have taken the cart since this one looked for its order.
+            if let draft = try await store.database.read({ try OrderDraft.find(of: user, in: $0) }) {
+                try await settle(draft)
+            }
             if let placed = try await find(attempt, of: user) { return placed }
-            throw Problem(
-                "empty-cart", status: 422, title: "Empty Cart", detail: "The cart is empty.")
+            throw rejection
+                ?? Problem(
+                    "empty-cart", status: 422, title: "Empty Cart", detail: "The cart is empty.")
         }
         guard cart.isSound else { throw Problem.badGateway("The cart's prices do not add up to its total.") }
         let token = try await Self.needing("payment") { try await peers.tokenize(card) }
-        return try await accept(cart, token, attempt, of: user, within: settings.limits)
+        return try await accept(
+            cart, token, attempt, of: user, within: settings.limits, takingCartFirst: condition != nil)
     }
 
     private func accept(
         _ cart: CartSnapshot, _ cardToken: String, _ attempt: OrderStore.Attempt?, of user: String,
-        within limits: BuyerLimits
-    ) async throws -> Placement {
+        within limits: BuyerLimits, takingCartFirst: Bool
+    ) async throws -> Placement? {
         let place = try await nextPlace()
         let order = Order(
             id: Identifiers.next(at: clock), userID: user, status: .pending, reason: nil, total: cart.total,
@@ -63,13 +86,30 @@ struct OrderService: Sendable {
             orderID: order.id, userID: user, cartVersion: cart.version,
             lines: cart.lines.map { .init(productID: $0.productID, quantity: $0.quantity) }, total: order.total,
             currency: order.currency, cardToken: cardToken)
+        @Sendable func findObstacle(in connection: any SQLConnection) throws -> Obstacle? {
+            if let draft = try OrderDraft.find(of: user, in: connection) { return .draft(draft) }
+            let refusal = try limits.refusal(of: order, in: connection)
+            guard refusal != nil || takingCartFirst else { return nil }
+            // What is in the way may be this very order.
+            let found = try attempt.flatMap { try OrderStore.find(user: user, key: $0.key, in: connection) }
+            return found.map { .exists($0.order, fingerprint: $0.fingerprint) } ?? refusal.map { .refused($0) }
+        }
+        if takingCartFirst {
+            let draft = OrderDraft(
+                order: order, state: state, key: attempt?.key.text, fingerprint: attempt?.fingerprint ?? [])
+            let obstacle = try await store.database.transaction { connection -> Obstacle? in
+                if let obstacle = try findObstacle(in: connection) { return obstacle }
+                try draft.insert(in: connection)
+                return nil
+            }
+            if let obstacle { return try await resolve(obstacle, attempt) }
+            try await settle(draft)
+            guard try await store.order(order.id) != nil else { return nil }
+            return Placement(order: order, isNew: true, place: try await store.firstPlace(of: order.id))
+        }
         let slot = try shards?.place(of: user).slot
         let obstacle = try await coordinator.start(saga, id: order.id, state: state) { connection -> Obstacle? in
-            if let refusal = try limits.refusal(of: order, in: connection) {
-                // What is in the way may be this very order.
-                let found = try attempt.flatMap { try OrderStore.find(user: user, key: $0.key, in: connection) }
-                return found.map { .exists($0.order, fingerprint: $0.fingerprint) } ?? .refused(refusal)
-            }
+            if let obstacle = try findObstacle(in: connection) { return obstacle }
             if case .exists(let found, let fingerprint) = try OrderStore.insert(
                 order, attempt: attempt, slot: slot, in: connection)
             {
@@ -78,13 +118,20 @@ struct OrderService: Sendable {
             if let place { try OrderStore.insert(place, of: order.id, in: connection) }
             return nil
         }
+        if let obstacle { return try await resolve(obstacle, attempt) }
+        open.accepted()
+        if place != nil { await takeCartEarly(state) }
+        return Placement(order: order, isNew: true, place: place)
+    }
+
+    private func resolve(_ obstacle: Obstacle, _ attempt: OrderStore.Attempt?) async throws -> Placement? {
         switch obstacle {
         case .exists(let found, let fingerprint): return try await repeated(found, fingerprint, attempt)
         case .refused(let problem): throw problem
-        case nil: open.accepted()
+        case .draft(let draft):
+            try await settle(draft)
+            return nil
         }
-        if place != nil { await takeCartEarly(state) }
-        return Placement(order: order, isNew: true, place: place)
     }
 
     /// Nil when a new order would begin at once, however many wait for a retry or for stock.
@@ -122,8 +169,8 @@ struct OrderService: Sendable {
         } catch let problem as Problem where problem.status >= 500 || problem.status == 429 {
             var refusal = Problem(
                 "order-not-taken", status: 503, title: "Order Not Taken",
-                detail: "The order was not placed and nothing was charged, because a required service is unavailable: "
-                    + "\(problem.detail ?? problem.title) Retry with the same Idempotency-Key.")
+                detail: "The order was not placed and nothing was charged, because a required service is unavailable. "
+                    + "Retry with the same Idempotency-Key.")
             // It may have been another one behind the one that was asked.
             refusal.failedService = problem.failedService ?? service
             refusal.extensions["policy"] = problem.extensions["policy"]

@@ -85,7 +85,7 @@ struct OrderSteps: Sendable {
         if let refusal { throw refusal }
     }
 
-    static let unknownReason = "A required service did not respond in time."
+    static let unknownReason = "We could not process your order in time. Please order again."
 }
 
 /// A final rejection by a service: the card is declined, the stock is gone, the cart has changed.

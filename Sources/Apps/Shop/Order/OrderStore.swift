@@ -7,7 +7,7 @@ import ApusSQL
 struct OrderStore: Sendable {
     let database: any SQLDatabase
 
-    static let migrations = tables + Outbox.migrations + [saleTables]
+    static let migrations = tables + Outbox.migrations + [saleTables, OrderDraft.migration]
 
     private static let tables = [
         SQLMigration(

@@ -5,9 +5,12 @@ import Foundation
 /// `POST /orders`, and what it answers: the order as it was accepted. A repetition gets the same, byte for byte.
 struct OrderRequest: Decodable, Sendable {
     let cardNumber: String
+    /// The total that the buyer saw, in minor units.
+    let expectedTotal: Int64?
 
     enum CodingKeys: String, CodingKey {
         case cardNumber = "card_number"
+        case expectedTotal = "expected_total"
     }
 }
 

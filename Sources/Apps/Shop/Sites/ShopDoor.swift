@@ -18,7 +18,10 @@ extension SiteDoor {
         }
         let methods =
             SiteReplica.stores.map { passing(SiteRecords.changesMethod(of: $0.name), to: $0.part) }
-            + [passing(SiteOrders.placeMethod, to: .order), passing(StockShares.askMethod, to: .inventory)]
+            + [
+                passing(SiteOrders.placeMethod, to: .order), passing(SiteOrders.placeIfMethod, to: .order),
+                passing(StockShares.askMethod, to: .inventory),
+            ]
         let namespaces = ShopPart.services.filter { !$0.settings.isEmpty }.map(\.rawValue) + [LivePolicies.namespace]
         return SiteDoor(
             site.network, index: index, store: store, exposing: methods, mirroring: SiteMirror(settings: namespaces),

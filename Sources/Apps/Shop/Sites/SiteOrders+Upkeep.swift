@@ -20,9 +20,11 @@ extension SiteOrders {
             try await each(.refund, refund)
         }
         let rpc = RPCService("shop.SiteOrders") { service in
-            service.on(Self.placeMethod) { request in
-                try await replica.admit()
-                return try await door.admit { try await take(request) }
+            for method in [Self.placeMethod, Self.placeIfMethod] {
+                service.on(method) { request in
+                    try await replica.admit()
+                    return try await door.admit { try await take(request) }
+                }
             }
             service.on(Self.lostMethod) { _ in
                 guard replica.hasCaughtUp else { return Losses() }

@@ -14,6 +14,7 @@ struct SiteOrders: Sendable {
         let key: String?
         /// As the site that the customer called has it; empty if that is this one.
         var cart: [UInt8] = []
+        var condition: CartCondition?
     }
 
     struct Reply: Codable, Sendable {
@@ -32,6 +33,8 @@ struct SiteOrders: Sendable {
     }
 
     static let placeMethod = RPCMethod<Request, Reply>("shop.SiteOrders.Place")
+    /// For requests with a condition, so that an older site rejects them instead of ignoring it.
+    static let placeIfMethod = RPCMethod<Request, Reply>("shop.SiteOrders.PlaceIf")
     static let lostMethod = RPCMethod<NoContent, Losses>("shop.SiteOrders.Lost", .idempotent)
     /// More, and all are forgotten.
     private static let maxHomes = 100_000
@@ -63,17 +66,19 @@ struct SiteOrders: Sendable {
     }
 
     /// - Throws: as `OrderService.place`; `Problem` 503 if the home does not answer.
-    func place(user: String, card: CardNumber, key: IdempotencyKey?, door: WaitingRoom) async throws
+    func place(user: String, card: CardNumber, key: IdempotencyKey?, if condition: CartCondition?, door: WaitingRoom)
+        async throws
         -> OrderService.Placement
     {
-        var request = Request(user: user, card: card.digits, key: key?.text)
+        var request = Request(user: user, card: card.digits, key: key?.text, condition: condition)
         guard let other = try await destination(of: request, key: key) else {
             return try await door.admit { [request] in try await take(request).placement }
         }
         request.cart = try await call(SiteCarts.pack, user, of: .cart) ?? []
         let reply: Reply
         do {
-            reply = try await site.network.call(Self.placeMethod, request, at: other)
+            reply = try await site.network.call(
+                condition == nil ? Self.placeMethod : Self.placeIfMethod, request, at: other)
         } catch let problem as Problem where problem.status < 500 || problem.extensions["policy"]?.isOfOrders == true {
             throw problem
         } catch {
@@ -108,11 +113,13 @@ struct SiteOrders: Sendable {
         }
         var placement: OrderService.Placement
         do {
-            placement = try await service.place(user: request.user, card: card, key: key)
-        } catch let problem as Problem where problem.slug == "empty-cart" && !site.reachable.isEmpty {
-            // It may have been filled at another site a moment ago.
+            placement = try await service.place(user: request.user, card: card, key: key, if: request.condition)
+        } catch let problem as Problem
+            where ["empty-cart", "cart-changed"].contains(problem.slug) && !site.reachable.isEmpty
+        {
+            // It may have been changed at another site a moment ago.
             _ = try await call(SiteReplica.catchUp(of: .cart), NoContent(), of: .cart)
-            placement = try await service.place(user: request.user, card: card, key: key)
+            placement = try await service.place(user: request.user, card: card, key: key, if: request.condition)
         }
         return Reply(
             copy: OrderCopy(placement.order, key: request.key, home: site.name), isNew: placement.isNew,

@@ -1,0 +1,25 @@
+import ApusRPC
+
+/// The cart that a buyer saw, and wants to order only unchanged.
+struct CartCondition: Codable, Sendable {
+    /// The entity tags of which the cart must have one; nil for any.
+    let tags: [String]?
+    /// In minor units; nil for any.
+    let total: Int64?
+
+    /// Returns nil if there is nothing to check.
+    init?(tags: [String]?, total: Int64?) {
+        guard tags != nil || total != nil else { return nil }
+        (self.tags, self.total) = (tags, total)
+    }
+
+    /// Returns 409 `cart-changed` unless the condition holds.
+    func rejection(of cart: CartSnapshot) -> Problem? {
+        guard tags?.contains(CartTag.of(cart.lines)) == false || total ?? cart.total != cart.total else { return nil }
+        return Problem(
+            "cart-changed", status: 409, title: "Cart Changed",
+            detail: "Your cart or its prices have changed; the total is \(Money(cart.total).text(in: Money.currency)). "
+                + "Nothing was ordered or charged.",
+            extensions: ["total": .integer(cart.total)])
+    }
+}

@@ -1,0 +1,43 @@
+import ApusRPC
+import ApusSQL
+import ApusSecurity
+import ApusTransactions
+
+extension OrderService {
+    /// The age from which a draft counts as left behind by its request, and the interval of the search for such drafts.
+    static let draftTimeoutSeconds: Int64 = 2
+    private static let maxDraftsPerSweep = 256
+
+    /// Takes the cart and makes the draft an order, or deletes the draft if the cart has changed.
+    ///
+    /// - Throws: `Problem` 502 without a response of the cart service; the draft then stays.
+    func settle(_ draft: OrderDraft) async throws {
+        do {
+            try await peers.checkOut(draft.state, OrderPeers.Call(fencingToken: 0))
+        } catch is OrderRefusal {
+            _ = try await store.database.transaction { try draft.delete(in: $0) }
+            return
+        } catch is Problem {
+            throw Problem.badGateway(
+                "It is not known yet whether the order was placed. Retry with the same Idempotency-Key.")
+        }
+        let (order, place) = (draft.order, try await nextPlace())
+        let slot = try shards?.place(of: order.userID).slot
+        let wasSettled = try await coordinator.start(saga, id: order.id, state: draft.state) { connection -> Bool? in
+            guard try draft.delete(in: connection) else { return true }
+            _ = try OrderStore.insert(order, attempt: draft.attempt, slot: slot, in: connection)
+            if let place { try OrderStore.insert(place, of: order.id, in: connection) }
+            return nil
+        }
+        if wasSettled == nil { open.accepted() }
+    }
+
+    /// Settles the drafts that a crash or an outage has left behind.
+    func settleOldDrafts() async throws {
+        let mark = Identifiers.first(at: clock.milliseconds - Self.draftTimeoutSeconds * 1000)
+        let drafts = try await store.database.read {
+            try OrderDraft.find(before: mark, limit: Self.maxDraftsPerSweep, in: $0)
+        }
+        for draft in drafts { try await settle(draft) }
+    }
+}
