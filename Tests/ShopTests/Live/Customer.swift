@@ -200,7 +200,7 @@ extension Customer {
         var site: String?
     }
 
-    private struct Page: Decodable {
+    struct Page: Decodable {
         let orders: [Seen]
         let next: String?
 

@@ -26,6 +26,11 @@ struct Operator: Sendable {
         try await Customer.call(client, .PUT, "\(url)/\(namespace)/\(key)", body: ["value": value])
     }
 
+    /// Returns the operator's dashboard, or a page below it.
+    func page(_ path: String = "") async throws -> String {
+        try await Customer.call(client, .GET, url.replacing("/settings", with: "/dashboard") + path).text
+    }
+
     func reset(_ namespace: String, _ key: String) async throws -> Customer.Answer {
         try await Customer.call(client, .DELETE, "\(url)/\(namespace)/\(key)")
     }

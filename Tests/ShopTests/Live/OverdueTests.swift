@@ -32,7 +32,7 @@ extension LiveTests {
             }
 
             try await eventually { try await listed() == [id] }
-            try await eventually { try await customer.get("/").text.contains("confirm is overdue since") }
+            try await eventually { try await boss.page().contains("confirm is overdue since") }
             #expect(shop.log.contains("a saga step is overdue"))
             let orders = try #require(shop.instances.first { $0.id == "order-1" }?.port)
             try await eventually {
@@ -52,8 +52,8 @@ extension LiveTests {
             let resolved = try await post("\(id)/confirm/resolve").decode(RecentOrder.self)
             #expect(resolved.status == "confirmed")
             #expect(try await listed() == [])
-            try await eventually { try await customer.get("/").text.contains("confirm was resolved by hand") }
-            #expect(try await !customer.get("/").text.contains("sold by hand"))
+            try await eventually { try await boss.page().contains("confirm was resolved by hand") }
+            #expect(try await !boss.page().contains("sold by hand"))
             #expect(try await !customer.get("/orders/\(id)").text.contains("by hand"))
             try await inventory.execute("DROP TRIGGER broken")
             let port = try #require(shop.instances.first { $0.id == "inventory-1" }?.port)

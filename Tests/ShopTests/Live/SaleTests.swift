@@ -105,7 +105,10 @@ extension LiveTests {
             try await eventually { shop.log.contains("product star-map") }
             print("a planted oversell was found after \(start.duration(to: .now))")
             if Search.isWhole { #expect(start.duration(to: .now) < .seconds(1)) }
-            try await eventually { try await customer.get("/sale").text.contains("product star-map: sold is") }
+            try await eventually {
+                try await Operator(of: shop, client: .shared).page("/sale").contains("product star-map: sold is")
+            }
+            #expect(try await !customer.get("/sale").text.contains("sold is"))
             try await unsell(-1)
         }
     }

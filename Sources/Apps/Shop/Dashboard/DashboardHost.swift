@@ -5,17 +5,30 @@ import ServiceLifecycle
 
 /// Builds an instance of the dashboard.
 enum DashboardHost {
+    /// The path of the operator's pages. The gateway leads only to `/` and `/sale`, which anybody may see.
+    static let path = "/internal/dashboard"
+
     static func make(_ platform: ShopPlatform) throws -> ServiceHost {
         let pages = try platform.pages ?? ShopPages(platform)
         let site = PublicPages(
             name: "Apus Shop", tabs: [ConsoleTab(title: "Shop", path: "/"), ConsoleTab(title: "Sale", path: "/sale")])
+        let operators = PublicPages(
+            name: "Apus Shop",
+            tabs: [ConsoleTab(title: "Shop", path: path), ConsoleTab(title: "Sale", path: path + "/sale")])
+        let front = FreshValue(maxAge: .seconds(1)) { [client = platform.client] in
+            await Storefront.page(asking: client)
+        }
         let settings = SettingsRoutes(desk: platform.controls.settings)
         // It is built after the services of this process.
         return platform.host(services: platform.configsOfOthers() + [pages.brokers as any Service]) { router in
             settings.add(to: router)
             OverdueRoutes(client: platform.client).add(to: router)
-            router.get("/") { _, _ in site.response(await pages.overview.value, at: "/") }
-            router.get("/sale") { _, _ in site.response(await pages.sale.value, at: "/sale") }
+            router.get("/") { _, _ in site.response(await front.value, at: "/") }
+            router.get("/sale") { _, _ in site.response(await pages.sale(isPublic: true), at: "/sale") }
+            router.get(RouterPath(path)) { _, _ in operators.response(await pages.overview.value, at: path) }
+            router.get(RouterPath(path + "/sale")) { _, _ in
+                operators.response(await pages.sale(isPublic: false), at: path + "/sale")
+            }
             router.get("/internal/sale") { _, _ in try Response.json(await SaleStatus(asking: platform.client)) }
             router.put("/internal/stock/:product") { request, context in
                 let change = try await request.decodeStrictly(as: StockChange.self, context: context)

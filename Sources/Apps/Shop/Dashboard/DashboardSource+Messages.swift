@@ -13,7 +13,7 @@ extension DashboardSource {
             for (name, broker) in await brokers.current().prefix(Self.maxInstances) {
                 tasks.addTask {
                     do {
-                        // The page is public, and a RabbitMQ may have the topics of others too.
+                        // A RabbitMQ may have the topics of others too.
                         let topics = try await deadline.run { try await broker.topics() }
                         return .init(
                             name: name, groups: topics.first { $0.name == OrderEvent.topic.name }?.groups ?? [])

@@ -6,7 +6,7 @@ extension RecentOrder {
     func tile(now: Int64) -> HTML {
         let tone: HTML.Tone = status == "confirmed" ? .good : status == "cancelled" ? .bad : .accent
         let remarks = (notes ?? []).flatMap { note in
-            // The page is public: who and why are not shown.
+            // The page needs no login: who and why are not shown.
             [
                 note.overdueSince.map { "\(note.step) is overdue since \($0), and needs an operator" },
                 note.byHand.map { "\(note.step) was \($0.kind) by hand at \($0.at)" },

@@ -5,7 +5,8 @@ extension SaleStatus {
     private static let maxSilence: Int64 = 5_000
 
     /// - Parameter now: in milliseconds since 1970.
-    func page(now: Int64) -> ConsolePage {
+    /// - Parameter isPublic: leaves out the auditor's findings, which name orders and their amounts.
+    func page(now: Int64, isPublic: Bool) -> ConsolePage {
         // The scarce ones first.
         let products: [HTML] = (stock ?? []).sorted { $0.available < $1.available }.map { stock in
             let counts = [("available", stock.available), ("reserved", stock.reserved), ("sold", stock.sold)]
@@ -17,13 +18,15 @@ extension SaleStatus {
                 "<meter aria-label='available' max='\(String(total))' value='\(String(stock.available))'></meter>\(facts)"
             )
         }
-        let orders = orders.map { Self.html($0, now: now) } ?? .notice("The order service is not responding", .bad)
+        let orders =
+            orders.map { Self.html($0, now: now, isPublic: isPublic) }
+            ?? .notice("The order service is not responding", .bad)
         return ConsolePage(
             title: "Sale", refresh: .milliseconds(500),
             content: "\(orders)\(HTML.tiles("Stock", products, whenEmpty: "The inventory is not responding."))")
     }
 
-    private static func html(_ orders: Orders, now: Int64) -> HTML {
+    private static func html(_ orders: Orders, now: Int64, isPublic: Bool) -> HTML {
         let breaches = orders.audit.breaches.map { HTML.remark($0.description, .bad) }
         let isAuditing = orders.audit.checkedAt.map { now - $0 < maxSilence } ?? false
         let summary: HTML =
@@ -45,6 +48,6 @@ extension SaleStatus {
                 .facts([("orders a second", String(orders.perSecond), .plain)])),
             .tile("Auditor", caption: "since this instance started", audit),
         ]
-        return "\(summary)\(breaches)\(HTML.tiles("Orders", tiles, whenEmpty: ""))"
+        return "\(summary)\(isPublic ? [] : breaches)\(HTML.tiles("Orders", tiles, whenEmpty: ""))"
     }
 }

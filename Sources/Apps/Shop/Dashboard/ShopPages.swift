@@ -1,20 +1,25 @@
 import ApusConsole
 import ApusSecurity
 
-/// The shop's two pages: a section of the console, and the same in public behind the gateway.
+/// The operator's two pages: a section of the console, and the same on the dashboard's own port.
 struct ShopPages: ConsoleSection {
     let tab = ConsoleTab(title: "Shop", path: "/shop")
     let brokers: any EventBrokers
     let overview: FreshValue<ConsolePage>
-    let sale: FreshValue<ConsolePage>
+    private let status: FreshValue<SaleStatus>
+    private let clock: WallClock
 
     init(_ platform: ShopPlatform) throws {
         let source = try DashboardSource(platform)
         brokers = source.brokers
         overview = FreshValue(maxAge: .seconds(1)) { await source.snapshot().page }
-        sale = FreshValue(maxAge: .milliseconds(250)) { [client = platform.client, clock = platform.clock] in
-            await SaleStatus(asking: client).page(now: clock.milliseconds)
+        clock = platform.clock
+        status = FreshValue(maxAge: .milliseconds(250)) { [client = platform.client] in await SaleStatus(asking: client)
         }
+    }
+
+    func sale(isPublic: Bool) async -> ConsolePage {
+        await status.value.page(now: clock.milliseconds, isPublic: isPublic)
     }
 
     func addRoutes(to routes: PageRoutes) {
@@ -23,6 +28,6 @@ struct ShopPages: ConsoleSection {
             page.tools = .button("Sale", to: tab.path + "/sale")
             return page
         }
-        routes.get(tab.path + "/sale") { _ in await sale.value }
+        routes.get(tab.path + "/sale") { _ in await sale(isPublic: false) }
     }
 }

@@ -10,6 +10,9 @@ enum OpeningMessage {
         let width = instances.map(\.id.count).max() ?? 0
         var list = instances.map { "  " + $0.id.padded(to: width) + "  \($0.url)" }.joined(separator: "\n")
         if let mail { list += "\n\n\(mail)" }
+        if let dashboard = instances.first(where: { $0.id.hasPrefix(ShopPart.dashboard.rawValue) }) {
+            list += "\n\nThe operator's dashboard is at \(dashboard.url)\(DashboardHost.path)"
+        }
         guard isWhole else { return "Part of the shop is running:\n\(list)\(console)" }
         return """
             Services:
@@ -17,7 +20,7 @@ enum OpeningMessage {
 
             The shop is open at \(url)\(console)
 
-            Open that page, then paste this to place an order and watch its saga:
+            Open the dashboard, then paste this to place an order and watch its saga:
 
             \(journey(url: url).split(separator: "\n").map { "  " + $0 }.joined(separator: "\n"))
 

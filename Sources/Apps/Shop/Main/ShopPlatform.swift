@@ -92,6 +92,7 @@ struct ShopPlatform: Sendable {
             instance.service, id: instance.id, store: store, settings: settings, health: health, logger: logger,
             services: services, rpc: rpc
         ) { router in
+            router.add(middleware: PeerProblems())
             if let site { router.add(middleware: SiteMiddleware(replica: site.replica)) }
             router.add(middleware: MirroredWrites())
             if let faults { router.add(middleware: faults) }

@@ -1,0 +1,79 @@
+import ApusRPC
+import Testing
+
+@testable import shop
+
+/// What a buyer is charged, and what strangers can see or try.
+struct BuyerTrustTests {
+    private static let parts: [ShopPart] = [.user, .auth, .inventory, .cart, .payment, .order, .dashboard]
+
+    @Test func `an order is for the cart that it names, and stays off the public page`() async throws {
+        try await ServiceBench.run(Self.parts) { bench in
+            let token = try await bench.newUser().tokens.accessToken
+            func add() async throws -> String {
+                let added = try await bench.call(
+                    "POST", .cart, "/cart", token: token, json: ["product_id": "enamel-mug", "quantity": 1])
+                return added.headers["etag"] ?? "none"
+            }
+            @Sendable func order(_ tag: String, key: String = "k", _ more: String = "") async throws
+                -> ServiceBench.Answer
+            {
+                try await bench.call(
+                    "POST", .order, "/orders", token: token,
+                    headers: [("content-type", "application/json"), ("if-match", tag), ("idempotency-key", key)],
+                    body: Array(#"{"card_number":"4242424242424242"\#(more)}"#.utf8))
+            }
+            let (old, seen) = (try await add(), try await add())
+            #expect(try await order(old).slug == "cart-changed")
+            #expect(try await order("W/" + seen).status == 409)
+            #expect(try await order("unquoted").status == 400)
+            #expect(try await order("*", #","expected_total":1"#).status == 409)
+            let placed = try await order(#""a,b", "# + seen)
+            #expect(placed.status == 201)
+            #expect(try await order(seen).body == placed.body)
+
+            let next = try await add()
+            let statuses = try await withThrowingTaskGroup(of: Int.self) { group in
+                for key in 0..<6 { group.addTask { try await order(next, key: "\(key)").status } }
+                return try await group.reduce(into: [Int]()) { $0.append($1) }
+            }
+            #expect(statuses.sorted() == [201, 409, 409, 409, 409, 409])
+            let list = try await bench.call("GET", .order, "/orders", token: token)
+            #expect(try list.decode(as: Customer.Page.self).orders.count == 2)
+
+            let id = try placed.decode(as: Customer.Placed.self).id
+            let front = String(decoding: try await bench.call("GET", .dashboard, "/").body, as: UTF8.self)
+            #expect(front.contains("14.90 EUR") && !front.contains(id) && !front.contains("127.0.0.1"))
+            let full = try await bench.call("GET", .dashboard, DashboardHost.path).body
+            #expect(String(decoding: full, as: UTF8.self).contains(id))
+        }
+    }
+
+    @Test func `concurrent guesses at variants of an address share one limit, and right passwords all pass`()
+        async throws
+    {
+        let service = try await UserServiceTests().service()
+        _ = try await service.create(UserServiceTests.request())
+        func statuses(_ password: String) async -> [Int] {
+            await withTaskGroup(of: Int.self) { group in
+                for email in ["ada@example.org", "ADA@Example.org"].flatMap({ Array(repeating: $0, count: 6) }) {
+                    group.addTask {
+                        do { _ = try await service.verify(.init(email: email, password: password)) } catch {
+                            return (error as? Problem)?.status ?? 500
+                        }
+                        return 200
+                    }
+                }
+                return await group.reduce(into: [Int]()) { $0.append($1) }
+            }
+        }
+        #expect(await Set(statuses("correct horse")) == [200])
+        #expect(await Set(statuses("wrong horse")) == [401, 429])
+    }
+
+    @Test(arguments: ["unknown-card-token", "cart-changed", "charge-differs"])
+    func `a buyer does not read what one service tells another`(slug: String) throws {
+        let refusal = try #require(Problem(slug, status: 409, detail: "internal").asStepError as? OrderRefusal)
+        #expect(refusal.reason.hasSuffix("order again."))
+    }
+}
