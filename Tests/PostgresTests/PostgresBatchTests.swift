@@ -1,9 +1,32 @@
 import ApusPostgres
+import ApusPrimitives
 import ApusSQL
+import Dispatch
 import TestSupport
 import Testing
 
 struct PostgresBatchTests {
+    @Test func `a statement sees what another program commits while a batch is running`() async throws {
+        let server = try await PostgresServer.shared
+        let address = try await server.newDatabase()
+        let database = try await server.open(at: address) { ($0.schema, $0.writesTakeTurns) = ("items", true) }
+        let other = try await server.open(at: address) { $0.schema = "items" }
+        defer { for one in [database, other] { one.close() } }
+        let (begun, committed) = (Locked(false), DispatchSemaphore(value: 0))
+        async let first: Void = database.transaction { connection in
+            _ = try connection.query("SELECT 1")
+            if !begun.withLock({ exchange(&$0, with: true) }) { committed.wait() }
+        }
+        try await eventually { begun.withLock { $0 } }
+        try await other.execute("INSERT INTO items VALUES (1)")
+        async let deleted = database.execute("DELETE FROM items")
+        // A round trip, during which the statement joins the queue.
+        _ = try await other.query("SELECT 1")
+        committed.signal()
+        try await first
+        #expect(try await deleted == 1)
+    }
+
     @Test(arguments: [false, true])
     func `a call that shares a transaction sees what was committed before it began`(writesTakeTurns: Bool) async throws
     {

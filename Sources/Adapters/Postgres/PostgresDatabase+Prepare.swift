@@ -23,8 +23,9 @@ extension PostgresDatabase: PreparingDatabase {
     ) async throws -> T {
         let command = "PREPARE TRANSACTION \(try Self.literal(name))"
         return try await pool.run { [turnedOff] session in
-            _ = try session.beginWriting(inTurn: false)
+            let begun = try session.beginWriting(inTurn: false)
             let value = try PostgresConnection.lend(session, to: body)
+            _ = try session.confirm(begun)
             do {
                 // A transaction that has failed is rolled back, and only the tag says so.
                 guard try session.end(with: command).tag == "PREPARE TRANSACTION" else {

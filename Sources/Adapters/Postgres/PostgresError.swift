@@ -27,6 +27,8 @@ public struct PostgresError: Error, Sendable, Hashable {
         case ("55P03", _): .busy
         case ("57014", _): .interrupted
         case ("25006", _): .readOnly
+        // A standby rejects BEGIN READ WRITE.
+        case ("0A000", _) where routine == "call_bool_check_hook": .readOnly
         case ("42501", _): .permissionDenied
         case ("53100", _): .full
         case (_, "53"): .overloaded

@@ -46,12 +46,14 @@ struct PostgresReplicas: Sendable {
     func read<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T? {
         let rested = replicas.filter { $0.failure.withLock { $0.map { .now - $0 > Self.rest } ?? true } }
         guard let replica = rested.randomElement() else { return nil }
-        let position = try await primary.run("SELECT pg_current_wal_flush_lsn()", .init(lane: .queries, shares: true)) {
-            $0.rows[0].values[0]
-        }
+        let positions: SQLQuery = "SELECT pg_current_wal_flush_lsn(), pg_current_wal_insert_lsn()"
+        let ends = try await primary.run(positions, .init(lane: .queries, shares: true)) { $0.rows[0].values }
+        let (flushed, inserted) = (ends[0], ends[1])
         do {
-            return try await replica.pool.run { session in
-                try catchUp(session, at: replica.pool.target.address, to: position)
+            return try await replica.pool.run { session -> T? in
+                try catchUp(session, at: replica.pool.target.address, to: flushed)
+                // A commit with synchronous_commit = off is visible before it is flushed, and so before it is replicated.
+                guard try inserted == flushed || hasReplayed(inserted, session) else { return nil }
                 return try session.reading(body)
             }
         } catch let error as SQLError where [.unavailable, .cannotOpen, .busy, .conflict].contains(error.code) {
@@ -72,15 +74,17 @@ struct PostgresReplicas: Sendable {
         session.server.isOfPrimary = true
     }
 
+    private func hasReplayed(_ position: SQLValue, _ session: PostgresSession) throws -> Bool {
+        try !session.run("SELECT WHERE pg_is_in_recovery() AND pg_last_wal_replay_lsn() >= \(position)").rows.isEmpty
+    }
+
     private func catchUp(_ session: PostgresSession, at address: PostgresAddress, to position: SQLValue) throws {
         let patience = session.givesUp
         session.givesUp = { $0 > Self.maxSilence || patience($0) }
         defer { session.givesUp = patience }
         try check(session, at: address)
         let end = ContinuousClock.now + Self.maxLag
-        while try session.run("SELECT WHERE pg_is_in_recovery() AND pg_last_wal_replay_lsn() >= \(position)").rows
-            .isEmpty
-        {
+        while try !hasReplayed(position, session) {
             guard ContinuousClock.now < end else { throw SQLError(.busy, "\(address) lags behind") }
             usleep(1_000)
         }

@@ -64,24 +64,19 @@ final class PostgresBatch {
         let patience = session.givesUp
         session.givesUp = givesUp
         defer { session.givesUp = patience }
-        // A job that joins after the snapshot would miss what was committed since, unless the turn keeps all other writers out.
-        let isOpen = route.lane == .turn && pool.target.settings.writesTakeTurns
-        while !isOpen, admitCompanion() {}
-        var next = 0
-        let id = route.writes ? try session.beginWriting(inTurn: route.lane == .turn) : nil
+        // All jobs join before the snapshot, or one would miss what any program has committed since.
+        while admitCompanion() {}
+        let begun = route.writes ? try session.beginWriting(inTurn: route.lane == .turn) : nil
         var replies: [(reply: PostgresReply, keep: (PostgresReply) -> Void)] = []
-        repeat {
-            repeat {
-                switch jobs[next].work {
-                case .statement(let query, let keep): replies.append((try session.queue(query), keep))
-                case .body(let body): try body(session)
-                }
-                next += 1
-            } while next < jobs.count || isOpen && admitCompanion()
-            if route.writes || !replies.isEmpty { try session.roundTrip() }
-        } while isOpen && admitCompanion()
+        for job in jobs {
+            switch job.work {
+            case .statement(let query, let keep): replies.append((try session.queue(query), keep))
+            case .body(let body): try body(session)
+            }
+        }
+        if route.writes || !replies.isEmpty { try session.roundTrip() }
         for (reply, keep) in replies { keep(reply) }
-        return try id?.rows[0].decode(at: 0, as: String.self)
+        return try begun.map(session.confirm)
     }
 
     private func givesUp(after waited: Duration) -> Bool {

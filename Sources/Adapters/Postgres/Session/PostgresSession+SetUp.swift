@@ -16,6 +16,7 @@ struct ServerFacts {
     var turnKey: Int64 = 0
     /// Whether a replica is known to be a copy of the primary.
     var isOfPrimary = false
+    var readOnly = ReadOnlySetting()
 
     /// - Parameter version: as `server_version_num`.
     static func check(version: Int32, of address: PostgresAddress) throws(SQLError) {
@@ -28,6 +29,12 @@ struct ServerFacts {
 extension PostgresSession {
     func setUp(_ target: PostgresTarget) throws {
         try ServerFacts.check(version: pq.serverVersion(handle), of: target.address)
+        let origin = try run(
+            """
+            SELECT source, \(raw: ReadOnlySetting.altered) IS NOT NULL
+            FROM pg_settings WHERE name = 'default_transaction_read_only'
+            """
+        ).rows[0]
         for (name, value) in limits(target.settings) {
             try queue(
                 "SELECT set_config(\(name), \(value), false) WHERE current_setting(\(name), true) = '0'")
@@ -51,6 +58,7 @@ extension PostgresSession {
             """
         ).rows[0]
         server = ServerFacts(run: try facts.decode("run"), turnKey: try facts.decode("turn"))
+        server.readOnly = try ReadOnlySetting(source: origin.decode(at: 0), isAltered: origin.decode(at: 1))
         let (encoding, login): (String, String) = (try facts.decode("encoding"), try facts.decode("login"))
         guard ["UTF8", "SQL_ASCII"].contains(encoding) else {
             throw SQLError(
@@ -70,7 +78,7 @@ extension PostgresSession {
     }
 
     private func parameters(_ settings: PostgresDatabase.Settings) -> [String: String] {
-        // A read needs no more than its statement; a write says so in its BEGIN.
+        // A read needs no more than its statement; a write asks for the operator's setting in `beginWriting`.
         var fixed = [
             "default_transaction_read_only": "on", "default_transaction_isolation": "repeatable read",
             "bytea_output": "hex", "extra_float_digits": "3", "DateStyle": "ISO", "TimeZone": "UTC",

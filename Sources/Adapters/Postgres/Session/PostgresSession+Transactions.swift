@@ -22,17 +22,38 @@ extension PostgresSession {
         return value
     }
 
+    /// Begins a transaction, which is read-only if the operator has frozen the database.
+    ///
     /// - Parameter inTurn: waits for the other transactions of the schema that take turns, in any process.
-    /// - Returns: the reply that will have the transaction's ID.
+    /// - Returns: the reply to pass to `confirm` before the commit.
     func beginWriting(inTurn: Bool) throws -> PostgresReply {
-        try queue(command: "BEGIN ISOLATION LEVEL SERIALIZABLE, READ WRITE")
+        try queue(command: "BEGIN READ WRITE, ISOLATION LEVEL SERIALIZABLE")
         isInTransaction = true
-        guard inTurn else { return try queue("SELECT pg_current_xact_id()") }
+        // A reload may have turned synchronous_commit off since the session began.
+        let opening = """
+            pg_current_xact_id(), \(server.readOnly.isOutdated),
+            set_config('transaction_read_only', \(server.readOnly.value), true),
+            CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END
+            """
+        guard inTurn else { return try queue("SELECT \(raw: opening)") }
         // A snapshot from before the wait would be stale. So the session takes the lock, and hands it to a new transaction.
         let key = server.turnKey
         try queue("SELECT pg_advisory_lock(\(key))")
         try queue(command: "COMMIT AND CHAIN")
-        return try queue("SELECT pg_current_xact_id(), pg_advisory_xact_lock(\(key)), pg_advisory_unlock(\(key))")
+        return try queue("SELECT \(raw: opening), pg_advisory_xact_lock(\(key)), pg_advisory_unlock(\(key))")
+    }
+
+    /// Returns the ID of the transaction that `beginWriting` began.
+    ///
+    /// - Throws: `unavailable` if the transaction has to run again in a new session.
+    func confirm(_ begun: PostgresReply) throws -> String {
+        try roundTrip()
+        let row = begun.rows[0]
+        guard try !row.decode(at: 1, as: Bool.self) else {
+            throw lose(
+                SQLError(.unavailable, "default_transaction_read_only was reset after the connection was opened"))
+        }
+        return try row.decode(at: 0)
     }
 
     func commit() throws {

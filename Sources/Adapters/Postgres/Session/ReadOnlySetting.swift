@@ -1,0 +1,41 @@
+/// Finds the `default_transaction_read_only` that a new session would get.
+///
+/// A pooled session cannot use its own value: it has overridden that for its reads, and `ALTER DATABASE` and `ALTER ROLE`
+/// reach only new sessions.
+struct ReadOnlySetting {
+    /// The value of `ALTER ROLE` or `ALTER DATABASE`, in the server's order of precedence; NULL if there is none.
+    static let altered = """
+        (SELECT CAST(CAST(split_part(entry, '=', 2) AS boolean) AS text)
+        FROM pg_db_role_setting, unnest(setconfig) AS entry
+        WHERE starts_with(entry, 'default_transaction_read_only=')
+            AND setdatabase IN (0, (SELECT oid FROM pg_database WHERE datname = current_database()))
+            AND setrole IN (0, (SELECT oid FROM pg_roles WHERE rolname = session_user))
+        ORDER BY setrole = 0, setdatabase = 0 LIMIT 1)
+        """
+    /// The value that the session began with, or that a reload of the configuration has given it. NULL means "reset".
+    private static let inherited = "set_config('default_transaction_read_only', NULL, true)"
+
+    /// An SQL expression for the value.
+    private(set) var value = inherited
+    /// An SQL expression that is true once only a new session can know the value.
+    private(set) var isOutdated = "FALSE"
+
+    init() {}
+
+    /// - Parameters:
+    ///   - source: from `pg_settings`, before the session has overridden the setting.
+    ///   - isAltered: whether `altered` has a value now.
+    init(source: String, isAltered: Bool) {
+        switch source {
+        case "client":
+            // The address sets it, which takes precedence.
+            break
+        case "global", "database", "user", "database user":
+            // The inherited value outlives a RESET, and hides that of the server's configuration.
+            value = "COALESCE(\(Self.altered), 'off')"
+            if isAltered { isOutdated = "\(Self.altered) IS NULL" }
+        default:
+            value = "COALESCE(\(Self.altered), \(Self.inherited))"
+        }
+    }
+}
