@@ -67,7 +67,7 @@ public struct ConsoleServer: Service {
 
     /// The sink for a `TelemetryExporter` in the console's own process.
     public func receive(_ batch: TelemetryBatch) async {
-        try? await telemetry?.ingest(batch.withoutConsole)
+        await telemetry?.ingestOrDrop(batch.withoutConsole)
     }
 
     /// Waits until the console listens for gRPC; nil if it has no such port.

@@ -4,7 +4,7 @@ public struct TelemetryStatistics: Hashable, Sendable, Codable {
     public struct Drop: Hashable, Sendable, Codable {
         /// `spans`, `logs` or `samples`.
         public var signal: String
-        /// `disk`, `too_old`, `future`, `out_of_order`, `too_many_series` or `malformed`.
+        /// `behind`, `disk`, `too_old`, `future`, `out_of_order`, `too_many_series` or `malformed`.
         public var reason: String
         public var count: Int
     }
@@ -28,7 +28,7 @@ public struct TelemetryStatistics: Hashable, Sendable, Codable {
 }
 
 enum DropReason: String, Error {
-    case disk, future, malformed
+    case behind, disk, future, malformed
     case tooOld = "too_old"
     case outOfOrder = "out_of_order"
     case tooManySeries = "too_many_series"

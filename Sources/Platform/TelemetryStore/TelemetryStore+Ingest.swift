@@ -30,6 +30,19 @@ extension TelemetryStore {
         }
     }
 
+    /// As `ingest`, for a sender that cannot try again: a batch that the store is too busy for is counted as dropped.
+    package func ingestOrDrop(_ batch: TelemetryBatch) async {
+        do {
+            try await ingest(batch)
+        } catch {
+            guard error.code == .behind else { return }
+            let counts = [("spans", batch.spans.count), ("logs", batch.logs.count), ("samples", batch.metrics.count)]
+            contents.withLock {
+                for (signal, count) in counts where count > 0 { $0.statistics.drop(count, of: signal, .behind) }
+            }
+        }
+    }
+
     /// Keeps what rules have recorded. Queries find it at once; the files get it with the next write.
     public func append(_ series: [Series]) {
         let now = nowUnixNanoseconds

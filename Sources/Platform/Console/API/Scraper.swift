@@ -48,7 +48,7 @@ struct Scraper: Service {
         records.removeAll { $0.name == "up" && $0.labels.isEmpty }
         records.append(MetricRecord(origin: origin, name: "up", value: .gauge(isUp ? 1 : 0), unixNanoseconds: now))
         // The next scrape makes up for one that the store is too busy for.
-        try? await store.ingest(TelemetryBatch(metrics: records))
+        await store.ingestOrDrop(TelemetryBatch(metrics: records))
         return isUp
     }
 
