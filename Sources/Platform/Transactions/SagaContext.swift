@@ -13,6 +13,8 @@ public struct SagaContext: Sendable, Hashable {
     struct Waiting: Sendable, Hashable {
         var since: Int64 = 0
         var now: Int64 = 0
+        /// How far `now` is ahead of the wall clock.
+        var lead: Int64 = 0
         /// As JSON, if it was sent.
         var signal: [UInt8]?
     }

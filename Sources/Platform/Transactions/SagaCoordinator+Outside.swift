@@ -21,7 +21,7 @@ extension SagaCoordinator {
             throw SagaError(
                 .invalidArgument, "the signal \(signal.name) has \(json.count) bytes, at most \(Self.maxSignalBytes)")
         }
-        let isNew = try await store.insert(signal: signal.name, json, for: id, at: wallClock())
+        let isNew = try await store.insert(signal: signal.name, json, for: id, at: clock.now())
         wake()
         return isNew
     }
@@ -36,7 +36,7 @@ extension SagaCoordinator {
     ///
     /// - Parameter limit: 1 to 1,000; other values are clamped.
     public func overdue(limit: Int) async throws -> [SagaStatus] {
-        try await store.overdue(limit: min(max(limit, 1), 1_000), known: Set(names), at: wallClock())
+        try await store.overdue(limit: min(max(limit, 1), 1_000), known: Set(names), at: clock.now())
     }
 
     /// Makes the next attempt of a compensation, cancel or confirm now, whatever its delay and the retry budget.
@@ -72,7 +72,7 @@ extension SagaCoordinator {
         where text.allSatisfy(\.isWhitespace) || SagaState.message(text) != text {
             throw SagaError(.invalidArgument, "\(name) must be a text of 1 to \(SagaState.maxMessageLength) characters")
         }
-        let intervention = SagaStepRecord.Intervention(kind: kind, by: person, reason: reason, at: wallClock())
+        let intervention = SagaStepRecord.Intervention(kind: kind, by: person, reason: reason, at: clock.now())
         let name = try await store.database.transaction { connection in
             var record = try SagaStore.record(id, in: connection)
             try record.apply(intervention, to: step)

@@ -35,7 +35,7 @@ extension SagaCoordinator {
 
     /// From taking over to stopping, or to the loss of the claims.
     private func session() async throws {
-        let taken = try await store.takeOver(names, at: wallClock())
+        let taken = try await store.takeOver(names, at: clock.now())
         if taken.claims > 0 || taken.stuck > 0 {
             logger.info(
                 "resumed sagas of an earlier run",
@@ -65,7 +65,7 @@ extension SagaCoordinator {
     ///
     /// - Returns: when to look again.
     private func startDue(in group: inout ThrowingDiscardingTaskGroup<any Error>) async -> MonotonicTime {
-        let now = wallClock()
+        let now = clock.now()
         let later = time.now() + settings.pollInterval
         let (ids, room) = active.withLock { active in
             if active.room <= 0 { active.hasBacklog = true }
@@ -87,7 +87,7 @@ extension SagaCoordinator {
             execute(found.sagas, in: &group)
             // Without room, the next saga that leaves asks for a look.
             if hasBacklog { return hasRoom ? time.now() : later }
-            return found.nextDue.map { min(later, time.now() + .milliseconds(max(0, $0 - wallClock()))) } ?? later
+            return found.nextDue.map { min(later, time.now() + .milliseconds(max(0, $0 - clock.now()))) } ?? later
         } catch {
             active.withLock { $0.claimed([]) }
             if !Task.isCancelled {
@@ -143,7 +143,7 @@ extension SagaCoordinator {
             let start = time.now()
             do {
                 if start < valid {
-                    try await store.renew(active.withLock { $0.ids.sorted() }, until: wallClock() + claimMilliseconds)
+                    try await store.renew(active.withLock { $0.ids.sorted() }, until: clock.now() + claimMilliseconds)
                     valid = start + settings.claimTTL
                 }
             } catch {
@@ -161,9 +161,9 @@ extension SagaCoordinator {
     private func keepHouse() async {
         while !Task.isCancelled {
             do {
-                metrics.counted(stuck: try await store.countStuck(known: names, at: wallClock()))
+                metrics.counted(stuck: try await store.countStuck(known: names, at: clock.now()))
                 metrics.counted(overdue: try await store.countOverdue())
-                let limit = wallClock() - settings.retention.wholeMilliseconds
+                let limit = clock.wall() - settings.retention.wholeMilliseconds
                 let batch = max(settings.purgeBatch, 1)
                 while try await store.purge(endedBefore: limit, limit: batch) == batch {}
             } catch {
@@ -175,7 +175,7 @@ extension SagaCoordinator {
 
     private func releaseClaims() async {
         do {
-            try await store.release(at: wallClock())
+            try await store.release(at: clock.now())
         } catch {
             logger.warning("cannot release saga claims: they will expire", metadata: ["error": "\(error)"])
         }

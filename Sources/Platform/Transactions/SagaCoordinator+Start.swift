@@ -58,7 +58,7 @@ extension SagaCoordinator {
         let reason = try await store.database.transaction { [self] connection -> Reason? in
             if let reason = try body(connection) { return reason }
             if let claimed {
-                try store.insert(claimed, until: wallClock() + claimMilliseconds, in: connection)
+                try store.insert(claimed, until: clock.now() + claimMilliseconds, in: connection)
             } else {
                 try SagaStore.insert(record, in: connection)
             }
@@ -72,14 +72,14 @@ extension SagaCoordinator {
         SagaRecord(
             id: id, name: saga.name,
             steps: saga.records,
-            state: try SagaState.encode(state), createdAt: wallClock())
+            state: try SagaState.encode(state), createdAt: clock.wall())
     }
 
     /// Nil unless a saga with these steps is registered.
     private func begin(_ record: SagaRecord, fixedState: (any Sendable)?) -> ClaimedSaga? {
         var machine = machine(for: record, plans: definitions.withLock { $0[record.name]?.plans } ?? [:])
         var random = SystemRandomNumberGenerator()
-        guard case .save(let revision, .kept) = machine.step(.claimed(), at: wallClock(), using: &random).first else {
+        guard case .save(let revision, .kept) = machine.step(.claimed(), at: clock.now(), using: &random).first else {
             return nil
         }
         return ClaimedSaga(

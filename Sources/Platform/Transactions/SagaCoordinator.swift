@@ -46,7 +46,7 @@ public final class SagaCoordinator: Service {
     public let owner: String
     let settings: Settings
     let time: TimeSource
-    let wallClock: @Sendable () -> Int64
+    let clock: SteadyClock
     let logger: Logger
     let store: SagaStore
     let metrics = SagaMetrics()
@@ -82,11 +82,11 @@ public final class SagaCoordinator: Service {
         budgets = SagaBudgets(settings.retryBudget)
         overdueAfter = Locked(settings.overdueAfter)
         self.time = time
-        self.wallClock = wallClock
+        clock = SteadyClock(wallClock, table: SagaStore.clockTable)
         self.logger = logger
         var random = SystemRandomNumberGenerator()
         let run = ULID(unixMilliseconds: UInt64(max(0, wallClock())), using: &random)
-        store = SagaStore(database: database, owner: owner, run: run.description)
+        store = SagaStore(database: database, owner: owner, run: run.description, clock: clock)
     }
 
     /// The machine's clock, in milliseconds since 1970.
@@ -134,14 +134,14 @@ public final class SagaCoordinator: Service {
 
     /// Nil when there is no such saga, or it was purged.
     public func status(of id: String) async throws -> SagaStatus? {
-        try await store.status(of: id, known: Set(names), at: wallClock())
+        try await store.status(of: id, known: Set(names), at: clock.now())
     }
 
     /// The newest sagas first.
     ///
     /// - Parameter limit: 1 to 1,000; other values are clamped.
     public func recent(limit: Int) async throws -> [SagaStatus] {
-        try await store.recent(limit: min(max(limit, 1), 1_000), known: Set(names), at: wallClock())
+        try await store.recent(limit: min(max(limit, 1), 1_000), known: Set(names), at: clock.now())
     }
 
     /// Sorted, so that the order cannot differ between runs.

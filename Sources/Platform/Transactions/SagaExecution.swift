@@ -61,7 +61,7 @@ struct SagaExecution: Sendable {
     private func drive(_ group: inout ThrowingTaskGroup<Report, any Error>) async throws -> Bool {
         var machine = saga.begun?.machine ?? coordinator.machine(for: saga.record, plans: definition.plans)
         var (fixedState, wakes, random) = (saga.begun?.fixedState, Set<Int64>(), SystemRandomNumberGenerator())
-        var now = coordinator.wallClock()
+        var now = coordinator.clock.now()
         var event: SagaMachine.Event =
             saga.begun.map { .saved(revision: $0.revision) } ?? .claimed(postponed: postponed(in: machine, at: now))
         while true {
@@ -83,7 +83,7 @@ struct SagaExecution: Sendable {
                 case .wake(let due):
                     guard wakes.insert(due).inserted else { continue }
                     group.addTask {
-                        try await coordinator.time.sleep(for: .milliseconds(max(0, due - coordinator.wallClock())))
+                        try await coordinator.time.sleep(for: .milliseconds(max(0, due - coordinator.clock.now())))
                         return .woke(for: due)
                     }
                 case .alert(let index):
@@ -94,7 +94,7 @@ struct SagaExecution: Sendable {
                 }
             }
             let report = next == nil ? try await group.next() : nil
-            now = coordinator.wallClock()
+            now = coordinator.clock.now()
             if coordinator.isStopping { _ = machine.step(.stopRequested, at: now, using: &random) }
             switch report {
             case .finished(let ticket, let outcome):
@@ -126,6 +126,9 @@ struct SagaExecution: Sendable {
 
     /// Tries until the database answers: nothing may be done before.
     private func save(_ record: SagaRecord, _ claim: SagaMachine.Claim) async throws -> Bool {
+        var record = record
+        // It is a date for others to read, and no wait depends on it.
+        record.endedAt = record.endedAt.map { $0 - coordinator.clock.lead }
         var attempt = 1
         while true {
             do {
@@ -168,7 +171,8 @@ struct SagaExecution: Sendable {
             operation: operation, attempt: work.attempt, fencingToken: saga.fencingToken)
         if step.role == .timer || step.role == .signal {
             // The time first: a timeout then means that there was no signal at a later moment.
-            context.waiting = .init(since: step.startedAt ?? 0, now: coordinator.wallClock())
+            context.waiting = .init(since: step.startedAt ?? 0, now: coordinator.clock.now())
+            context.waiting.lead = coordinator.clock.lead
             do {
                 if step.role == .signal {
                     context.waiting.signal = try await coordinator.store.signal(step.name, for: id)

@@ -13,16 +13,16 @@ public struct SagaSignal<Payload: Codable & Sendable>: Sendable {
 }
 
 extension SagaStep {
-    /// A durable timer: the step ends `duration` after it began, by the wall clock. Meanwhile the saga is only a row.
+    /// A durable timer: the step ends `duration` after it began, even if the clock is set back. Meanwhile the saga is only a row.
     public static func sleep(_ name: String, for duration: Duration) -> SagaStep {
-        timer(name) { _, since in since + duration.wholeMilliseconds }
+        timer(name) { _, waiting in waiting.since + duration.wholeMilliseconds }
     }
 
     /// A durable timer that ends at a time which the state gives.
     public static func sleep(_ name: String, until date: @escaping @Sendable (State) -> Date) -> SagaStep {
-        timer(name) { state, _ in
+        timer(name) { state, waiting in
             let milliseconds = (date(state).timeIntervalSince1970 * 1000).rounded(.up)
-            return milliseconds > 0 ? Int64(min(milliseconds, 1e15)) : 0
+            return (milliseconds > 0 ? Int64(min(milliseconds, 1e15)) : 0) + waiting.lead
         }
     }
 
@@ -56,12 +56,18 @@ extension SagaStep {
         }
     }
 
-    private static func timer(_ name: String, end: @escaping @Sendable (State, _ since: Int64) -> Int64) -> SagaStep {
+    private static func timer(_ name: String, end: @escaping @Sendable (State, SagaContext.Waiting) -> Int64)
+        -> SagaStep
+    {
         waiting(name, as: .timer) { state, waiting in
-            let end = end(state, waiting.since)
-            if waiting.now < end { throw pause("waiting for the timer", until: end, waiting) }
+            let end = end(state, waiting)
+            // A date comes sooner if the clock is set right again, so the last part of the wait is taken in pieces.
+            let next = min(end, max(end - waiting.lead, waiting.now + recheckMilliseconds))
+            if waiting.now < end { throw pause("waiting for the timer", until: next, waiting) }
         }
     }
+
+    private static var recheckMilliseconds: Int64 { 60_000 }
 
     /// A year: a longer wait is taken in several.
     private static var longestPauseMilliseconds: Int64 { 365 * 86_400_000 }

@@ -19,6 +19,7 @@ struct ClaimedSaga: Sendable {
 /// its claim expires, or never (the largest number) once it has ended or is stuck.
 struct SagaStore: Sendable {
     static let never = Int64.max
+    static let clockTable = "apus_saga_clock"
     private static let maxListLength = 32
 
     let database: any SQLDatabase
@@ -26,6 +27,8 @@ struct SagaStore: Sendable {
     let owner: String
     /// This run of it.
     let run: String
+    /// Synchronized by `takeOver` and `claim`.
+    var clock: SteadyClock?
 
     static let migrations = [
         SQLMigration(
@@ -55,6 +58,7 @@ struct SagaStore: Sendable {
                     payload TEXT NOT NULL, PRIMARY KEY (saga_id, name))
                 """,
             ]),
+        SteadyClock.migration(table: clockTable),
     ]
 
     static func insert(_ record: SagaRecord, in connection: any SQLConnection) throws {
@@ -94,13 +98,17 @@ struct SagaStore: Sendable {
             let ids = try due.map { try $0.decode("id", as: String.self) }.filter { !active.contains($0) }
             let count = room(min(ids.count, limit))
             let claimed = try claim(ids.prefix(count), until: expiry, in: connection)
-            if ids.count > count { return (claimed, now) }
+            if ids.count > count {
+                try clock?.synchronize(in: connection, isNeeded: true)
+                return (claimed, now)
+            }
             let next: Int64? = try connection.queryValue(
                 """
                 SELECT due_at_ms FROM apus_sagas
                 WHERE due_at_ms > \(now) AND due_at_ms < \(Self.never) AND name IN (\(list: names))
                 ORDER BY due_at_ms LIMIT 1
                 """)
+            try clock?.synchronize(in: connection, isNeeded: next != nil)
             return (claimed, next)
         }
     }
@@ -215,6 +223,7 @@ struct SagaStore: Sendable {
     /// - Returns: how many claims and how many stuck sagas that were.
     func takeOver(_ names: [String], at now: Int64) async throws -> (claims: Int, stuck: Int) {
         try await database.transaction { connection in
+            try clock?.synchronize(in: connection, isNeeded: false)
             let claims = try connection.execute(
                 """
                 UPDATE apus_sagas SET owner = NULL, run = NULL, due_at_ms = \(now)

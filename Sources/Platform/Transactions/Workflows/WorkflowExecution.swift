@@ -53,7 +53,7 @@ struct WorkflowExecution: Sendable {
         var pause = Self.firstPause
         while true {
             do {
-                return try await worker.store.write(progress, under: claim, at: worker.wallClock(), change)
+                return try await worker.store.write(progress, under: claim, at: worker.clock.now(), change)
             } catch let error as SQLError where Self.passing.contains(error.code) {
                 try Task.checkCancellation()
                 logger.warning("cannot save the workflow; trying again", metadata: ["error": "\(error)"])

@@ -87,7 +87,7 @@ extension WorkflowSteps {
     private func beginAttempt(of name: String, key: String, in execution: WorkflowExecution) async throws
         -> WorkflowStepContext
     {
-        let now = execution.worker.wallClock()
+        let now = execution.worker.clock.now()
         if let due = progress.pending?.until, due > now { try await commit(in: execution) { try $0.park(until: due) } }
         if execution.worker.isStopping { throw interrupt(.yields) }
         let attempt = (progress.pending?.attempts ?? 0) + 1
@@ -108,7 +108,7 @@ extension WorkflowSteps {
         var delay = retry.delay(afterAttempt: progress.pending?.attempts ?? 1, previous: previous, using: &random)
         if case .retryAfter(let wanted) = RetryDecision.standard(error) { delay = max(delay, wanted) }
         let due = execution.worker.moment(after: delay)
-        progress.pending?.since = execution.worker.wallClock()
+        progress.pending?.since = execution.worker.clock.now()
         progress.pending?.until = due
         progress.pending?.error = SagaState.message(of: error)
         try await commit(in: execution) { try $0.park(until: due) }

@@ -4,11 +4,11 @@ extension WorkflowSteps {
     /// Of a child's id that is too long, before the hash of the whole.
     private static let keptIDBytes = 200
 
-    /// Waits for `duration` by the wall clock, from the first time that the run came here.
+    /// Waits for `duration`, even if the clock is set back, from the first time that the run came here.
     public func sleep(_ name: String, for duration: Duration) async throws {
         _ = try await answer(.timer, name) { execution in
             let due = beginWait(.timer, name, for: duration, in: execution) ?? WorkflowStore.never
-            if due > execution.worker.wallClock() { try await commit(in: execution) { try $0.park(until: due) } }
+            if due > execution.worker.clock.now() { try await commit(in: execution) { try $0.park(until: due) } }
             return append(Event(kind: .timer, name: name))
         }
     }
@@ -98,7 +98,7 @@ extension WorkflowSteps {
         let worker = execution.worker
         if progress.pending == nil {
             progress.pending = .init(
-                kind: kind, name: name, since: worker.wallClock(), until: duration.map(worker.moment))
+                kind: kind, name: name, since: worker.clock.now(), until: duration.map(worker.moment))
         }
         // Code that has no timeout any more could not handle one.
         if duration == nil { progress.pending?.until = nil }

@@ -14,11 +14,14 @@ struct WorkflowStore: Sendable {
     struct ClaimLost: Error {}
 
     static let never = Int64.max
+    static let clockTable = "apus_workflow_clock"
     /// Of an id, a name or a key, in UTF-8. PostgreSQL has to fit two of them into an index entry of 2,700 bytes.
     static let maxNameBytes = 1_000
 
     let database: any SQLDatabase
     let owner: String
+    /// Synchronized by `takeOver` and `claim`.
+    var clock: SteadyClock?
 
     static let migrations = [
         SQLMigration(
@@ -59,7 +62,8 @@ struct WorkflowStore: Sendable {
                 CREATE INDEX apus_workflow_signals_waiting ON apus_workflow_signals (run, name, number)
                 WHERE taken_at_ms IS NULL
                 """,
-            ])
+            ]),
+        SteadyClock.migration(table: clockTable),
     ]
 
     /// Why `name` cannot be an id, a name or a key.
@@ -101,6 +105,7 @@ struct WorkflowStore: Sendable {
                 SELECT due_at_ms FROM apus_workflows WHERE due_at_ms < \(Self.never) AND \(isWanted)
                 ORDER BY due_at_ms LIMIT 1
                 """)
+            try clock?.synchronize(in: connection, isNeeded: next != nil)
             return (claims, next)
         }
     }
@@ -155,6 +160,7 @@ struct WorkflowStore: Sendable {
     /// Takes away the claims of this owner's earlier life, and makes stuck runs due: the code may have changed.
     func takeOver(_ names: [String], at now: Int64) async throws {
         try await database.transaction { connection in
+            try clock?.synchronize(in: connection, isNeeded: false)
             try connection.execute("UPDATE apus_workflows SET owner = NULL, due_at_ms = \(now) WHERE owner = \(owner)")
             try connection.execute(
                 """

@@ -111,6 +111,6 @@ extension WorkflowWorker {
     }
 
     private func row(_ id: String, _ connection: any SQLConnection) -> WorkflowRow {
-        WorkflowRow(id: id, connection: connection, now: wallClock())
+        WorkflowRow(id: id, connection: connection, now: clock.now())
     }
 }

@@ -37,10 +37,10 @@ extension WorkflowWorker {
                 let (definitions, room) = state.withLock {
                     ($0.definitions, settings.maxConcurrent - $0.active.count)
                 }
-                if !hasTakenOver { try await store.takeOver(definitions.keys.sorted(), at: wallClock()) }
+                if !hasTakenOver { try await store.takeOver(definitions.keys.sorted(), at: clock.now()) }
                 hasTakenOver = true
                 if room > 0, let due = try await startDue(definitions, limit: room, in: &group) {
-                    pause = min(pause, .milliseconds(due - wallClock()))
+                    pause = min(pause, .milliseconds(due - clock.now()))
                 }
             } catch {
                 if !Task.isCancelled { logger.error("cannot query due workflows", metadata: ["error": "\(error)"]) }
@@ -55,7 +55,7 @@ extension WorkflowWorker {
     {
         let claimed = time.now()
         let (claims, nextDue) = try await store.claim(
-            definitions.keys.sorted(), except: state.withLock { $0.active }, limit: limit, at: wallClock(),
+            definitions.keys.sorted(), except: state.withLock { $0.active }, limit: limit, at: clock.now(),
             until: moment(after: settings.claimTTL))
         for claim in claims {
             guard let definition = definitions[claim.workflow] else { continue }
@@ -88,7 +88,7 @@ extension WorkflowWorker {
     private func keepHouse() async {
         while !Task.isCancelled {
             do {
-                let now = wallClock()
+                let now = clock.now()
                 let troubles = try await store.countTroubles(dueBefore: now - settings.claimTTL.nanoseconds / 1_000_000)
                 Meter(label: "apus_workflow_stuck").set(Double(troubles.stuck))
                 Meter(label: "apus_workflow_overdue").set(Double(troubles.overdue))

@@ -62,7 +62,7 @@ public final class WorkflowWorker: Service {
 
     let settings: Settings
     let time: TimeSource
-    let wallClock: @Sendable () -> Int64
+    let clock: SteadyClock
     let logger: Logger
     let store: WorkflowStore
     let state = Locked(State())
@@ -81,8 +81,9 @@ public final class WorkflowWorker: Service {
         logger: Logger = Logger(label: "apus.workflow")
     ) throws {
         try settings.check()
-        (self.settings, self.time, self.wallClock, self.logger) = (settings, time, wallClock, logger)
-        store = WorkflowStore(database: database, owner: owner)
+        (self.settings, self.time, self.logger) = (settings, time, logger)
+        clock = SteadyClock(wallClock, table: WorkflowStore.clockTable)
+        store = WorkflowStore(database: database, owner: owner, clock: clock)
     }
 
     /// Lets this worker execute runs of `workflow`. Call it before `run`, once for each name; children need it too.
@@ -100,10 +101,10 @@ public final class WorkflowWorker: Service {
 
     var isStopping: Bool { state.withLock { $0.isStopping } }
 
-    /// By the wall clock, rounded up, so that no timer fires early.
+    /// Rounded up, so that no timer fires early.
     func moment(after duration: Duration) -> Int64 {
         let (milliseconds, rest) = max(duration.nanoseconds, 0).quotientAndRemainder(dividingBy: 1_000_000)
-        return wallClock() + milliseconds + rest.signum()
+        return clock.now() + milliseconds + rest.signum()
     }
 
     /// - Throws: `WorkflowError.Code.invalid` when it is too long.

@@ -1,0 +1,54 @@
+import ApusPrimitives
+import ApusSQL
+
+/// The time by which stored waits are measured, in milliseconds since 1970: the wall clock, plus what that was set back by.
+///
+/// The latest reading is kept in the database, so that the time does not go back at a restart either, and so that all
+/// processes of the database follow the one that is furthest ahead.
+final class SteadyClock: Sendable {
+    /// Smaller differences are the usual disagreement of clocks. It is also the interval at which the time is stored.
+    private static let toleranceMilliseconds: Int64 = 1_000
+
+    let wall: @Sendable () -> Int64
+    private let table: String
+    private let state = Locked<(last: Int64, lead: Int64)>((0, 0))
+
+    init(_ wall: @escaping @Sendable () -> Int64, table: String) {
+        self.wall = wall
+        self.table = table
+    }
+
+    /// Creates the table. It has a group of its own, which earlier versions ignore.
+    static func migration(table: String) -> SQLMigration {
+        SQLMigration(
+            "1 clock", group: table,
+            statements: ["CREATE TABLE \(raw: table) (id BIGINT NOT NULL PRIMARY KEY, time_ms BIGINT NOT NULL)"])
+    }
+
+    /// How far the time is ahead of the wall clock.
+    var lead: Int64 { state.withLock { $0.lead } }
+
+    func now() -> Int64 {
+        state.withLock { state in
+            let wall = wall()
+            // The clock has caught up in one step: it was set right again.
+            if wall >= state.last, state.lead > Self.toleranceMilliseconds { state.lead = 0 }
+            if wall + state.lead < state.last - Self.toleranceMilliseconds { state.lead = state.last - wall }
+            state.last = wall + state.lead
+            return state.last
+        }
+    }
+
+    /// Follows the stored time if that is ahead.
+    ///
+    /// - Parameter isNeeded: whether something is waiting; only then is a later time worth a write.
+    func synchronize(in connection: any SQLConnection, isNeeded: Bool) throws {
+        let stored: Int64 = try connection.queryValue("SELECT time_ms FROM \(raw: table)") ?? 0
+        state.withLock { $0.last = max($0.last, stored) }
+        let now = now()
+        guard isNeeded, now - stored >= Self.toleranceMilliseconds else { return }
+        try connection.execute(
+            "INSERT INTO \(raw: table) (id, time_ms) VALUES (1, \(now)) ON CONFLICT (id) DO UPDATE SET time_ms = \(now)"
+        )
+    }
+}

@@ -1,0 +1,37 @@
+import ApusPrimitives
+import ApusSQL
+import Testing
+
+@testable import ApusTransactions
+
+struct SteadyClockTests {
+    @Test func `a retry stays due when the clock is set back, also across a restart`() async throws {
+        let database = try SQLiteDatabase.inMemory()
+        defer { database.close() }
+        try await database.migrate(SagaCoordinator.migrations)
+        let (start, twoHours): (Int64, Int64) = (100_000_000, 7_200_000)
+        let wall = Locked(start)
+        func coordinator() -> SagaCoordinator {
+            SagaCoordinator(database: database, owner: "a", wallClock: { wall.withLock { $0 } })
+        }
+        func claims(_ coordinator: SagaCoordinator) async throws -> Int {
+            let now = coordinator.clock.now()
+            return try await coordinator.store.claim(["s"], limit: 1, excluding: [], at: now, until: now + 1).sagas
+                .count
+        }
+        let record = SagaRecord(id: "1", name: "s", steps: [], state: Array("0".utf8), createdAt: start + 5_000)
+        try await database.transaction { try SagaStore.insert(record, in: $0) }
+        let first = coordinator()
+        #expect(try await claims(first) == 0)
+        wall.withLock { $0 -= twoHours }
+        #expect(first.clock.now() == start)
+        let second = coordinator()
+        _ = try await second.store.takeOver(["s"], at: second.clock.now())
+        #expect(try await claims(second) == 0)
+        wall.withLock { $0 += 5_000 }
+        #expect(try await claims(second) == 1)
+        #expect(first.clock.now() == start + 5_000)
+        wall.withLock { $0 += twoHours }
+        #expect(first.clock.now() == start + 5_000)
+    }
+}
