@@ -72,6 +72,7 @@ extension TidyTests {
         ),
         Plant("lock", platform, "let lock = NIOLock()\n"),
         Plant("lock", platform, "let lock = NSLock()\n"),
+        Plant("empty-catch", platform, "do { try write() } catch {}\n"),
         Plant("locked-closure", platform, "let told = Locked<(@Sendable (Int) -> Void)?>(nil)\n"),
         Plant("lock", platform, "let box = NIOLockedValueBox(1)\n"),
         Plant("lock", line: 2, platform, "import Synchronization\nlet lock = Mutex<Int>(1)\n"),

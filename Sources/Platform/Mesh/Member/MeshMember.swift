@@ -50,8 +50,9 @@ public final class MeshMember: Service {
             group.addTask { try await self.identity.run() }
             group.addTask { try await self.policy.run() }
             group.addTask {
-                // What else it throws comes from one of the two above.
-                do { try await self.waitUntilReady() } catch let error as MeshError { throw error } catch {}
+                do { try await self.waitUntilReady() } catch let error as MeshError { throw error } catch {
+                    // What else it throws comes from one of the two above.
+                }
             }
             for try await _ in group {}
         }
