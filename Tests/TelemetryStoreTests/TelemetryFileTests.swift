@@ -99,6 +99,8 @@ struct TelemetryFileTests {
         try await eventually { isWaiting.withLock { $0 } }
         let refusal = await #expect(throws: TelemetryStoreError.self) { try await store.ingest(batch) }
         #expect(refusal?.code == .behind && store.routes().isEmpty)
+        await store.ingestOrDrop(batch)
+        #expect(store.statistics.dropped.map { "\($0.count) \($0.signal) \($0.reason)" } == ["1 logs behind"])
         gate.signal()
         try await first
         #expect(try await bench.messages() == ["first"])
