@@ -38,6 +38,7 @@ public struct HealingMachine: Sendable {
     var restingUntil: Int64 = 0
     private var calmSince: Int64?
     private var firstLook: Int64?
+    private var lastLook: Int64?
 
     /// - Parameter name: differs from that of every other healer that runs.
     public init(name: String, level: HealingLevel, playbooks: [Playbook], ledger: HealingLedger = HealingLedger()) {
@@ -46,6 +47,8 @@ public struct HealingMachine: Sendable {
 
     public mutating func step(_ symptoms: [Symptom], in view: SystemView) -> Order? {
         let now = view.time
+        if let lastLook, now < lastLook { restartWaits(at: now) }
+        lastLook = now
         firstLook = firstLook ?? now
         let blindness = view.blindness ?? Self.silence(in: view)
         guard !symptoms.isEmpty || blindness != nil || ledger.open != nil || !ledger.attempts.isEmpty,
@@ -122,6 +125,27 @@ public struct HealingMachine: Sendable {
     private static func silence(in view: SystemView) -> String? {
         let heard = view.instances.compactMap(\.isSilent)
         return heard.count(where: \.self) > max(1, heard.count / 2) ? "most instances send no telemetry" : nil
+    }
+
+    /// After the clock was set back, no wait has more than its whole length left. Another healer may do the same to the ledger.
+    private mutating func restartWaits(at now: Int64) {
+        (suspected, recovery, calmSince) = ([:], nil, nil)
+        firstLook = firstLook.map { min($0, now) }
+        restingUntil = min(restingUntil, now + Self.rest)
+        ledger.ownedUntil = min(ledger.ownedUntil, now + Self.ownership)
+        for attempt in ledger.attempts {
+            switch attempt.phase {
+            case .checking(let until): ledger.move(attempt, to: .checking(until: min(until, now + attempt.within)))
+            case .kept(let until): ledger.move(attempt, to: .kept(until: min(until, now + (attempt.keep ?? 0))))
+            case .undoing(let tries, let next):
+                ledger.move(attempt, to: .undoing(tries: tries, next: min(next, now + Self.undoingPause)))
+            }
+        }
+        ledger.uses = ledger.uses.map { use in
+            guard let period = playbooks.first(where: { $0.name == use.playbook })?.period else { return use }
+            return .init(
+                playbook: use.playbook, target: use.target, until: min(use.until, now + period.wholeMilliseconds))
+        }
     }
 
     private mutating func takeCharge(at now: Int64) -> Bool {

@@ -62,6 +62,7 @@ struct NoticeMachine: Codable {
                 (group.interval, group.repeatInterval) = (route.groupInterval, route.repeatInterval)
                 // The clock may have been set back, or the file changed.
                 group.due = min(group.due, now + max(route.groupWait, route.groupInterval))
+                group.told = group.told.mapValues { Told(firing: $0.firing, time: min($0.time, now)) }
                 group.alerts[alert.labels] = alert
                 groups[id] = group
                 routed[alert.labels]?.insert(id)
@@ -72,6 +73,9 @@ struct NoticeMachine: Codable {
                 // One that still fires was routed elsewhere by a new file.
                 if routed[labels] == nil {
                     groups[id]?.alerts[labels]?.resolvedAt = now
+                    if group.told.values.contains(where: { $0.time > now }) {
+                        groups[id]?.due = min(group.due, now + group.interval)
+                    }
                 } else {
                     groups[id]?.alerts[labels] = nil
                 }

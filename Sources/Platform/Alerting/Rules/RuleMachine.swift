@@ -54,13 +54,14 @@ struct RuleMachine: Sendable {
     ) throws(QueryError) -> [InstantSample] {
         var found = try holding(result, scope, at: now)
         var next: [Alert] = []
-        for var alert in alerts {
+        // After the clock was set back, a pending alert begins anew instead of waiting for the clock to catch up.
+        for var alert in alerts where alert.state == .firing || alert.activeAt <= now {
             if let fresh = found.removeValue(forKey: alert.labels) {
                 (alert.value, alert.annotations, alert.missingSince) = (fresh.value, fresh.annotations, nil)
             } else if alert.state == .firing, now - (alert.missingSince ?? now) < rule.keepFiring,
                 next.count < AlertSettings.maxAlertsPerRule
             {
-                alert.missingSince = alert.missingSince ?? now
+                alert.missingSince = min(alert.missingSince ?? now, now)
             } else {
                 if let ended = alert.resolved(at: now) { resolved.append(ended) }
                 continue

@@ -155,6 +155,7 @@ package final class Dispatcher {
 
     /// Ends the rests and timeouts that are due.
     package func advance(to now: UnixTime) {
+        if now < advancedTo { shiftWaits(by: now - advancedTo) }
         advancedTo = now
         guard now >= nextDue else { return }
         var next = UnixTime.max
@@ -165,6 +166,12 @@ package final class Dispatcher {
         }
         nextDue = next
         for entry in due { offerAgain(entry) }
+    }
+
+    /// Keeps rests and timeouts as long as they were when the clock is set back.
+    private func shiftWaits(by step: Int) {
+        for entry in entries.values where entry.due > 0 { entry.due = max(1, entry.due + step) }
+        if nextDue != .max { nextDue += step }
     }
 
     func leave(_ member: Int) {
