@@ -186,6 +186,7 @@ house.system("CEpoll", folder: "Platform")
 house.platform(
     "HTTP", on: ["Primitives", "Resilience", "CZlib", "Text"],
     using: [.logging, .nioCore, .nioPosix, .nioSSL, .nioTLS])
+house.platform("PSK", on: [], using: [.nioCore, .nioSSL])
 house.platform(
     "Security", on: ["Primitives", "Channels", "Resilience", "Text"],
     using: [.asyncHTTPClient, .crypto, .cryptoExtras, .nioCore, .nioHTTP1, .nioPosix])
@@ -264,9 +265,9 @@ house.platform(
     "Sites",
     on: [
         "Primitives", "Channels", "Resilience", "KV", "SiteHealth", "Text", "Coordination", "RPC", "Consistency",
-        "Config",
+        "Config", "PSK",
     ],
-    using: [.asyncHTTPClient, .crypto, .lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix])
+    using: [.asyncHTTPClient, .crypto, .lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .nioTLS])
 house.platform(
     "GatewayConfig",
     on: [
@@ -327,7 +328,7 @@ house.platform(
         "Alerting", "TelemetryStore", "Console",
     ], using: [.lifecycle, .logging])
 house.platform(
-    "Device", on: ["Primitives", "Channels", "Resilience", "Fleet", "Storage"],
+    "Device", on: ["Primitives", "Channels", "Resilience", "Fleet", "Storage", "PSK"],
     using: [.crypto, .deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
 house.platform(
     "Edge", on: ["Primitives", "Channels", "Resilience", "KV", "Fleet", "Coordination", "Device"],

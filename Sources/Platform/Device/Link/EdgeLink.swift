@@ -1,4 +1,5 @@
 import ApusFleet
+import ApusPSK
 package import ApusPrimitives
 import ApusResilience
 import NIOCore
@@ -77,7 +78,7 @@ package final class EdgeLink: Sendable {
 
     private func explain(_ error: any Error) -> EdgeError {
         let text = EdgeWire.reason(error)
-        guard text.contains("BAD_RECORD_MAC") || text.contains("UNKNOWN_PSK_IDENTITY") else {
+        guard PreSharedKeyTLS.isKeyRejected(text) else {
             return EdgeError(.unavailable, "the connection to \(address) broke: \(text)")
         }
         return EdgeError(

@@ -1,4 +1,5 @@
 import ApusFleet
+import ApusPSK
 import ApusPrimitives
 import Foundation
 package import NIOCore
@@ -63,21 +64,8 @@ final class EdgeWire: ChannelInboundHandler {
         return buffer
     }
 
-    /// TLS 1.2 with a pre-shared key and an ephemeral key exchange (RFC 7905). It proves both ends without certificates,
-    /// so without dates: a clock that is off does no harm.
     static func tls(_ credential: EdgeCredential, isServer: Bool) throws -> NIOSSLContext {
-        var tls = TLSConfiguration.makePreSharedKeyConfiguration()
-        (tls.minimumTLSVersion, tls.maximumTLSVersion) = (.tlsv12, .tlsv12)
-        (tls.cipherSuites, tls.pskHint, tls.shutdownTimeout) = ("ECDHE-PSK-CHACHA20-POLY1305", "apus", .seconds(1))
-        if isServer {
-            tls.pskServerProvider = { context in
-                PSKServerIdentityResponse(key: NIOSSLSecureBytes(try credential.peer(context.clientIdentity).sharedKey))
-            }
-        } else {
-            tls.pskClientProvider = { _ in
-                PSKClientIdentityResponse(key: NIOSSLSecureBytes(credential.sharedKey), identity: "\(credential)")
-            }
-        }
-        return try NIOSSLContext(configuration: tls)
+        if isServer { return try PreSharedKeyTLS.server(hint: "apus") { Array(try credential.peer($0).sharedKey) } }
+        return try PreSharedKeyTLS.client(identity: "\(credential)") { _ in Array(credential.sharedKey) }
     }
 }
