@@ -21,6 +21,14 @@ struct FrameCallHead: Equatable, Sendable {
         trace = TraceContext.outgoing
     }
 
+    /// Makes a head without deadline, priority and trace.
+    init(withoutContext method: String) {
+        self.method = method
+        timeoutMilliseconds = 0
+        priority = .normal
+        trace = nil
+    }
+
     init(reading bytes: inout ByteBuffer) throws(Problem) {
         func text(_ field: String) throws(Problem) -> String {
             guard let length = bytes.readInteger(as: UInt16.self), let text = bytes.readString(length: Int(length))

@@ -11,10 +11,16 @@ public import NIOPosix
 ///     let client = FrameClient(host: "127.0.0.1", port: 9090)
 ///     let product = try await client.call(Arith.multiply, Factors(a: 6, b: 7))
 public final class FrameClient: Sendable {
+    /// The connection ended before the server's greeting.
+    package struct ConnectionError: Error {
+        package let reason: String
+    }
+
     /// A task that prefers it runs on the connection's event loop, which saves two hops between threads for each call.
     public let taskExecutor: any TaskExecutor
     private let handler: FrameClientHandler
     private let loop: any EventLoop
+    private let carriesContext: Bool
 
     /// Begins to connect; calls wait for that.
     public init(
@@ -22,6 +28,7 @@ public final class FrameClient: Sendable {
         group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton
     ) {
         loop = group.next()
+        carriesContext = settings.carriesContext
         taskExecutor = LoopExecutor(loop)
         handler = FrameClientHandler(address: ServiceClient.authority(host, port), settings: settings, loop: loop)
         ClientBootstrap(group: loop)
@@ -30,6 +37,7 @@ public final class FrameClient: Sendable {
             .connect(host: host, port: port)
             .flatMapThrowing { [handler] channel in
                 try settings.mesh?.begin(on: channel)
+                try settings.prepareChannel?(channel)
                 channel.detectDeadPeer()
                 try channel.pipeline.syncOperations.addHandler(handler)
             }
@@ -41,7 +49,7 @@ public final class FrameClient: Sendable {
     /// - Throws: the `Problem` that the service answered; 502 when the connection failed, 503 when the call was not sent, 504 when the
     ///   deadline passed; `CancellationError`.
     public func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> Output {
-        let (head, input) = (FrameCallHead(method.signature.name, on: .continuous), try FrameValue.encode(input))
+        let (head, input) = (self.head(of: method.signature.name), try FrameValue.encode(input))
         do {
             guard let deadline = Deadline.current else {
                 return try await answer(to: head, input).decodeAnswer(Output.self)
@@ -62,7 +70,7 @@ public final class FrameClient: Sendable {
         receiving: (RPCValues<Output>) async throws -> Result
     ) async throws -> Result {
         do {
-            return try await stream(FrameCallHead(method.signature.name, on: .continuous), sending, receiving)
+            return try await stream(head(of: method.signature.name), sending, receiving)
         } catch let failure as WireFailure {
             throw failure.problem
         }
@@ -72,6 +80,11 @@ public final class FrameClient: Sendable {
     public func close() async {
         try? await loop.submit { [handler] in handler.end("the client was closed") }.get()
     }
+
+    /// Waits for the server's greeting.
+    ///
+    /// - Throws: `ConnectionError`, `CancellationError`.
+    package func waitUntilConnected() async throws { try await handler.connected.value }
 
     package var takesCalls: Bool { handler.refusal.withLock { $0 == nil } }
 
@@ -102,6 +115,10 @@ public final class FrameClient: Sendable {
             defer { group.cancelAll() }
             return try await receiving(RPCValues { try await stream.nextValue()?.decodeAnswer(Output.self) })
         }
+    }
+
+    private func head(of method: String) -> FrameCallHead {
+        carriesContext ? FrameCallHead(method, on: .continuous) : FrameCallHead(withoutContext: method)
     }
 
     private func begin(

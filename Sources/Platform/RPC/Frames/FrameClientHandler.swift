@@ -40,6 +40,8 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
     private(set) var inbox: LoopInbox<Post>!
     /// Why no more calls are taken.
     let refusal = Locked<WireFailure?>(nil)
+    /// Settled by the server's greeting, or by the end of the connection before it.
+    let connected = Signal<Void>()
     private var parser: FrameParser
     private var output = ByteBuffer(bytes: Frame.preface)
     private var context: ChannelHandlerContext?
@@ -79,6 +81,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
     /// Fails all calls, and closes.
     func end(_ reason: String) {
         greeting?.cancel()
+        connected.fail(FrameClient.ConnectionError(reason: reason))
         refuse(.unreachable(address, reason))
         for call in exchange(&running, with: [:]).values { call.fail(WireFailure.lost(address, reason)) }
         context?.close(promise: nil)
@@ -161,6 +164,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
         switch frame.kind {
         case .hello:
             credit = frame.call
+            connected.send()
             greeting?.cancel()
         case .value, .credit:
             guard let call = running[frame.call], call.kind == .open else { return }

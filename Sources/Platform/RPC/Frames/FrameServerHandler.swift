@@ -149,7 +149,8 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
             throw .tooManyRequests("The credit of \(running.count) calls is used up.")
         }
         var rest = frame.payload
-        let head = try FrameCallHead(reading: &rest)
+        let sent = try FrameCallHead(reading: &rest)
+        let head = server.settings.carriesContext ? sent : FrameCallHead(withoutContext: sent.method)
         let body = try server.methods.find(head.method, withStreams: frame.kind == .open).body
         let (call, input, inbox) = (frame.call, FrameValue(bytes: rest), inbox!)
         let stream = frame.kind == .open ? FrameStream(call) { inbox.post($0) } : nil

@@ -1,5 +1,5 @@
 import ApusHTTP
-import NIOCore
+package import NIOCore
 
 /// The limits of frames, for each connection.
 public struct FrameSettings: Sendable {
@@ -22,6 +22,11 @@ public struct FrameSettings: Sendable {
     public var connectTimeout = Duration.seconds(10)
     /// Of a client whose server is in the mesh.
     var mesh: MutualTLS.Dialing?
+    /// Adds a client's handlers between the socket and the frames, such as TLS. It runs on the event loop.
+    package var prepareChannel: (@Sendable (any Channel) throws -> Void)?
+    /// Whether calls carry deadline, priority and trace. False for frames that are not authenticated: a client then sends none of
+    /// them, and a server ignores them.
+    package var carriesContext = true
 
     public init() {}
 }
