@@ -9,17 +9,18 @@ final class LinkRelay: Sendable {
         var isSilent = false
         /// Changes the last byte of answers of at least this size.
         var damagesFrom = Int.max
-        /// Sends the next request twice, the second time as the next call of frames.
+        /// Sends the next request twice.
         var repeatsNext = false
         /// For each connection, what its caller has sent.
         var requests: [[UInt8]] = []
         var answers: [[UInt8]] = []
 
-        /// The sizes of the doors' larger frames.
+        /// The sizes of the doors' larger TLS records.
         func pages(above size: Int) -> [Int] {
             answers.flatMap { bytes in
                 var (buffer, sizes) = (ByteBuffer(bytes: bytes), [Int]())
-                while let length = buffer.readInteger(as: UInt32.self), buffer.readSlice(length: 9 + Int(length)) != nil
+                while let (_, _, length) = buffer.readMultipleIntegers(as: (UInt8, UInt16, UInt16).self),
+                    buffer.readSlice(length: Int(length)) != nil
                 {
                     sizes.append(Int(length))
                 }
@@ -74,9 +75,7 @@ final class LinkRelay: Sendable {
                 state.withLock { state in
                     isDead = isDead || state.isSilent
                     state.requests[number] += bytes
-                    if exchange(&state.repeatsNext, with: false) {
-                        bytes += bytes[..<12] + [bytes[12] + 1] + bytes[13...]
-                    }
+                    if exchange(&state.repeatsNext, with: false) { bytes += bytes }
                 }
                 return !isDead
             })

@@ -101,11 +101,11 @@ struct SiteLinkTests {
             let network = SiteNetwork(map, local: nil, logger: .silent)
             _ = try await network.call(act, "a secret", at: "a")
             let (request, answers) = relay.state.withLock { ($0.requests[0], $0.answers[0]) }
-            #expect(!String(decoding: request + answers, as: UTF8.self).contains(/secret|Test\.Act/))
+            #expect(!String(decoding: request + answers, as: UTF8.self).contains(/secret|Test\.Act|APUS|apus\.link/))
 
             let replay = try await RawConnection.connect(port: port)
             try await replay.send(request)
-            try await eventually { replay.receivedText.contains("forged or repeated") }
+            try await replay.waitUntilClosed()
             await replay.close()
             #expect(calls.withLock { $0 } == 1)
 
@@ -113,14 +113,16 @@ struct SiteLinkTests {
             _ = try await other.call(act, "", at: "a")
             relay.state.withLock { $0.repeatsNext = true }
             _ = try? await other.call(act, "", at: "a")
+            // The repeated record ends the connection, before or after the first copy has run.
             try await eventually {
-                relay.state.withLock { String(decoding: $0.answers[1], as: UTF8.self) }.contains("forged or repeated")
-                    && calls.withLock { $0 } == 3
+                _ = try? await other.call(echo, "", at: "a")
+                return relay.state.withLock { $0.requests.count } == 3
             }
+            #expect(calls.withLock { $0 } <= 3)
 
             relay.state.withLock { $0.damagesFrom = 0 }
             let changed = try await problem { try await network.call(act, "more", at: "a") }
-            #expect(changed?.detail?.contains("was changed") == true && changed?.isBeforeWork == false)
+            #expect(changed?.status == 503 && changed?.isBeforeWork == false)
         }
     }
 

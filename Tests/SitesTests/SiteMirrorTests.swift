@@ -132,7 +132,7 @@ struct SiteMirrorTests {
             try await world.wait(for: expected, at: "b")
             func pages() -> [Int] { relay.state.withLock { $0.pages(above: 5_000) } }
             let before = pages()
-            #expect(before.count >= 18 && before.allSatisfy { $0 < 12_000 } && before.reduce(0, +) < 240_000)
+            #expect(before.count >= 18 && before.allSatisfy { $0 < 13_000 } && before.reduce(0, +) < 250_000)
             try await world.store("a").put("apus/config/app/k7", "short")
             try await eventually { try await world.store("b").get("apus/config/app/k7")?.value == "short" }
             #expect(pages() == before)

@@ -47,7 +47,8 @@ extension SiteDoor {
             drill: drill?.drill,
             drillMilliseconds: drill.map { max(0, network.microseconds &- $0.microseconds) / 1000 },
             view: network.view, report: currentReport, lastReports: reports.latest,
-            failures: network.map.sites.reduce(into: [:]) { $0[$1.name] = network.failure(of: $1.name) })
+            failures: network.map.sites.reduce(into: [:]) { $0[$1.name] = network.failure(of: $1.name) },
+            legacyHandshake: network.legacy.status)
     }
 
     private func instances() async throws -> [SiteInstances] {

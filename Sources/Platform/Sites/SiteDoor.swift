@@ -71,7 +71,8 @@ public final class SiteDoor: Service {
         let address = SiteAddress(
             host: network.settings.listenHost ?? links[door.index].host, port: links[door.index].port)
         let methods = Dictionary((ownMethods + exposed).map { ($0.name, $0) }) { first, _ in first }
-        let listener = LinkListener(door: door, key: network.map.key, logger: logger) { [self] name, input in
+        let listener = LinkListener(door: door, key: network.map.key, legacy: network.legacy, logger: logger) {
+            [self] name, input in
             try await answer(name, input, among: methods)
         }
         defer { network.announce(nil, drill: state.withLock { $0.drill?.drill }, door: door) }

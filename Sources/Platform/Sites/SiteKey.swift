@@ -7,12 +7,16 @@ import Foundation
 /// The secret that all sites share. Whoever has it is trusted as a site and as an operator.
 public struct SiteKey: Sendable, Equatable {
     private static let byteCount = 32
+    /// The first bytes of a new key, `apus+tls` in Base64; the other 208 bits are random. They tell a new installation from an
+    /// upgraded one wherever the key is copied to, and earlier releases can still read the key.
+    private static let prefix: [UInt8] = [0x6A, 0x9B, 0xAC, 0xFA, 0xD9, 0x6C]
 
     let secret: SymmetricKey
 
     /// A new random key.
     public init() {
-        secret = SymmetricKey(size: .bits256)
+        let random = SymmetricKey(size: .bits256).withUnsafeBytes { Array($0.dropFirst(Self.prefix.count)) }
+        secret = SymmetricKey(data: Self.prefix + random)
     }
 
     /// Reads 32 bytes in Base64.
@@ -29,6 +33,16 @@ public struct SiteKey: Sendable, Equatable {
             throw SiteError(.invalidFile, "\(path): expected 32 bytes in Base64, as `apus site key FILE` writes them")
         }
         secret = SymmetricKey(data: bytes)
+    }
+
+    /// Whether the key may be from a release whose links had no TLS.
+    var predatesTLS: Bool { !secret.withUnsafeBytes { $0.starts(with: Self.prefix) } }
+
+    /// The pre-shared key of TLS. It is derived, so that no two protocols use the same key.
+    var tlsKey: [UInt8] {
+        HKDF<SHA256>.deriveKey(
+            inputKeyMaterial: secret, info: Array("apus site link tls".utf8), outputByteCount: Self.byteCount
+        ).withUnsafeBytes { Array($0) }
     }
 
     /// Writes a new file that only its owner can read.

@@ -11,6 +11,9 @@ public struct SiteMap: Sendable, Equatable {
 
     public var sites: [Site]
     public var key: SiteKey
+    /// Whether links may use the handshake of the releases before TLS, for a rolling upgrade. With nil they may only if the key was
+    /// not made by this release's `SiteKey()` or `apus site key`.
+    public var legacyHandshake: Bool?
 
     /// - Parameter key: by default a new one.
     public init(sites: [Site], key: SiteKey = SiteKey()) {
@@ -24,8 +27,11 @@ public struct SiteMap: Sendable, Equatable {
         self = try Self.reading(path) { fields in
             let (sites, node) = (try Self.sites(in: fields), try fields.require("key"))
             let file = try node.path()
+            let legacyHandshake = try fields["legacyHandshake"]?.bool()
             do throws(SiteError) {
-                return SiteMap(sites: sites, key: try SiteKey(contentsOf: file))
+                var map = SiteMap(sites: sites, key: try SiteKey(contentsOf: file))
+                map.legacyHandshake = legacyHandshake
+                return map
             } catch {
                 throw node.error(error.description)
             }
@@ -48,7 +54,7 @@ public struct SiteMap: Sendable, Equatable {
 
     private static func reading<Result>(_ path: String, _ read: (PolicyFields) throws -> Result) throws -> Result {
         do {
-            return try read(PolicyFields(PolicyNode.document(at: path), allowing: ["key", "sites"]))
+            return try read(PolicyFields(PolicyNode.document(at: path), allowing: ["key", "sites", "legacyHandshake"]))
         } catch let error as PolicyError {
             throw SiteError(.invalidFile, error.description)
         }
@@ -104,9 +110,11 @@ public struct SiteMap: Sendable, Equatable {
 
 extension SiteMap {
     /// A link to each door, in the order of the file.
-    var links: [DoorLink] {
+    func links(_ legacy: LegacyHandshake) -> [DoorLink] {
         sites.flatMap { site in
-            site.links.enumerated().map { DoorLink(DoorID(site: site.name, index: $0), at: $1, key: key) }
+            site.links.enumerated().map {
+                DoorLink(LinkDialer(door: DoorID(site: site.name, index: $0), address: $1, key: key, legacy: legacy))
+            }
         }
     }
 }

@@ -32,13 +32,16 @@ public final class SiteNetwork: Service {
     public let local: String?
     let settings: SiteSettings
     let logger: Logger
+    let legacy: LegacyHandshake
     let links: [DoorLink]
     let state: Locked<State>
     let time = TimeSource.continuous
 
     /// - Parameter local: the site of this process; nil for one that belongs to none. `run` throws if the map lacks it.
     public init(_ map: SiteMap, local: String?, settings: SiteSettings = SiteSettings(), logger: Logger) {
-        (self.map, self.local, self.settings, self.logger, links) = (map, local, settings, logger, map.links)
+        (self.map, self.local, self.settings, self.logger) = (map, local, settings, logger)
+        legacy = LegacyHandshake(map, logger: logger)
+        links = map.links(legacy)
         let sites = map.sites.map { (name: $0.name, doors: $0.links.count) }
         state = Locked(State(health: SiteHealth(sites: sites, local: local, timing: settings.timing, at: time.now())))
     }
@@ -62,6 +65,7 @@ public final class SiteNetwork: Service {
     /// - Throws: `SiteError` `.invalidRequest` if the map lacks the local site.
     public func run() async throws {
         if let local { _ = try map.site(named: local) }
+        legacy.warnIfOn()
         state.withLock { state in
             state.probingSince = time.now()
             state.health.start(at: time.now())

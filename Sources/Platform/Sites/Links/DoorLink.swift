@@ -8,17 +8,16 @@ final class DoorLink: Sendable {
     /// A connection is replaced when a call gives up after so long in which nothing at all arrived on it.
     private static let suspectAfter = Duration.seconds(2)
 
-    let door: DoorID
-    let address: SiteAddress
-    private let key: SiteKey
+    private let dialer: LinkDialer
     /// The last is the current one; the others finish their calls.
     private let connections = Locked<[LinkConnection]>([])
 
-    init(_ door: DoorID, at address: SiteAddress, key: SiteKey) {
-        (self.door, self.address, self.key) = (door, address, key)
-    }
+    init(_ dialer: LinkDialer) { self.dialer = dialer }
 
-    func connect() -> LinkConnection { LinkConnection(to: door, at: address, key: key) }
+    var door: DoorID { dialer.door }
+    var address: SiteAddress { dialer.address }
+
+    func connect() -> LinkConnection { LinkConnection(dialer) }
 
     /// - Throws: as `LinkConnection.call`.
     func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> Output {

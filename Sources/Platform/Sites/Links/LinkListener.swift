@@ -1,3 +1,4 @@
+import ApusPSK
 import ApusPrimitives
 import ApusRPC
 import ApusResilience
@@ -5,21 +6,20 @@ import ApusSiteHealth
 import Logging
 import NIOCore
 import NIOPosix
+import NIOSSL
 
-/// The answering side of links: frames, with keys for each connection.
+/// The answering side of links: frames inside TLS.
 struct LinkListener: Sendable {
-    private struct Session {
-        var cipher: LinkCipher?
-        var numbers = ReplayWindow()
-    }
+    /// Nil once the listener has stopped.
+    private typealias Connections = Locked<LinkAdmission<any Channel>?>
 
-    /// A process keeps three, and a few more while the link is slow.
-    static let maxConnections = 2048
-    /// So that strangers cannot fill the places of the sites.
-    private static let handshakeTimeout = TimeAmount.seconds(10)
+    /// The time in which a connection must prove the key: two round trips of the slowest usable link, and a retransmission.
+    static let authenticationTimeout = TimeAmount.seconds(5)
+    private static let backlog: Int32 = 4096
 
     let door: DoorID
     let key: SiteKey
+    let legacy: LegacyHandshake
     let logger: Logger
     /// Takes the name and the input of a method.
     let answer: @Sendable (String, [UInt8]) async throws -> [UInt8]
@@ -28,15 +28,16 @@ struct LinkListener: Sendable {
     ///
     /// - Throws: `SiteError` `.cannotListen`.
     func run(at address: SiteAddress) async throws {
-        // Nil when no more are admitted.
-        let open = Locked<[ObjectIdentifier: any Channel]?>([:])
+        let open = Connections(LinkAdmission())
         let server: any Channel
         do {
+            let tls = try PreSharedKeyTLS.server(hint: door.site) { [key] _ in key.tlsKey }
             server = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
                 .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+                .serverChannelOption(.backlog, value: Self.backlog)
                 .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
                 .childChannelInitializer { channel in
-                    channel.eventLoop.makeCompletedFuture { try admit(channel, among: open) }
+                    channel.eventLoop.makeCompletedFuture { try admit(channel, tls, among: open) }
                 }
                 .bind(host: address.host, port: address.port).get()
         } catch {
@@ -47,59 +48,52 @@ struct LinkListener: Sendable {
         } onCancel: {
             server.close(promise: nil)
         }
-        for channel in (open.withLock { exchange(&$0, with: nil) } ?? [:]).values { try? await channel.close() }
+        let channels = open.withLock { exchange(&$0, with: nil) }?.connections ?? []
+        for channel in channels { channel.disconnectLink() }
+        for channel in channels { try? await channel.closeFuture.get() }
     }
 
-    private func admit(_ channel: any Channel, among open: Locked<[ObjectIdentifier: any Channel]?>) throws {
-        let id = ObjectIdentifier(channel)
-        let isAdmitted = open.withLock { open in
-            guard let count = open?.count, count < Self.maxConnections else { return false }
-            open?[id] = channel
-            return true
+    private func admit(_ channel: any Channel, _ tls: NIOSSLContext, among open: Connections) throws {
+        let source = channel.remoteAddress?.ipAddress ?? ""
+        guard let (id, evicted) = open.withLock({ $0?.admit(channel, from: source) }) else {
+            return channel.close(promise: nil)
         }
-        guard isAdmitted else { return channel.close(promise: nil) }
-        let session = Locked(Session())
-        let check = channel.eventLoop.scheduleTask(in: Self.handshakeTimeout) {
-            if session.withLock({ $0.cipher == nil }) { channel.close(promise: nil) }
+        evicted?.disconnectLink()
+        let check = channel.eventLoop.scheduleTask(in: Self.authenticationTimeout) {
+            if open.withLock({ $0?.isAuthenticated(id) }) != true { channel.disconnectLink() }
         }
         channel.closeFuture.whenComplete { _ in
             check.cancel()
-            open.withLock { $0?[id] = nil }
+            open.withLock { $0?.remove(id, from: source) }
         }
-        let service = RPCService(LinkMessage.service) { service in
-            service.on(LinkMessage.open) { try shakeHands($0, session) }
-            service.on(LinkMessage.call) { try await call($0, session) }
+        let authenticate: @Sendable () -> Bool = { open.withLock { $0?.authenticate(id, from: source) } == true }
+        let chooser = LinkProtocolChooser { isTLS in
+            if isTLS { return try serveTLS(channel, tls, authenticate: authenticate) }
+            try LegacySession(
+                identity: .init(site: door.site, index: door.index, speaksTLS: true), key: key, legacy: legacy,
+                authenticate: authenticate, respond: { try await respond(to: $0) }
+            ).serve(channel, from: source, logger: logger)
         }
-        try FrameServer([service], logger: logger).serve(channel)
+        try channel.pipeline.syncOperations.addHandler(chooser)
     }
 
-    private func shakeHands(_ greeting: [UInt8], _ session: Locked<Session>) throws -> [UInt8] {
-        let handshake = LinkCipher.Handshake(key)
-        guard let cipher = handshake.finish(greeting, asCaller: false) else {
-            throw Problem(status: 401, detail: "The caller has another key.")
+    private func serveTLS(_ channel: any Channel, _ tls: NIOSSLContext, authenticate: @escaping () -> Bool) throws {
+        let observer = LinkHandshakeObserver {
+            guard authenticate() else { return channel.close(promise: nil) }
+            let service = RPCService(LinkMessage.service) { $0.on(LinkMessage.call) { try await respond(to: $0) } }
+            try FrameServer([service], logger: logger).serve(channel)
         }
-        try session.withLock { session in
-            guard session.cipher == nil else { throw Problem.badRequest("The link is open already.") }
-            session.cipher = cipher
-        }
-        return try handshake.greeting + cipher.seal(LinkMessage.encode(door), number: 0)
+        try channel.pipeline.syncOperations.addHandlers(NIOSSLServerHandler(context: tls), observer)
     }
 
-    private func call(_ request: [UInt8], _ session: Locked<Session>) async throws -> [UInt8] {
-        var reader = ByteReader(request)
-        guard let cipher = session.withLock({ $0.cipher }), let number = try? reader.read(UInt64.self),
-            let message = cipher.open(request.suffix(reader.remaining), number: number),
-            session.withLock({ $0.numbers.admit(number) })
-        else { throw Problem(status: 401, detail: "The call is forged or repeated.") }
-        reader = ByteReader(message)
+    private func respond(to message: [UInt8]) async throws -> [UInt8] {
+        var reader = ByteReader(message)
         let method = try reader.readString()
-        let result: [UInt8]
         do {
-            result = LinkMessage.answer(try await answer(method, Array(message.suffix(reader.remaining))))
+            return LinkMessage.answer(try await answer(method, Array(message.suffix(reader.remaining))))
         } catch {
-            result = try LinkMessage.answer(problem(of: error, thrownBy: method))
+            return try LinkMessage.answer(problem(of: error, thrownBy: method))
         }
-        return try cipher.seal(result, number: number)
     }
 
     private func problem(of error: any Error, thrownBy method: String) -> Problem {

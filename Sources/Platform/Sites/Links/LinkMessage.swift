@@ -2,7 +2,7 @@ import ApusPrimitives
 import ApusRPC
 import Foundation
 
-/// The two methods that frames see, and what is inside them.
+/// The method that frames see, and its content.
 enum LinkMessage {
     private struct Failure: Codable {
         let problem: Problem
@@ -10,9 +10,7 @@ enum LinkMessage {
     }
 
     static let service = "apus.link"
-    /// The caller's greeting; the door's greeting, and its `DoorID` sealed as number 0.
-    static let open = RPCMethod<[UInt8], [UInt8]>("apus.link.Open")
-    /// A number, then the sealed name and input of a method; the sealed `answer`.
+    /// The name and the input of a method; the `answer`.
     static let call = RPCMethod<[UInt8], [UInt8]>("apus.link.Call")
 
     static func answer(_ output: [UInt8]) -> [UInt8] { [0] + output }
@@ -59,4 +57,18 @@ struct LinkFailure: Error, CustomStringConvertible {
     let description: String
     /// The door may have begun with the call.
     let wasSent: Bool
+
+    static func notSent(_ reason: String, at address: SiteAddress) -> LinkFailure {
+        LinkFailure(description: "\(address) \(reason)", wasSent: false)
+    }
+
+    static func silent(_ address: SiteAddress) -> LinkFailure { notSent("does not answer", at: address) }
+
+    static func otherKey(at address: SiteAddress) -> LinkFailure {
+        notSent("has another key than the site file here names", at: address)
+    }
+
+    static func otherSite(_ found: String, not expected: String, at address: SiteAddress) -> LinkFailure {
+        notSent("is the site \(found), not \(expected)", at: address)
+    }
 }

@@ -20,6 +20,8 @@ public struct DoorStatus: Sendable, Codable {
     public var lastReports: [LastReport]
     /// By site: why probes of one of its doors fail.
     public var failures: [String: String]
+    /// Nil from a release before TLS.
+    var legacyHandshake: LegacyHandshakeStatus?
 }
 
 /// The registry of one site, as a door has it.

@@ -20,7 +20,7 @@ public struct SiteSurvey: Sendable, Codable {
 
     /// In the order of the file.
     public var sites: [Entry]
-    /// Wrong clocks, broken links and site files that differ.
+    /// Wrong clocks, broken links, site files that differ, and the legacy handshake.
     public var warnings: [String]
 
     public subscript(name: String) -> Entry? { sites.first { $0.name == name } }
@@ -43,6 +43,7 @@ public struct SiteSurvey: Sendable, Codable {
     private func warnings(of site: Entry) -> [String] {
         guard let status = site.status else { return [] }
         var warnings = site.failures.map { "a door of \(site.name) is unreachable: \($0)" }
+        warnings += LegacyHandshake.warnings(of: site.name, status.legacyHandshake)
         let names = status.view.sites.map(\.name)
         if names.sorted() != sites.map(\.name).sorted() {
             warnings.append("\(site.name) has another site file, with \(names.joined(separator: ", "))")

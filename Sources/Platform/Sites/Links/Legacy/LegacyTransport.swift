@@ -1,0 +1,70 @@
+import ApusPrimitives
+import ApusRPC
+import ApusResilience
+
+/// The calling side of the legacy handshake. It believes nothing outside the seal, and sends no deadline or trace there.
+struct LegacyTransport: LinkTransport {
+    /// The limit of the peer's frames, less room for the head, the number and the tag.
+    private static let maxMessageBytes = FrameSettings().maxMessageBytes - 64
+
+    let client: FrameClient
+    private let address: SiteAddress
+    private let cipher: LinkCipher
+    private let lastNumber = Locked<UInt64>(0)
+
+    /// Connects only to an endpoint that proves with the key that it has no TLS.
+    ///
+    /// - Throws: `LinkFailure`, `CancellationError`.
+    static func connect(to site: String, at address: SiteAddress, key: SiteKey) async throws -> LegacyTransport {
+        var settings = FrameSettings.ofLinkClient
+        settings.carriesContext = false
+        let client = FrameClient(host: address.host, port: address.port, settings: settings)
+        do {
+            let handshake = LinkCipher.Handshake(key)
+            let answer = try await client.call(LegacyMessage.open, handshake.greeting)
+            guard let cipher = handshake.finish(Array(answer.prefix(LinkCipher.greetingBytes)), asCaller: true),
+                let sealed = cipher.open(answer.dropFirst(LinkCipher.greetingBytes), number: 0)
+            else { throw LinkFailure.otherKey(at: address) }
+            let found: LegacyMessage.Identity = try LinkMessage.decode(sealed, blaming: 502)
+            guard found.site == site else { throw LinkFailure.otherSite(found.site, not: site, at: address) }
+            guard found.speaksTLS != true else {
+                throw LinkFailure.notSent("speaks TLS, but something on the way prevents it", at: address)
+            }
+            return LegacyTransport(client: client, address: address, cipher: cipher)
+        } catch {
+            await client.close()
+            switch (error as? Problem)?.status {
+            case nil: throw error
+            case 401: throw LinkFailure.otherKey(at: address)
+            case 501: throw LinkFailure.notSent("is not the link of a site", at: address)
+            default: throw LinkFailure.silent(address)
+            }
+        }
+    }
+
+    func send(_ message: [UInt8]) async throws -> [UInt8] {
+        guard message.count <= Self.maxMessageBytes else { throw Problem.payloadTooLarge(limit: Self.maxMessageBytes) }
+        let number = lastNumber.withLock { number in
+            number += 1
+            return number
+        }
+        var request = ByteWriter()
+        request.write(number)
+        request.write(raw: try cipher.seal(message, number: number))
+        let sealed: [UInt8]
+        do {
+            sealed = try await client.call(LinkMessage.call, request.bytes)
+        } catch is Problem {
+            // Anybody may have written it, so its status and its text count for nothing.
+            if Deadline.current?.hasPassed(at: TimeSource.continuous.now()) == true {
+                throw Problem.timeout("The deadline passed before there was a response.")
+            }
+            throw LinkFailure(description: "\(address) sent no authentic response", wasSent: true)
+        }
+        guard let answer = cipher.open(sealed[...], number: number) else {
+            await client.close()
+            throw LinkFailure(description: "an answer of \(address) was changed on its way", wasSent: true)
+        }
+        return answer
+    }
+}

@@ -1,0 +1,54 @@
+/// Bounds the connections of a listener. Those that have not proved the key have a bound of their own, and a newcomer always gets
+/// a slot among them, so strangers can neither take a site's slot nor keep a site from its handshake.
+struct LinkAdmission<Connection> {
+    /// A process keeps three, and a few more while the link is slow.
+    static var maxAuthenticated: Int { 2048 }
+    static var maxUnauthenticated: Int { 512 }
+
+    /// By source address, the oldest first.
+    private var unauthenticated: [String: [(id: Int, connection: Connection)]] = [:]
+    private var unauthenticatedCount = 0
+    private var authenticated: [Int: Connection] = [:]
+    private var lastID = 0
+
+    /// All connections, in no particular order.
+    var connections: [Connection] { unauthenticated.values.flatMap { $0.map(\.connection) } + authenticated.values }
+
+    /// Adds an unauthenticated connection. At the bound it evicts the oldest one of the source that has the most.
+    mutating func admit(_ connection: Connection, from source: String) -> (id: Int, evicted: Connection?) {
+        var evicted: Connection?
+        if unauthenticatedCount >= Self.maxUnauthenticated,
+            let busiest = unauthenticated.max(by: {
+                ($0.value.count, $1.value[0].id) < ($1.value.count, $0.value[0].id)
+            })
+        {
+            evicted = takeUnauthenticated(busiest.value[0].id, from: busiest.key)
+        }
+        lastID += 1
+        unauthenticated[source, default: []].append((lastID, connection))
+        unauthenticatedCount += 1
+        return (lastID, evicted)
+    }
+
+    /// Returns false if the connection was evicted, or if there is no slot for it.
+    mutating func authenticate(_ id: Int, from source: String) -> Bool {
+        if authenticated[id] == nil, authenticated.count < Self.maxAuthenticated {
+            authenticated[id] = takeUnauthenticated(id, from: source)
+        }
+        return isAuthenticated(id)
+    }
+
+    func isAuthenticated(_ id: Int) -> Bool { authenticated[id] != nil }
+
+    mutating func remove(_ id: Int, from source: String) {
+        if authenticated.removeValue(forKey: id) == nil { _ = takeUnauthenticated(id, from: source) }
+    }
+
+    private mutating func takeUnauthenticated(_ id: Int, from source: String) -> Connection? {
+        guard let index = unauthenticated[source]?.firstIndex(where: { $0.id == id }) else { return nil }
+        let taken = unauthenticated[source]?.remove(at: index)
+        if unauthenticated[source]?.isEmpty == true { unauthenticated[source] = nil }
+        unauthenticatedCount -= 1
+        return taken?.connection
+    }
+}

@@ -1,0 +1,54 @@
+import NIOCore
+import NIOTLS
+
+/// The first handler of an accepted connection. It reports whether the first byte begins a TLS handshake.
+final class LinkProtocolChooser: ChannelInboundHandler {
+    typealias InboundIn = ByteBuffer
+
+    /// The event that closes the socket immediately, without waiting for the peer's part of a TLS shutdown.
+    struct Disconnect {}
+
+    /// The type of a handshake's record (RFC 5246, section 6.2.1).
+    private static let handshake: UInt8 = 22
+
+    private var choose: ((_ isTLS: Bool) throws -> Void)?
+
+    init(_ choose: @escaping (_ isTLS: Bool) throws -> Void) { self.choose = choose }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        do {
+            if let first = unwrapInboundIn(data).readableBytesView.first { try choose.take()?(first == Self.handshake) }
+            context.fireChannelRead(data)
+        } catch {
+            context.close(promise: nil)
+        }
+    }
+
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        if event is Disconnect { context.close(promise: nil) } else { context.fireUserInboundEventTriggered(event) }
+    }
+}
+
+/// Reports the end of a TLS handshake. Only then has the peer proved the key: a recorded ClientHello does not get so far.
+final class LinkHandshakeObserver: ChannelInboundHandler {
+    typealias InboundIn = ByteBuffer
+
+    private let completed: () throws -> Void
+
+    init(_ completed: @escaping () throws -> Void) { self.completed = completed }
+
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        guard case TLSUserEvent.handshakeCompleted = event else { return context.fireUserInboundEventTriggered(event) }
+        do {
+            try completed()
+            // The frame server sends its greeting now, which saves a round trip.
+            context.fireChannelReadComplete()
+        } catch {
+            context.close(promise: nil)
+        }
+    }
+}
+
+extension Channel {
+    func disconnectLink() { pipeline.fireUserInboundEventTriggered(LinkProtocolChooser.Disconnect()) }
+}

@@ -1,0 +1,20 @@
+import ApusRPC
+
+/// The calling side of an authenticated connection to a site.
+protocol LinkTransport: Sendable {
+    var client: FrameClient { get }
+
+    /// Sends the name and the input of a method, and returns the `LinkMessage.answer`.
+    ///
+    /// - Throws: a `Problem` 413 or 504; `LinkFailure`; `CancellationError`.
+    func send(_ message: [UInt8]) async throws -> [UInt8]
+}
+
+extension FrameSettings {
+    /// The settings of a link's calling side. A page of a `CRDTStore` can be several times as large as a write may be.
+    static var ofLinkClient: FrameSettings {
+        var settings = FrameSettings()
+        settings.maxMessageBytes = 64 << 20
+        return settings
+    }
+}

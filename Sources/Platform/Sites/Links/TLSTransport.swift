@@ -1,0 +1,47 @@
+import ApusPSK
+import ApusPrimitives
+import ApusRPC
+import NIOCore
+import NIOSSL
+
+/// Frames inside TLS, under the sites' key.
+struct TLSTransport: LinkTransport {
+    let client: FrameClient
+    private let address: SiteAddress
+
+    /// Returns nil if the peer responds in another protocol. A reset or silence is a failure instead.
+    ///
+    /// - Throws: `LinkFailure`, `CancellationError`.
+    static func connect(to site: String, at address: SiteAddress, key: SiteKey) async throws -> TLSTransport? {
+        // A site's hint is its name, so the check costs no round trip.
+        let name = Locked<String?>(nil)
+        let tls = try PreSharedKeyTLS.client(identity: "site") { hint in
+            name.withLock { $0 = hint }
+            return key.tlsKey
+        }
+        var settings = FrameSettings.ofLinkClient
+        settings.prepareChannel = {
+            try $0.pipeline.syncOperations.addHandler(NIOSSLClientHandler(context: tls, serverHostname: nil))
+        }
+        let client = FrameClient(host: address.host, port: address.port, settings: settings)
+        do {
+            try await client.waitUntilConnected()
+            let found = name.withLock { $0 } ?? ""
+            guard found == site else { throw LinkFailure.otherSite(found, not: site, at: address) }
+            return TLSTransport(client: client, address: address)
+        } catch {
+            await client.close()
+            guard let reason = (error as? FrameClient.ConnectionError)?.reason else { throw error }
+            if PreSharedKeyTLS.isOtherProtocol(reason) { return nil }
+            throw PreSharedKeyTLS.isKeyRejected(reason) ? LinkFailure.otherKey(at: address) : .silent(address)
+        }
+    }
+
+    func send(_ message: [UInt8]) async throws -> [UInt8] {
+        do {
+            return try await client.call(LinkMessage.call, message)
+        } catch let problem as Problem where problem.status != 504 && problem.status != 413 {
+            throw LinkFailure(description: "\(address) did not answer: \(problem)", wasSent: !problem.isBeforeWork)
+        }
+    }
+}
