@@ -59,7 +59,8 @@ struct ShopApplication: Sendable {
             if let member { calling.join(member) }
             return shared ?? PeerClient(ServiceClient(directory: directory, settings: calling), controls: controls)
         }
-        site = settings.site.map { ShopSite($0, logger: logger) }
+        let choice = try await settings.site?.settingLegacyHandshake(from: data, store: store, logger: logger)
+        site = choice.map { ShopSite($0, logger: logger) }
         if let site, settings.parts.contains(.gateway), settings.firstNumber <= settings.site?.doorCount ?? 0 {
             door = .ofShop(
                 site, index: settings.firstNumber - 1, store: store, directory: directory,

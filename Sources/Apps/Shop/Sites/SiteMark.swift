@@ -11,6 +11,15 @@ struct SiteMark: Sendable, Equatable {
         "mark", group: "shop-site",
         statements: ["CREATE TABLE shop_site (name TEXT PRIMARY KEY, is_first BIGINT NOT NULL)"])
 
+    /// Has a row if the data became a site after links got TLS. Its own group lets the previous release open the data.
+    fileprivate static let tlsMigration = SQLMigration(
+        "mark", group: "shop-site-tls", statements: ["CREATE TABLE shop_site_tls (name TEXT PRIMARY KEY)"])
+
+    /// Returns whether marked data was a site before links had TLS.
+    static func predatesTLS(_ database: any SQLDatabase) async throws -> Bool {
+        try await database.query("SELECT name FROM shop_site_tls").isEmpty
+    }
+
     /// Nil for the data of a shop on its own.
     static func read(at site: DataSite, _ connection: any SQLConnection) throws -> SiteMark? {
         try site.tables(connection).contains("shop_site") ? read(connection) : nil
@@ -45,6 +54,7 @@ struct SiteMark: Sendable, Equatable {
         try await database.transaction { connection in
             guard try read(connection) == nil else { return }
             try connection.execute("INSERT INTO shop_site VALUES (\(choice.name), \(choice.isFirst ? 1 : 0))")
+            try connection.execute("INSERT INTO shop_site_tls VALUES (\(choice.name))")
         }
     }
 }
@@ -52,13 +62,14 @@ struct SiteMark: Sendable, Equatable {
 extension ShopPart {
     /// What a database has in addition when the shop is a site.
     var siteMigrations: [SQLMigration] {
-        let copies = [SiteMark.migration] + SiteRecords.migrations
+        let marks = [SiteMark.migration, SiteMark.tlsMigration]
+        let copies = marks + SiteRecords.migrations
         return switch self {
         case .user: copies + [SiteUsers.migration]
         case .auth: copies
         case .inventory: copies + [StockLedger.migration]
         case .order: copies + [OrderCopies.migration]
-        case .cart, .payment: [SiteMark.migration]
+        case .cart, .payment: marks
         case .mail, .dashboard, .gateway: []
         }
     }

@@ -29,7 +29,7 @@ struct SiteOptions: ParsableArguments {
 struct SiteChoice: Sendable, Equatable {
     let name: String
     let file: String
-    let map: SiteMap
+    var map: SiteMap
 
     /// For the processes of a cluster.
     var environment: [String: String] { ["SHOP_SITE": name, "SHOP_SITES": file] }

@@ -1,0 +1,47 @@
+import ApusCoordination
+import ApusKV
+import ApusPrimitives
+import ApusResilience
+import ApusSites
+import Logging
+
+extension SiteChoice {
+    private static let storeTimeout = Duration.seconds(5)
+
+    /// Returns the site with the legacy handshake on if it was a site before links had TLS, and off otherwise, unless the site file
+    /// has the setting.
+    func settingLegacyHandshake(
+        from data: [ShopPart: ServiceData], store: any CoordinationStore, logger: Logger
+    ) async throws -> SiteChoice {
+        guard map.legacyHandshake == nil else { return self }
+        var marks: [Bool] = []
+        for (part, data) in data where !part.siteMigrations.isEmpty {
+            marks.append(try await SiteMark.predatesTLS(data.database))
+        }
+        let marked = marks.isEmpty ? nil : marks.contains(true)
+        var choice = self
+        do {
+            choice.map.legacyHandshake = try await Deadline.within(Self.storeTimeout) {
+                try await predatesTLS(marked: marked, store: store)
+            }
+        } catch {
+            // A site must start while its control plane is unavailable. Without a mark, the age of the key decides.
+            logger.warning("cannot read whether this site predates TLS", metadata: ["error": "\(error)"])
+            choice.map.legacyHandshake = marked
+        }
+        return choice
+    }
+
+    /// Shares the finding through the store, because a gateway has no database.
+    private func predatesTLS(marked: Bool?, store: any CoordinationStore) async throws -> Bool {
+        let record = Bytes("shop/sites/\(name)/predates-tls")
+        if marked == true {
+            try await store.put(record, "true")
+            return true
+        }
+        // This release writes the record before its endpoint writes here, so keys without a record are an earlier release's.
+        let earlier = try await store.range(RangeRequest(.prefix("apus/sites/"), limit: 1, keysOnly: true))
+        _ = try await store.putIfAbsent(record, marked ?? !earlier.kvs.isEmpty ? "true" : "false")
+        return try await store.get(record)?.value == "true"
+    }
+}
