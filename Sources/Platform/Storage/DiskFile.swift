@@ -108,6 +108,13 @@ package final class DiskFile: Sendable {
         return true
     }
 
+    /// Waits until nobody else has an exclusive lock, and unless `shared`, until nobody else has any.
+    func waitForLock(shared: Bool) throws(DiskError) {
+        while flock(descriptor, shared ? LOCK_SH : LOCK_EX) != 0 {
+            guard errno == EINTR else { throw failure("lock", errno) }
+        }
+    }
+
     package func unlock() {
         flock(descriptor, LOCK_UN)
     }

@@ -11,7 +11,7 @@ import Foundation
 /// A folder that belongs to one open store at a time.
 package struct DiskFolder: Sendable {
     package let path: String
-    private let disk: Disk
+    let disk: Disk
 
     package init(path: String, disk: Disk = .posix) {
         self.path = path
@@ -84,6 +84,58 @@ package struct DiskFolder: Sendable {
 
     package func has(_ name: String) -> Bool {
         FileManager.default.fileExists(atPath: file(name))
+    }
+
+    /// Returns the content of a small file, or nil if there is none.
+    package func contents(of name: String) throws(DiskError) -> [UInt8]? {
+        guard has(name) else { return nil }
+        let file = try DiskFile(file(name), .read)
+        return try file.read(at: 0, count: file.size())
+    }
+
+    /// Creates or replaces the file at `path` with mode 0600, atomically and durably, also if others do so concurrently.
+    package static func replace(fileAt path: String, with bytes: [UInt8]) throws(DiskError) {
+        let url = URL(filePath: path)
+        try DiskFolder(path: url.deletingLastPathComponent().path)
+            .replace(url.lastPathComponent, with: bytes, draftName: ".\(UUID().uuidString)")
+    }
+
+    /// Creates or replaces a file with mode 0600, atomically and durably. The draft is `<name>.new`.
+    package func replace(_ name: String, with bytes: [UInt8]) throws(DiskError) {
+        try replace(name, with: bytes, draftName: "\(name).new")
+    }
+
+    private func replace(_ name: String, with bytes: [UInt8], draftName: String) throws(DiskError) {
+        do throws(DiskError) {
+            try remove(draftName)
+            let draft = try DiskFile(file(draftName), .replace, disk: disk)
+            try draft.write(bytes, at: 0)
+            try draft.sync()
+            try move(draftName, to: name)
+        } catch {
+            // A draft that stays takes room, and is removed by the next attempt.
+            try? remove(draftName)
+            throw error
+        }
+        try sync()
+    }
+
+    /// Writes over a file in place, which needs no new blocks if it does not grow, and is not atomic.
+    func overwrite(_ name: String, with bytes: [UInt8]) throws(DiskError) {
+        let file = try DiskFile(file(name), .readWrite, disk: disk)
+        try file.write(bytes, at: 0)
+        if try file.size() > bytes.count { try file.truncate(to: bytes.count) }
+        try file.sync()
+    }
+
+    /// Takes all access to a regular file from its group and from others. A file that is missing, belongs to somebody
+    /// else or is on a read-only mount stays as it is.
+    package func makePrivate(_ name: String) {
+        var status = stat()
+        guard stat(file(name), &status) == 0, status.st_mode & S_IFMT == S_IFREG, status.st_mode & 0o077 != 0 else {
+            return
+        }
+        chmod(file(name), status.st_mode & 0o700)
     }
 
     /// Makes new and removed names last.

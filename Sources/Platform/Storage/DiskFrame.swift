@@ -33,6 +33,12 @@ package enum DiskFrame {
         return frame.bytes
     }
 
+    /// Encodes the first frame of a file. Its index is random, so that an `Installation` can tell the file from all others,
+    /// and has the top bit set, so that it is not taken for an offset.
+    package static func encodeHead(_ payload: [UInt8]) -> [UInt8] {
+        encode(payload, index: .random(in: 1 << 31..<1 << 32))
+    }
+
     /// nil: these bytes do not begin with a header.
     package static func header(of bytes: ArraySlice<UInt8>) -> Header? {
         var reader = ByteReader(bytes)
