@@ -67,7 +67,7 @@ import Testing
             var damaged = bytes
             damaged[offset] ^= UInt8(1 << (offset % 8))
             try write(damaged)
-            let start = ([0] + lengths).last { $0 <= offset } ?? 0
+            let start = ([0, LogBatch.head(firstIndex: 1).count] + lengths).last { $0 <= offset } ?? 0
             do {
                 let store = try open()
                 // Filling after a payload carries nothing.
@@ -87,9 +87,10 @@ import Testing
         // The file was made longer, but its sectors were not written.
         try write(bytes[..<lengths[1]] + [UInt8](repeating: 0, count: 700))
         #expect(try await writesFound() == 2)
-        try write([])
+        let head = bytes[..<LogBatch.head(firstIndex: 1).count]
+        try write(head)
         #expect(try await writesFound() == 0)
-        try write([UInt8](repeating: 0, count: 64))
+        try write(head + [UInt8](repeating: 0, count: 64))
         #expect(try await writesFound() == 0)
     }
 

@@ -116,7 +116,8 @@ import Testing
             whole.prefix(512) + Data(count: 512) + whole.dropFirst(1024), Data(),
         ] {
             try damaged.write(to: last)
-            await expect(.corrupt, saying: last.lastPathComponent + " is damaged at byte") { try await open { _ in } }
+            let finding = damaged.isEmpty ? " is empty" : " is damaged at byte"
+            await expect(.corrupt, saying: last.lastPathComponent + finding) { try await open { _ in } }
             #expect(try Data(contentsOf: last) == damaged)
         }
         try whole.write(to: last)

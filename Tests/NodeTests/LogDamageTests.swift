@@ -124,7 +124,7 @@ import Testing
             try FileManager.default.removeItem(atPath: bench.path + "/" + name)
             let error = #expect(throws: RaftLogError.self) { try bench.open() }
             #expect(error?.code == .corrupt)
-            #expect(error?.message.contains("entries are missing") == true)
+            #expect(error?.message.contains("\(name) is missing") == true)
             try bench.replace(name, with: segment)
         }
         #expect(try await entriesFound(bytes: 700) == 40)

@@ -78,7 +78,7 @@ import Testing
             #expect(found.entries == [.test(round, index - 1, bytes: 700), .test(round, index, bytes: 700)])
             log = again
         }
-        #expect(try bench.names().count < 8)
+        #expect(try bench.names().count { !$0.hasPrefix("installation") } < 8)
         await log.close()
     }
 

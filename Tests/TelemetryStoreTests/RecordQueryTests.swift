@@ -104,7 +104,7 @@ struct RecordQueryTests {
         try await bench.write("4", "5")
         #expect(try await [follow(), follow(), follow()] == [["3", "4"], ["5"], []])
         bench.advance(seconds: 1)
-        try await bench.reopen { try bench.files("logs-").forEach(FileManager.default.removeItem) }
+        try await bench.reopen { try bench.files("").forEach(FileManager.default.removeItem) }
         try await bench.write("6")
         #expect(try await follow() == ["6"])
     }

@@ -46,7 +46,7 @@ struct TelemetryFileTests {
         try await bench.reopen {
             for file in try bench.files("logs-") + bench.files("samples-") {
                 var bytes = try Data(contentsOf: file)
-                let place = Int.random(in: 0..<bytes.count, using: &random)
+                let place = Int.random(in: DiskFrame.headerBytes..<bytes.count, using: &random)
                 if isTorn { bytes = bytes.prefix(place) } else { bytes[place] ^= .random(in: 1...255, using: &random) }
                 try bytes.write(to: file)
             }
@@ -82,7 +82,7 @@ struct TelemetryFileTests {
     }
 
     @Test func `while the disk hangs, batches are refused as behind`() async throws {
-        let (gate, isWaiting) = (DispatchSemaphore(value: 0), Locked(false))
+        let (gate, isWaiting) = (DispatchSemaphore(value: 0), Locked(true))
         var disk = Disk.posix
         disk.write = { file, bytes, offset in
             if !isWaiting.withLock({ was in
@@ -95,6 +95,7 @@ struct TelemetryFileTests {
         }
         let bench = try StoreBench(disk: disk) { $0.maximumWaitingRecords = 1 }
         let (store, batch) = (bench.store, TelemetryBatch(logs: [bench.line("first")]))
+        isWaiting.withLock { $0 = false }
         async let first: Void = store.ingest(batch)
         try await eventually { isWaiting.withLock { $0 } }
         let refusal = await #expect(throws: TelemetryStoreError.self) { try await store.ingest(batch) }
@@ -115,7 +116,9 @@ struct TelemetryFileTests {
         #expect(inUse?.message.contains("is in use by another console") == true)
         let head = DiskFrame.encode(Array("apus telemetry".utf8) + [2, 0, 0, 0], index: .max)
         let later = await #expect(throws: TelemetryStoreError.self) {
-            try await bench.reopen { try Data(head).write(to: bench.files("logs-")[0]) }
+            try await bench.reopen {
+                try Data(head).write(to: bench.folder.url.appending(path: DiskFolder.name("logs-", 1)))
+            }
         }
         #expect(later?.message.contains("has format 2") == true)
     }

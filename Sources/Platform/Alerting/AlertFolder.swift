@@ -20,20 +20,34 @@ final class AlertFolder: Sendable {
 
     private static let version = 1
 
+    private let installation: Installation
     private let folder: DiskFolder
     private let lock: DiskFile
     private let queue = DispatchQueue(label: "apus.alerts.files")
 
     init(path: String) throws(AlertingError) {
-        folder = DiskFolder(path: path)
-        do { lock = try folder.open() } catch DiskFolder.Failure.inUse(let owner) {
+        installation = Installation(directory: path, advice: "restore it from a backup")
+        folder = installation.folder
+        do {
+            try installation.checkAll()
+            lock = try folder.open()
+        } catch let error as InstallationError {
+            throw AlertingError(.storage, error.description)
+        } catch DiskFolder.Failure.inUse(let owner) {
             throw AlertingError(.storage, "\(path) is in use by process \(owner)")
         } catch {
             throw AlertingError(.storage, "\(path) cannot be opened: \(error)")
         }
     }
 
-    /// Nil if there is no such file. A damaged one is set aside: alerts are needed most when something is broken.
+    /// Records the files, after they have been read.
+    func record(_ names: [String]) throws(AlertingError) {
+        do { try installation.recordAll(names.map { .constant($0) }) } catch {
+            throw AlertingError(.storage, "cannot \(error)")
+        }
+    }
+
+    /// Nil if there is no such file. A damaged one that the installation's check has let pass is set aside.
     func read<Content: Codable>(_ name: String, logger: Logger) throws(AlertingError) -> Content? {
         guard folder.has(name) else { return nil }
         guard let data = FileManager.default.contents(atPath: folder.file(name)) else {
@@ -45,7 +59,7 @@ final class AlertFolder: Sendable {
         }
         if let file = try? JSONDecoder().decode(File<Content>.self, from: data) { return file.content }
         logger.error("a damaged file is set aside", metadata: ["file": "\(folder.file(name)).damaged"])
-        try? folder.move(name, to: "\(name).damaged")
+        try? installation.forget([name]) { () throws(DiskError) in try folder.move(name, to: "\(name).damaged") }
         return nil
     }
 
@@ -67,10 +81,7 @@ final class AlertFolder: Sendable {
 
     /// On disk when it returns. Only inside `inTurn`.
     func write(_ content: some Codable, to name: String) throws {
-        let file = try DiskFile(folder.file("\(name).new"), .replace)
-        try file.write(Array(JSONEncoder().encode(File(version: Self.version, content: content))), at: 0)
-        try file.sync()
-        try folder.move("\(name).new", to: name)
-        try folder.sync()
+        let file = File(version: Self.version, content: content)
+        try installation.replace(name, with: Array(JSONEncoder().encode(file)))
     }
 }

@@ -41,6 +41,7 @@ public final class AlertService: Sendable {
         let folder = try AlertFolder(path: folder)
         let silences = try folder.read(Self.silencesFile, logger: logger) ?? SilenceList()
         let saved: AlertState.Saved? = try folder.read(Self.stateFile, logger: logger)
+        try folder.record([Self.silencesFile, Self.stateFile])
         state = Locked(AlertState(rules, routing: routing, silences: silences, saved: saved, at: Self.now))
         (self.source, self.folder, self.settings, self.logger) = (source, folder, settings, logger)
         (self.record, self.changes) = (record, changes)

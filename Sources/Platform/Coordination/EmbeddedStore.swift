@@ -36,7 +36,8 @@ public final class EmbeddedStore: CoordinationStore, Service {
     /// A store in a folder, which is created if necessary. Loads its contents before it returns.
     ///
     /// - Throws: `CoordinationError` `.locked` when another store has the folder open; `.corrupt`, with file and
-    ///   offset, when it is damaged; `.failed` for an I/O error.
+    ///   offset, when it is damaged, and with the file when one is missing, empty or replaced; `.failed` for an
+    ///   I/O error.
     public convenience init(
         directory: String, limits: EmbeddedStoreLimits = EmbeddedStoreLimits(), time: TimeSource = .continuous,
         logger: Logger = Logger(label: "apus.coordination")

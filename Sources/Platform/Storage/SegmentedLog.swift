@@ -24,6 +24,7 @@ package final class SegmentedLog {
 
     private static let readBytes = 128 * 1024
 
+    private let installation: Installation
     private let folder: DiskFolder
     private let prefix: String
     private let disk: Disk
@@ -36,14 +37,17 @@ package final class SegmentedLog {
 
     /// Opens the log, and shows `replay` each frame of the last segment. What a crash left incomplete is removed.
     ///
-    /// - Parameter checkpoint: what a log begins with if there is none with this prefix.
+    /// - Parameters:
+    ///   - installation: records each new segment. The owner checks it before, and records `parts` afterwards.
+    ///   - checkpoint: what a log begins with if there is none with this prefix.
     /// - Throws: `DiskError`, `Damage`.
-    package init(in path: String, prefix: String, disk: Disk, checkpoint: [UInt8], replay: Visitor) throws {
-        (folder, self.prefix, self.disk) = (DiskFolder(path: path, disk: disk), prefix, disk)
+    package init(in installation: Installation, prefix: String, checkpoint: [UInt8], replay: Visitor) throws {
+        self.installation = installation
+        (folder, self.prefix, disk) = (installation.folder, prefix, installation.folder.disk)
         let last = try folder.numbers(prefix).last
         let name = DiskFolder.name(prefix, last ?? 0)
         if last == nil {
-            try Self.draft(DiskFrame.encode(checkpoint, index: 0), in: folder, disk: disk)
+            try Self.draft(DiskFrame.encodeHead(checkpoint), in: folder, disk: disk)
             try folder.move(Self.draftName, to: name)
         }
         end = Position(segment: Int(clamping: last ?? 0))
@@ -53,6 +57,13 @@ package final class SegmentedLog {
         try sync()
         try folder.sync()
     }
+
+    /// Returns the segments of all logs whose names begin with `prefix`.
+    package static func parts(in folder: DiskFolder, prefix: String) throws(DiskError) -> [Installation.Part] {
+        try folder.names().filter { $0.hasPrefix(prefix) && $0.suffix(16).allSatisfy(\.isHexDigit) }.map { .log($0) }
+    }
+
+    package func has(segment: Int) -> Bool { folder.has(name(segment)) }
 
     package var bytesSinceCheckpoint: Int { end.byte - checkpointBytes }
     package var isSynced: Bool { syncedBytes == end.byte }
@@ -82,7 +93,7 @@ package final class SegmentedLog {
 
     /// Begins the next segment, with `spare` bytes reserved. After an error that `isFull`, the old one goes on.
     package func roll(checkpoint: [UInt8], spare: Int) throws(DiskError) {
-        let frame = DiskFrame.encode(checkpoint, index: 0)
+        let frame = DiskFrame.encodeHead(checkpoint)
         try Self.draft(frame + [UInt8](repeating: 0, count: spare), in: folder, disk: disk)
         try file.truncate(to: end.byte)
         reservedBytes = end.byte
@@ -92,13 +103,13 @@ package final class SegmentedLog {
         end = Position(segment: end.segment + 1, byte: frame.count)
         file = try DiskFile(folder.file(name(end.segment)), .readWrite, disk: disk)
         (syncedBytes, checkpointBytes, reservedBytes) = (frame.count, frame.count, frame.count + spare)
+        try installation.add([.log(name(end.segment))])
     }
 
     /// Removes the segments that are not the last and no longer needed.
     package func removeSegments(where isObsolete: (Int) -> Bool) throws(DiskError) {
-        for segment in try folder.numbers(prefix).map(Int.init(clamping:)) where segment < end.segment {
-            if isObsolete(segment) { try folder.remove(name(segment)) }
-        }
+        let older = try folder.numbers(prefix).map(Int.init(clamping:)).filter { $0 < end.segment }
+        try installation.remove(older.filter(isObsolete).map(name))
     }
 
     /// Visits the frame at `start`, and unless `alone` those after it within 128 KiB.
@@ -108,6 +119,7 @@ package final class SegmentedLog {
     package func read(from start: Position, alone: Bool = false, _ visit: Visitor) throws -> Position {
         guard start != end else { return end }
         let isLast = start.segment == end.segment
+        guard isLast || has(segment: start.segment) else { throw damage(at: start, "the file is missing") }
         let source = isLast ? file : try DiskFile(folder.file(name(start.segment)), .read)
         let left = try (isLast ? end.byte : source.size()) - start.byte
         guard left != 0 else { return Position(segment: start.segment + 1) }

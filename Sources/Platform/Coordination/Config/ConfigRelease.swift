@@ -68,7 +68,7 @@ package struct ConfigDocument: Hashable, Codable, Sendable {
 /// The keys of secret files. `ApusConfig` reads one from a file: `ConfigKeyring(file:)`.
 public struct ConfigKeyring: Sendable {
     package let seal: @Sendable (Data, ConfigPath) throws -> Data
-    let open: @Sendable (Data, ConfigPath) -> Data?
+    package let open: @Sendable (Data, ConfigPath) -> Data?
 
     package init(
         seal: @escaping @Sendable (Data, ConfigPath) throws -> Data,

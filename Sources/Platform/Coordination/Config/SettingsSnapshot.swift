@@ -1,4 +1,5 @@
 import ApusPrimitives
+import ApusStorage
 import Foundation
 import Logging
 
@@ -14,6 +15,7 @@ struct SettingsSnapshot: Sendable {
 
     func load() -> SettingsFolder? {
         guard FileManager.default.fileExists(atPath: file.path) else { return nil }
+        DiskFolder(path: file.deletingLastPathComponent().path).makePrivate(file.lastPathComponent)
         let folder: SettingsFolder? = (try? Data(contentsOf: file)).flatMap { ConfigLayout.decode(Bytes($0)) }
         if folder == nil {
             logger.warning("ignoring an unreadable settings snapshot", metadata: ["file": "\(file.path)"])
@@ -29,7 +31,7 @@ struct SettingsSnapshot: Sendable {
                     try FileManager.default.createDirectory(
                         at: file.deletingLastPathComponent(), withIntermediateDirectories: true,
                         attributes: [.posixPermissions: 0o700])
-                    try Data(ConfigLayout.encode(folder).array).write(to: file, options: .atomic)
+                    try DiskFolder.replace(fileAt: file.path, with: ConfigLayout.encode(folder).array)
                 } catch {
                     logger.warning(
                         "cannot write the settings snapshot", metadata: ["file": "\(file.path)", "error": "\(error)"])

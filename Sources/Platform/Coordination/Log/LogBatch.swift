@@ -29,6 +29,11 @@ struct LogBatch {
 
     var frame: [UInt8] { DiskFrame.encode(writer.bytes, index: firstIndex) }
 
+    /// Returns the first frame of a file whose commands begin at `firstIndex`.
+    static func head(firstIndex: UInt64) -> [UInt8] {
+        DiskFrame.encodeHead(LogBatch(firstIndex: firstIndex).writer.bytes)
+    }
+
     mutating func append(_ command: Command, revision: Revision) {
         writer.writeVariable(revision.rawValue)
         command.encode(to: &writer)

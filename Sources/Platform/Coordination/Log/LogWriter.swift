@@ -20,12 +20,28 @@ struct LogWriter {
         self.folder = folder
         self.disk = disk
         file = try DiskFile(folder.segmentPath(recovered.segment), .readWrite, disk: disk)
-        try folder.folder.sync()
         fileBytes = recovered.segmentBytes
         segment = recovered.segment
         olderSegments = recovered.olderSegments
         nextIndex = recovered.nextIndex
         bytesSinceSnapshot = recovered.logBytes
+        do throws(DiskError) {
+            if fileBytes == 0 { fileBytes = try writeHead(to: file) }
+        } catch {
+            // A store on a full disk still serves reads, and its first batch then identifies the file.
+            guard error.isFull else { throw error }
+            try file.truncate(to: 0)
+        }
+        try file.sync()
+        try folder.folder.sync()
+        try folder.recordAll()
+    }
+
+    /// - Returns: the length of the file.
+    private func writeHead(to file: DiskFile) throws(DiskError) -> Int {
+        let head = LogBatch.head(firstIndex: nextIndex)
+        try file.write(head, at: 0)
+        return head.count
     }
 
     /// Why a batch is not on disk.
@@ -61,9 +77,12 @@ struct LogWriter {
 
     /// Goes on in a new file, so that everything before it can be dropped when a snapshot of now is on disk.
     mutating func rotate() throws(DiskError) -> Rotation {
-        if fileBytes > 0 {
+        if nextIndex > segment {
             let next = try DiskFile(folder.segmentPath(nextIndex), .replace, disk: disk)
+            let headBytes: Int
             do throws(DiskError) {
+                headBytes = try writeHead(to: next)
+                try next.sync()
                 try folder.folder.sync()
             } catch {
                 // The log goes on in the old file, and only in the last one a torn write is no damage.
@@ -71,9 +90,10 @@ struct LogWriter {
                 throw error
             }
             file = next
-            fileBytes = 0
+            fileBytes = headBytes
             olderSegments.append(segment)
             segment = nextIndex
+            try folder.installation.add([.log(LogFolder.segment(segment))])
         }
         bytesSinceSnapshot = 0
         return Rotation(lastIndex: nextIndex - 1, segments: olderSegments)
@@ -81,10 +101,8 @@ struct LogWriter {
 
     /// Removes files that a snapshot has made superfluous.
     mutating func drop(_ rotation: Rotation) throws {
-        for segment in rotation.segments {
-            try folder.folder.remove(LogFolder.segment(segment))
-            olderSegments.removeAll { $0 == segment }
-        }
+        try folder.installation.remove(rotation.segments.map(LogFolder.segment))
+        olderSegments.removeAll(where: rotation.segments.contains)
     }
 
     /// The next snapshot is due when the log has grown by as much again.

@@ -35,8 +35,10 @@ enum SnapshotFile {
         end.write(chunks)
         try append(end.bytes)
         try file.sync()
+        try folder.installation.forget([LogFolder.snapshot])
         try folder.folder.move(LogFolder.unfinishedSnapshot, to: LogFolder.snapshot)
         try folder.folder.sync()
+        try folder.installation.add([.constant(LogFolder.snapshot)])
         return offset
     }
 

@@ -14,8 +14,7 @@ package final class DiskQueue {
     /// What an item costs beside its bytes.
     private static let itemBytes = 2
 
-    private let folder: DiskFolder
-    private let disk: Disk
+    private let installation: Installation
     private let maxBytes: Int
     private let overflow: QueueOverflow
     private var log: SegmentedLog?
@@ -27,9 +26,8 @@ package final class DiskQueue {
 
     /// - Throws: `DiskError`, `SegmentedLog.Damage`.
     package init(in path: String, maxBytes: Int, overflow: QueueOverflow, disk: Disk) throws {
-        (folder, self.disk, self.maxBytes, self.overflow) = (
-            DiskFolder(path: path, disk: disk), disk, maxBytes, overflow
-        )
+        installation = EdgeFolder.installation(at: path, disk: disk)
+        (self.maxBytes, self.overflow) = (maxBytes, overflow)
         do {
             try open()
         } catch let error as DiskError where error.isFull {
@@ -38,6 +36,8 @@ package final class DiskQueue {
     }
 
     package var count: Int { items.count }
+
+    private var folder: DiskFolder { installation.folder }
 
     /// Returns when all of `new` are on the disk.
     ///
@@ -94,7 +94,7 @@ package final class DiskQueue {
             // The log itself may be what fills the disk, and rewriting it would need room. It holds nothing of value.
             log = nil
             for segment in try folder.numbers(Self.prefix) {
-                try folder.remove(DiskFolder.name(Self.prefix, segment))
+                try installation.remove([DiskFolder.name(Self.prefix, segment)])
                 try folder.sync()
             }
             try appendToLog(record)
@@ -108,9 +108,7 @@ package final class DiskQueue {
     }
 
     private func open() throws {
-        log = try SegmentedLog(
-            in: folder.path, prefix: Self.prefix, disk: disk, checkpoint: Self.record(first: first, [])
-        ) {
+        log = try SegmentedLog(in: installation, prefix: Self.prefix, checkpoint: Self.record(first: first, [])) {
             payload, position in
             var reader = ByteReader(payload)
             let oldest = try reader.readCount()
@@ -118,6 +116,7 @@ package final class DiskQueue {
             apply(first: oldest, try reader.readList { try $0.readBlob() })
         }
         try log?.removeSegments { _ in true }
+        try installation.recordAll(SegmentedLog.parts(in: folder, prefix: Self.prefix))
     }
 
     private func compact() {

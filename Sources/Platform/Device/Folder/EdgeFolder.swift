@@ -11,10 +11,9 @@ final class EdgeFolder: Sendable {
     }
 
     private static let copyName = "fleet"
-    private static let draftName = "fleet.new"
 
+    private let installation: Installation
     private let folder: DiskFolder
-    private let disk: Disk
     /// Taken only on `thread`, so nobody waits for it.
     private let files: Locked<Files?>
     private let thread = DispatchQueue(label: "apus.edge.disk")
@@ -22,13 +21,18 @@ final class EdgeFolder: Sendable {
 
     init(_ path: String, settings: UplinkSettings) throws(EdgeError) {
         guard !path.isEmpty else { throw EdgeError(.invalid, "the path of a folder is missing") }
-        (folder, disk) = (DiskFolder(path: path, disk: settings.disk), settings.disk)
+        installation = Self.installation(at: path, disk: settings.disk)
+        folder = installation.folder
         do {
+            try installation.checkAll()
             let lock = try Self.lock(folder)
             let queue = try DiskQueue(
-                in: path, maxBytes: settings.maxQueueBytes, overflow: settings.overflow, disk: disk)
+                in: path, maxBytes: settings.maxQueueBytes, overflow: settings.overflow, disk: settings.disk)
+            try installation.add([.constant(Self.copyName)])
             counts = Locked((queue.count, 0))
             files = Locked(Files(lock: lock, queue: queue))
+        } catch let error as InstallationError {
+            throw EdgeError(.storage, error.description)
         } catch DiskFolder.Failure.inUse(let owner) {
             throw EdgeError(.storage, "\(path) is in use by process \(owner)")
         } catch DiskFolder.Failure.cannotBeMade {
@@ -37,6 +41,10 @@ final class EdgeFolder: Sendable {
             throw EdgeError(
                 (error as? DiskError)?.isFull == true ? .diskFull : .storage, "cannot use \(path): \(error)")
         }
+    }
+
+    static func installation(at path: String, disk: Disk) -> Installation {
+        Installation(directory: path, advice: "restore the directory from a backup", disk: disk)
     }
 
     /// On a full disk the owner's number stays unwritten: what waits in the queue must still get out.
@@ -78,17 +86,8 @@ final class EdgeFolder: Sendable {
     }
 
     func save(_ copy: FleetCopy) async throws {
-        try await withQueue { [folder, disk] _ in
-            do {
-                let draft = try DiskFile(folder.file(Self.draftName), .replace, disk: disk)
-                try draft.write(DiskFrame.encode(ByteWriter.bytes(copy.whole.write), index: 0), at: 0)
-                try draft.sync()
-                try folder.move(Self.draftName, to: Self.copyName)
-                try folder.sync()
-            } catch {
-                try? folder.remove(Self.draftName)
-                throw error
-            }
+        try await withQueue { [installation] _ in
+            try installation.replace(Self.copyName, with: DiskFrame.encodeHead(ByteWriter.bytes(copy.whole.write)))
         }
     }
 

@@ -19,7 +19,7 @@ public final class EmbeddedBroker: ReplayableBroker, Service {
 
     /// Opens the folder, or makes it.
     ///
-    /// - Throws: `MessagingError`: `locked`, `corrupt` with the file and the byte, `failed`, or `invalid` for a limit.
+    /// - Throws: `MessagingError`: `locked`, `corrupt` with the file that is damaged, missing or replaced, `failed`, or `invalid` for a limit.
     public convenience init(
         directory: String, limits: EmbeddedBrokerLimits = EmbeddedBrokerLimits(),
         logger: Logger = Logger(label: "apus.messages")

@@ -7,13 +7,13 @@ import Logging
 /// A turn is `advance`, any changes, `commit`; then deliveries, and `commit` again.
 final class TopicFolder {
     private static let upkeepMilliseconds = 1000
+    private static let prefix = "topic-"
 
-    private let path: String
+    private let installation: Installation
     private let limits: EmbeddedBrokerLimits
-    private let disk: Disk
     private let logger: Logger
     private let lock: DiskFile
-    /// Oldest first, so each topic is before its dead letters.
+    /// Each topic is before its dead letters.
     private var logs: [TopicLog] = []
     private var logsByName: [String: TopicLog] = [:]
     private var readers: [GroupReader] = []
@@ -25,12 +25,27 @@ final class TopicFolder {
     private(set) var now: UnixTime = 0
 
     init(path: String, limits: EmbeddedBrokerLimits, disk: Disk, logger: Logger) throws {
-        (self.path, self.limits, self.disk, self.logger) = (path, limits, disk, logger)
+        (self.limits, self.logger) = (limits, logger)
+        installation = Installation(directory: path, advice: "restore the directory from a backup", disk: disk)
         outage = Outage("move delayed, dead or expired messages", logger: logger)
-        let folder = DiskFolder(path: path, disk: disk)
+        let givenUp = try installation.checkAll()
+        let folder = installation.folder
         lock = try folder.open()
         let numbers = try folder.names().compactMap { $0.wholeMatch(of: /topic-(\d{1,9})-[0-9a-f]{16}/)?.1 }
         for number in Set(numbers.compactMap { Int($0) }).sorted() { try open(Topic(""), number: number) }
+        if !givenUp.isEmpty { try continueAfterLoss() }
+        try installation.recordAll(SegmentedLog.parts(in: folder, prefix: Self.prefix))
+    }
+
+    /// Makes the topics usable without the segments that the operator has given up.
+    private func continueAfterLoss() throws {
+        for log in logs {
+            try log.skipLostMessages()
+            for (_, progress) in log.state.groups.sorted(by: { $0.key < $1.key }) {
+                try declareDeadLetters(of: progress.group)
+            }
+        }
+        try commit()
     }
 
     func topic(_ name: String) throws(MessagingError) -> TopicLog {
@@ -53,6 +68,7 @@ final class TopicFolder {
                 throw MessagingError(.tooLarge, "the broker has maxTopics (\(limits.maxTopics)) topics")
             }
             try open(topic, number: lastNumber + 1)
+            try installation.add([.log(DiskFolder.name(Self.prefix(of: lastNumber), 0))])
             // The file may be one that a failed declaration left.
             return try declare(topic)
         }
@@ -65,13 +81,16 @@ final class TopicFolder {
     func declare(_ group: ConsumerGroup) throws {
         let log = try topic(group.topic)
         guard log.state.groups[group.name]?.group != group else { return }
-        if log.state.groups[group.name] == nil, let topic = group.deadLetterTopic, let replay = group.deadLetters {
-            try declare(topic)
-            try declare(replay)
-        }
+        if log.state.groups[group.name] == nil { try declareDeadLetters(of: group) }
         try log.reserve(for: .consuming)
         log.record(.groupDeclared(group))
         try reader(of: group).dispatcher.group = group
+    }
+
+    private func declareDeadLetters(of group: ConsumerGroup) throws {
+        guard let topic = group.deadLetterTopic, let replay = group.deadLetters else { return }
+        try declare(topic)
+        try declare(replay)
     }
 
     var status: [TopicStatus] {
@@ -153,9 +172,11 @@ final class TopicFolder {
         }
     }
 
+    private static func prefix(of number: Int) -> String { "\(prefix)\(number)-" }
+
     private func open(_ topic: Topic, number: Int) throws {
-        let log = try TopicLog(topic, in: path, prefix: "topic-\(number)-", limits: limits, disk: disk)
-        logs.append(log)
+        let log = try TopicLog(topic, in: installation, prefix: Self.prefix(of: number), limits: limits)
+        logs.insert(log, at: Topic.holdsDeadLetters(log.state.topic.name) ? logs.endIndex : 0)
         (logsByName[log.state.topic.name], lastNumber) = (log, number)
     }
 }

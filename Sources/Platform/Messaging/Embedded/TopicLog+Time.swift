@@ -11,6 +11,11 @@ extension TopicLog {
         var (found, bytes) = ([Int: StoredMessage](), 0)
         while let next = state.scheduled.min, next.time <= now {
             if found[next.offset] == nil {
+                guard !lostSegments.contains(next.position.segment) else {
+                    try reserve(for: .retention)
+                    record(.released)
+                    continue
+                }
                 guard bytes < Self.turnBytes else { return }
                 _ = try log.read(from: next.position, alone: true) { payload, _ in
                     bytes += payload.count
@@ -55,6 +60,19 @@ extension TopicLog {
         needsSweep = needsSweep || mark.position.segment != state.first.position.segment
         record(.trimmed(to: mark, bytes: bytes))
         return hasMore
+    }
+
+    /// Makes all groups pass over the messages of `lostSegments`.
+    func skipLostMessages() throws(DiskError) {
+        let starts = [state.first] + state.segments
+        for (start, next) in zip(starts, starts.dropFirst()) where lostSegments.contains(start.position.segment) {
+            for name in state.groups.keys.sorted() {
+                var offsets = OffsetSet()
+                offsets.insert(start.offset..<next.offset)
+                try reserve(for: .retention)
+                record(.finished(group: name, offsets))
+            }
+        }
     }
 
     /// Removes the segments that hold nothing any more. Everything recorded must be committed.

@@ -17,6 +17,8 @@ final class TopicLog {
 
     let log: SegmentedLog
     let limits: EmbeddedBrokerLimits
+    /// Segments that were needed but missing at the start, which the `Installation` allows only if they were given up.
+    let lostSegments: Set<Int>
     private(set) var state: TopicState
     private var pending = ByteWriter()
     private var needsSync = false
@@ -24,9 +26,9 @@ final class TopicLog {
     var needsSweep = true
 
     /// - Parameter topic: for a log that is not there yet.
-    init(_ topic: Topic, in path: String, prefix: String, limits: EmbeddedBrokerLimits, disk: Disk) throws {
+    init(_ topic: Topic, in installation: Installation, prefix: String, limits: EmbeddedBrokerLimits) throws {
         var state = TopicState(topic: topic)
-        log = try SegmentedLog(in: path, prefix: prefix, disk: disk, checkpoint: state.packed) { payload, position in
+        log = try SegmentedLog(in: installation, prefix: prefix, checkpoint: state.packed) { payload, position in
             if position.byte == 0 {
                 state = try TopicState(packed: Array(payload))
             } else {
@@ -34,6 +36,8 @@ final class TopicLog {
             }
         }
         (self.state, self.limits) = (state, limits)
+        let needed = Set(([state.first] + state.segments + state.scheduled.unordered).map(\.position.segment))
+        lostSegments = needed.filter { [log] in !log.has(segment: $0) }
     }
 
     var end: LogMark { LogMark(offset: state.nextOffset, time: state.lastTime, position: log.end) }

@@ -34,7 +34,7 @@ public final class DiskLog: Sendable {
     /// Opens the log in a folder, which is created if necessary. Blocks until everything is read.
     ///
     /// - Throws: `RaftLogError` `.locked` when another log has the folder open; `.corrupt`, with file and offset, when
-    ///   it is damaged, and then nothing was changed; `.full`; `.failed`.
+    ///   it is damaged or a file is missing or replaced, and then nothing was changed; `.full`; `.failed`.
     public static func open(
         folder: String, options: RaftLogOptions = RaftLogOptions()
     ) throws(RaftLogError) -> (log: DiskLog, recovered: Recovered) {
@@ -64,10 +64,12 @@ public final class DiskLog: Sendable {
             folder: folder, reserveBytes: options.snapshotReserveBytes, onRelease: shared.lookForRoom)
         let snapshot = try snapshots.recover()
         let found = try SegmentRecovery(folder: folder, options: options).run(after: snapshot)
-        for name in found.leftovers { try folder.folder.remove(name) }
+        try folder.installation.remove(found.leftovers)
         try snapshots.removeUnfinished()
         let partial = try snapshots.resumePartial()
         var segments = try SegmentWriter(found, in: folder, options: options)
+        try folder.installation.recordAll(
+            folder.segments().map(SegmentFolder.part) + snapshots.names().map { .constant($0) })
         if found.isReset, let snapshot {
             var record = RecordBuffer()
             record.begin()

@@ -10,16 +10,25 @@ struct SegmentFolder: Sendable {
     private static let segmentPrefix = "wal-"
     private static let sparePrefix = "spare-"
 
+    let installation: Installation
     let folder: DiskFolder
     let disk: Disk
 
     init(path: String, disk: Disk) {
-        folder = DiskFolder(path: path, disk: disk)
+        // Without any one file, a node would forget votes or entries that it has acknowledged.
+        installation = Installation(
+            directory: path, advice: "replace the node, or restore the cluster from a snapshot",
+            wayOut: .newDirectory, disk: disk)
+        folder = installation.folder
         self.disk = disk
     }
 
     static func segment(_ number: UInt64) -> String { DiskFolder.name(segmentPrefix, number) }
     static func spare(_ number: UInt64) -> String { DiskFolder.name(sparePrefix, number) }
+
+    static func part(ofSegment number: UInt64) -> Installation.Part {
+        .log(segment(number), headBytes: SegmentHeader.identifyingBytes)
+    }
 
     func open(_ name: String, _ access: DiskFile.Access) throws(DiskError) -> DiskFile {
         try DiskFile(folder.file(name), access, disk: disk)
@@ -31,7 +40,10 @@ struct SegmentFolder: Sendable {
     /// - Returns: the lock, to be kept for as long as the folder is used.
     func lock() throws -> DiskFile {
         do {
+            try installation.checkAll()
             return try folder.open()
+        } catch let error as InstallationError {
+            throw RaftLogError(.corrupt, error.description)
         } catch DiskFolder.Failure.inUse(let owner) {
             throw RaftLogError(.locked, "the folder \(folder.path) is in use by process \(owner)")
         } catch DiskFolder.Failure.cannotBeMade(let cause) {

@@ -8,6 +8,8 @@ import ApusStorage
 /// earlier life left in the file is never taken for a record of this one.
 struct SegmentHeader: Equatable {
     static let bytes = DiskSectors.bytes
+    /// The magic, the number and the salt.
+    static let identifyingBytes = 32
     private static let magic = Array("apus raft log 1\n".utf8)
 
     var number: UInt64

@@ -122,6 +122,7 @@ struct SegmentWriter {
         _ = spares.popLast()
         old.append(Old(number: current.number, highestIndex: current.highestIndex))
         current = next
+        try folder.installation.add([SegmentFolder.part(ofSegment: next.number)])
     }
 
     /// A segment has its name from the moment on that its header is on disk.
@@ -164,6 +165,7 @@ struct SegmentWriter {
     mutating func drop(through index: LogIndex) throws(DiskError) {
         let dropped = old.prefix { $0.highestIndex <= index }
         if dropped.isEmpty { return }
+        try folder.installation.forget(dropped.map { SegmentFolder.segment($0.number) })
         var recycled: [UInt64] = []
         for segment in dropped {
             let name = SegmentFolder.segment(segment.number)

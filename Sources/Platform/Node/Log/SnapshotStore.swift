@@ -33,7 +33,7 @@ final class SnapshotStore: Sendable {
     }
 
     /// Those that are whole, as their names say, ascending.
-    private func names() throws(DiskError) -> [String] {
+    func names() throws(DiskError) -> [String] {
         let length = Self.prefix.utf8.count + 33
         return try folder.folder.names().filter { $0.hasPrefix(Self.prefix) && $0.utf8.count == length }
     }
@@ -103,6 +103,7 @@ final class SnapshotStore: Sendable {
         }
         try folder.folder.move(name, to: Self.name(snapshot))
         try folder.folder.sync()
+        try folder.installation.add([.constant(Self.name(snapshot))])
         return state.withLock { state in
             if let newest = state.newest, newest.index >= snapshot.index { return false }
             state.newest = snapshot
@@ -119,7 +120,7 @@ final class SnapshotStore: Sendable {
     func remove(keeping used: [SnapshotMetadata]) throws(DiskError) {
         let kept = (used + [newest].compactMap { $0 }).map(Self.name)
         // The newest by name is one that just got its name and is not known as the newest yet.
-        for name in try names().dropLast() where !kept.contains(name) { try folder.folder.remove(name) }
+        try folder.installation.remove(try names().dropLast().filter { !kept.contains($0) })
     }
 
     private func isNew(_ snapshot: SnapshotMetadata) -> Bool {

@@ -3,8 +3,9 @@ import ApusStorage
 
 /// Records in numbered files, of which the oldest go when there are too many bytes or they are too old.
 ///
-/// Unlike `SegmentedLog` it never syncs and never refuses to open: telemetry is worth less than the console that shows
-/// it. Only the process that made a file appends to it, so what a crash tore needs no repair. Its methods block.
+/// Unlike `SegmentedLog` it syncs only the head of a file, and skips damaged records: telemetry is worth less than the
+/// console that shows it. Only the process that made a file appends to it, so what a crash tore needs no repair. Its
+/// methods block.
 struct RecordLog {
     struct Entry {
         let bytes: [UInt8]
@@ -29,6 +30,7 @@ struct RecordLog {
     /// What a file takes of a disk, however short.
     private static let minimumSegmentBytes = 4096
 
+    private let installation: Installation
     private let folder: DiskFolder
     private let prefix: String
     private let disk: Disk
@@ -43,15 +45,17 @@ struct RecordLog {
     /// - Parameter replay: sees each frame, and whether it begins a file or follows damage.
     /// - Throws: `DiskError`; `TelemetryStoreError` for a file of a later version.
     init(
-        in folder: DiskFolder, prefix: String, disk: Disk, maximumBytes: Int, retentionNanoseconds: Int64,
+        in installation: Installation, prefix: String, disk: Disk, maximumBytes: Int, retentionNanoseconds: Int64,
         replay: (RecordFrame, _ followsGap: Bool) -> Void = { _, _ in }
     ) throws {
-        (self.folder, self.prefix, self.disk) = (folder, prefix, disk)
+        self.installation = installation
+        (folder, self.prefix, self.disk) = (installation.folder, prefix, disk)
         (self.maximumBytes, retention) = (maximumBytes, retentionNanoseconds)
         for number in try folder.numbers(prefix) where number < .max / 2 { try load(number, replay) }
     }
 
     var bytes: Int { segments.reduce(0) { $0 + max($1.bytes, Self.minimumSegmentBytes) } }
+    var parts: [Installation.Part] { segments.map { .log(DiskFolder.name(prefix, $0.number)) } }
     /// Oldest first.
     var blocks: [RecordBlock] { segments.flatMap(\.blocks) }
     var services: Set<String> { segments.reduce(into: []) { $0.formUnion($1.services) } }
@@ -97,7 +101,7 @@ struct RecordLog {
 
     private mutating func removeSegment(at index: Int) {
         // A file that stays is found again at the next start.
-        try? folder.remove(DiskFolder.name(prefix, segments.remove(at: index).number))
+        try? installation.remove([DiskFolder.name(prefix, segments.remove(at: index).number)])
     }
 
     private mutating func write(_ summary: RecordSummary, records: [UInt8], now: Int64) throws(DiskError) {
@@ -121,9 +125,12 @@ struct RecordLog {
         var head = ByteWriter()
         head.write(raw: Self.magic)
         head.write(Self.formatVersion)
-        let frame = DiskFrame.encode(head.bytes, index: .max)
+        let frame = DiskFrame.encodeHead(head.bytes)
         segments.append(Segment(number: lastNumber, bytes: frame.count))
         try file.write(frame, at: 0)
+        try file.sync()
+        try folder.sync()
+        try installation.add([.log(DiskFolder.name(prefix, lastNumber))])
         open = (file, now)
         return file
     }
@@ -141,6 +148,8 @@ struct RecordLog {
 
     private mutating func load(_ number: UInt64, _ replay: (RecordFrame, Bool) -> Void) throws {
         let file = try DiskFile(folder.file(DiskFolder.name(prefix, number)), .read)
+        // A file that a killed process left unsynced is about to be recorded.
+        try file.sync()
         let size = try file.size()
         let bytes = try file.read(at: 0, count: min(size, 2 * Self.maximumSegmentBytes))
         var whole = try Self.checkVersion(bytes, path: file.path)

@@ -13,7 +13,7 @@ struct SampleJournal {
     private var coders: [Int: RowCoder] = [:]
 
     init(
-        in folder: DiskFolder, disk: Disk, maximumBytes: Int, retentionNanoseconds: Int64,
+        in installation: Installation, disk: Disk, maximumBytes: Int, retentionNanoseconds: Int64,
         replay: (SampleRow, StreamKey, _ id: inout Int?) -> Void
     ) throws {
         var known: [UInt64: (key: StreamKey, coder: RowCoder, id: Int?)] = [:]
@@ -33,7 +33,7 @@ struct SampleJournal {
             }
         }
         log = try RecordLog(
-            in: folder, prefix: "samples-", disk: disk, maximumBytes: maximumBytes,
+            in: installation, prefix: "samples-", disk: disk, maximumBytes: maximumBytes,
             retentionNanoseconds: retentionNanoseconds
         ) { frame, followsGap in
             if followsGap { known = [:] }

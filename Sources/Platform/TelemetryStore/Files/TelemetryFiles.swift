@@ -11,20 +11,24 @@ struct TelemetryFiles {
         path: String, settings: TelemetryStore.Settings, retentionNanoseconds: Int64, disk: Disk,
         replay: (SampleRow, StreamKey, _ id: inout Int?) -> Void
     ) throws(TelemetryStoreError) {
-        let folder = DiskFolder(path: path, disk: disk)
+        let installation = Installation(directory: path, advice: "restore it from a backup", disk: disk)
         let eighth = settings.maximumBytes / 8
         func log(_ prefix: String) throws -> RecordLog {
             try RecordLog(
-                in: folder, prefix: prefix, disk: disk, maximumBytes: 3 * eighth,
+                in: installation, prefix: prefix, disk: disk, maximumBytes: 3 * eighth,
                 retentionNanoseconds: retentionNanoseconds)
         }
         do {
-            lock = try folder.open()
+            try installation.checkAll()
+            lock = try installation.folder.open()
             spans = try log("spans-")
             logs = try log("logs-")
             samples = try SampleJournal(
-                in: folder, disk: disk, maximumBytes: 2 * eighth, retentionNanoseconds: retentionNanoseconds,
+                in: installation, disk: disk, maximumBytes: 2 * eighth, retentionNanoseconds: retentionNanoseconds,
                 replay: replay)
+            try installation.recordAll(spans.parts + logs.parts + samples.log.parts)
+        } catch let error as InstallationError {
+            throw TelemetryStoreError(.cannotOpen, error.description)
         } catch let error as TelemetryStoreError {
             throw error
         } catch DiskFolder.Failure.inUse(let owner) {
