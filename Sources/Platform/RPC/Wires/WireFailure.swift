@@ -12,20 +12,22 @@ struct WireFailure: Error {
 
     static func unreachable(_ address: String, _ reason: String) -> WireFailure {
         WireFailure(
-            problem: .badGateway("\(address) could not be reached."), reason: reason, isSafe: true,
+            problem: .badGateway("The service could not be reached."), reason: "\(address): \(reason)", isSafe: true,
             outcome: .unreachable)
     }
 
     static func lost(_ address: String, _ reason: String) -> WireFailure {
         WireFailure(
-            problem: .badGateway("The connection to \(address) failed."), reason: reason, isSafe: false,
+            problem: .badGateway("The connection to the service failed."), reason: "\(address): \(reason)",
+            isSafe: false,
             outcome: .unreachable)
     }
 
     /// The instance has done its part.
     static func tooLong(_ address: String, limit: Int) -> WireFailure {
-        let detail = "The response from \(address) exceeds \(limit) bytes."
-        return WireFailure(problem: .badGateway(detail), reason: detail, isSafe: false, outcome: .success)
+        let detail = "The response from the service exceeds \(limit) bytes."
+        return WireFailure(
+            problem: .badGateway(detail), reason: "\(address): \(detail)", isSafe: false, outcome: .success)
     }
 
     /// This side did not send it.
