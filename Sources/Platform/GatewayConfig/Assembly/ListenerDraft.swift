@@ -26,6 +26,8 @@ struct ListenerDraft {
 
     var socket: GatewayListener
     var claims: [HostClaim] = []
+    /// The title of the `Gateway` that opened it.
+    var owner: String?
 
     func table(file: String) throws -> RuleTable {
         let byHost = Dictionary(grouping: claims, by: \.host)
@@ -57,12 +59,18 @@ struct ListenerDraft {
 
 extension PolicyDraft {
     /// The index of the listener for a port of a `Gateway`.
-    func listener(port: Int, host: String?, tls: ServerTLS?, at node: PolicyNode) throws -> Int {
+    func listener(of owner: String, port: Int, host: String?, tls: ServerTLS?, at node: PolicyNode) throws -> Int {
         guard let index = listeners.firstIndex(where: { $0.socket.name == "\(port)" }) else {
             var socket = site.ports[port] ?? GatewayListener(name: "", host: host ?? site.bindHost, port: port)
             (socket.name, socket.tls) = ("\(port)", tls)
-            listeners.append(ListenerDraft(socket: socket))
+            listeners.append(ListenerDraft(socket: socket, owner: owner))
             return listeners.count - 1
+        }
+        // In a cluster each has an address of its own. On one socket, a client of either reaches the routes of both.
+        if let first = listeners[index].owner, first != owner, !site.mergesGateways {
+            throw node.error(
+                "port \(port) is already used by another Gateway (\(first)); use another port or another gateway "
+                    + "process, or set 'mergeGateways: true' to serve the routes of both to the clients of both")
         }
         guard site.ports[port] != nil || listeners[index].socket.host == host ?? site.bindHost else {
             throw node.error("port \(port) is already bound to another address")

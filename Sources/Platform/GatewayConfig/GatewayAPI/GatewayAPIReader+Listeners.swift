@@ -6,7 +6,7 @@ extension GatewayAPIReader {
     func readGateway(_ object: KubernetesObject, _ spec: PolicyFields) throws {
         // These concern the deployment.
         spec.ignore("gatewayClassName", "infrastructure")
-        var parent = Parent()
+        var parent = Parent(gateway: object.title)
         if let node = spec["addresses"] {
             draft.warn(node, "not assigned by the gateway; 'bind' and 'ports' say where it listens")
         }
@@ -76,7 +76,7 @@ extension GatewayAPIReader {
                 } else if let node = fields["tls"] {
                     throw node.error("needs the protocol HTTPS")
                 }
-                let index = try draft.listener(port: listener.port, host: nil, tls: tls, at: node)
+                let index = try draft.listener(of: base.gateway, port: listener.port, host: nil, tls: tls, at: node)
                 // Even without routes, a listener keeps its hosts from less specific listeners.
                 draft.listeners[index].claims.append(
                     HostClaim(host: listener.hostname, rules: [], order: .bySpecificity, scope: listener.hostname))

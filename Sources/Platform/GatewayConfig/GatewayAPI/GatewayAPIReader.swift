@@ -21,6 +21,8 @@ final class GatewayAPIReader {
 
     /// A `Gateway` or a `ListenerSet`.
     struct Parent {
+        /// The title of the `Gateway`, also for its `ListenerSet`s.
+        var gateway = ""
         /// Each with its index in the draft.
         var listeners: [(rules: Listener, index: Int)] = []
         var listenerSets = NamespaceRule.nobody

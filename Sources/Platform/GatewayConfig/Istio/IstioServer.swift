@@ -45,7 +45,8 @@ struct IstioServer {
             throw try fields.require("tls").error("a TLS mode needs the protocol HTTPS")
         }
         try options?.refuseOthers()
-        listener = try draft.listener(port: port, host: fields["bind"]?.hostName(), tls: tls, at: fields.node)
+        listener = try draft.listener(
+            of: "Istio " + gateway.title, port: port, host: fields["bind"]?.hostName(), tls: tls, at: fields.node)
     }
 
     private static func tls(_ fields: PolicyFields, hosts: [HostPattern], draft: PolicyDraft) throws -> ServerTLS {

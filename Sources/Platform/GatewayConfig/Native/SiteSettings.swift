@@ -17,6 +17,8 @@ struct SiteSettings {
     /// Where the ports of `Gateway`s listen, unless they are in `ports`.
     var bindHost = "127.0.0.1"
     var ports: [Int: GatewayListener] = [:]
+    /// Whether different `Gateway`s may share a port, and with it their routes.
+    var mergesGateways = false
     var secretsFolder: String?
     /// The gateway as a Kubernetes workload.
     var namespace = "default"
@@ -37,6 +39,7 @@ struct SiteSettings {
             ports[Int(port)] = try Self.listener(node, name: key, allowsTLS: false)
         }
         bindHost = try fields["bind"]?.hostName() ?? bindHost
+        mergesGateways = try fields["mergeGateways"]?.bool() ?? mergesGateways
         secretsFolder = try fields["secrets"]?.path() ?? secretsFolder
         namespace = try fields["namespace"]?.hostName() ?? namespace
         labels = try fields["labels"]?.labels() ?? labels
