@@ -166,7 +166,7 @@ house.core("Resilience", on: ["Primitives", "Channels"])
 house.core("Placement", on: ["Primitives", "Resilience"])
 house.core("Patterns")
 house.core("Traffic", on: ["Primitives", "Resilience", "Placement", "Patterns"])
-house.core("Authorization")
+house.core("Authorization", on: ["Patterns"])
 house.core("PromQL", on: ["Primitives", "Patterns"])
 house.core("KV", on: ["Primitives"], using: [.deque])
 house.core("Raft", on: ["Primitives"], using: [.deque])
@@ -221,7 +221,7 @@ house.platform(
     ])
 house.platform(
     "RPC",
-    on: ["Primitives", "Channels", "Resilience", "Placement", "Text", "Observability", "GRPC", "Coordination", "HTTP"],
+    on: ["Primitives", "Channels", "Resilience", "Placement", "Text", "Observability", "GRPC", "Coordination", "HTTP", "Patterns"],
     using: [.asyncHTTPClient, .deque, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .protobuf])
 house.platform(
     "OTLP", on: ["Primitives", "Resilience", "Text", "Observability", "GRPC", "RPC"],
@@ -589,7 +589,7 @@ house.tests(
     "GatewayConfig",
     on: [
         "Primitives", "Resilience", "Traffic", "Coordination", "Gateway", "Config", "GatewayConfig", "Observability",
-        "Security",
+        "Security", "RPC", "Hosting",
     ],
     support: ["TestSupport"], using: [.crypto, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL])
 house.tests(

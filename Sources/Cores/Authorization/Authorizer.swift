@@ -64,6 +64,27 @@ package struct Authorizer: Sendable {
     package var allowPolicies: [String] { enforced.allowPolicies }
     package var dryRunAllowPolicies: [String] { dryRun.allowPolicies }
 
+    /// Decides an RPC call that was allowed as it arrived, by the paths that stand for its method.
+    ///
+    /// A policy need not list every path of a method, so a missing ALLOW counts only if a rule names the path.
+    package func decide(paths: [(facts: RequestFacts, isREST: Bool)]) -> Outcome {
+        for (facts, isREST) in paths {
+            let deny = enforced.deny.first {
+                rules[$0].rule.matches(facts, allows: false) && (isREST || rules[$0].rule.names(facts, negated: false))
+            }
+            if let deny { return Outcome(isAllowed: false, rule: deny) }
+        }
+        let (allowing, all) = (enforced.allow.map { rules[$0].rule }, paths.map(\.facts))
+        let isGranted = all.contains { facts in
+            allowing.contains { $0.names(facts, negated: false) && $0.matches(facts, allows: true) }
+        }
+        let isReserved = all.contains { facts in
+            allowing.contains { $0.names(facts, negated: false) || $0.names(facts, negated: true) }
+                && !allowing.contains { $0.matches(facts, allows: true) }
+        }
+        return Outcome(isAllowed: isGranted || !isReserved, rule: nil)
+    }
+
     package func decide(_ facts: RequestFacts) -> Decision {
         func first(_ positions: [Int], allows: Bool) -> Int? {
             positions.first { rules[$0].rule.matches(facts, allows: allows) }

@@ -15,6 +15,8 @@ public struct ServiceContext: RequestContext, RemoteAddressRequestContext {
     public var identity: Identity?
     public let remoteAddress: SocketAddress?
     public let maxUploadSize: Int
+    /// Applies the policy of the mesh to the RPC calls of this request.
+    var meshCheck: CallPath.Check?
 
     public var requestDecoder: ServiceJSON { ServiceJSON() }
     public var responseEncoder: ServiceJSON { ServiceJSON() }

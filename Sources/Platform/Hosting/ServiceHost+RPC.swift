@@ -31,23 +31,39 @@ extension ServiceHost {
             router.on(RouterPath(method.path), method: verb) { request, context in
                 let path = method.pathNames.map { context.parameters.get($0) ?? "" }
                 let body = try await method.hasBody ? json(of: request, context) : ByteBuffer()
-                return answer(try await method.answer(path: path, query: request.uri.query ?? "", body: body))
+                // A route that names the REST path is the operator's decision about it.
+                let rules = GatewayRules(request).flatMap { $0.isCatchAll ? $0 : nil }
+                return try await GatewayRules.applying(rules) {
+                    try await CallPath.checking(by: context.meshCheck) {
+                        answer(try await method.answer(path: path, query: request.uri.query ?? "", body: body))
+                    }
+                }
             }
         }
         let responder = JSONRPCResponder(services)
         router.post("/rpc") { request, context in
             let body = try await json(of: request, context)
             let logger = context.logger
-            return answer(
-                await responder.answer(to: Array(body.readableBytesView)) { error, method in
-                    problem(of: error, thrownBy: method, logger)
-                })
+            return try await GatewayRules.applying(GatewayRules(request)) {
+                try await CallPath.checking(by: context.meshCheck) {
+                    answer(
+                        await responder.answer(to: Array(body.readableBytesView)) { error, method in
+                            problem(of: error, thrownBy: method, logger)
+                        })
+                }
+            }
         }
         let document = ByteBuffer(bytes: OpenAPIDocument.encode(name, services))
-        router.get("/openapi.json") { _, _ in answer(document) }
+        router.get("/openapi.json") { request, _ in
+            try GatewayRules.requireNamedRoute(request)
+            return answer(document)
+        }
         // None for types that protobuf cannot have; the log says so when the port for RPC opens.
         for (name, text) in describesProto ? (try? ProtoFiles(services))?.texts ?? [:] : [:] {
-            router.get(RouterPath(name)) { _, _ in text }
+            router.get(RouterPath(name)) { request, _ in
+                try GatewayRules.requireNamedRoute(request)
+                return text
+            }
         }
     }
 

@@ -53,7 +53,9 @@ extension ServiceHost {
             FrameServer($0, settings: frameLimits, logger: logger)
         }
 
-        var (grpc, middleware) = (services(by: "grpc"), [GRPCTracing.carrying] as [any GRPCServerMiddleware])
+        var (grpc, middleware) = (
+            services(by: "grpc"), [GRPCTracing.carrying, GatewayRules.ReflectionGuard()] as [any GRPCServerMiddleware]
+        )
         if let mesh {
             grpc = grpc.map { $0.within(HostMesh.CallGuard(mesh: mesh)) }
             middleware.append(HostMesh.StandardGuard(mesh: mesh, declared: Set(rpc.map(\.name))))

@@ -122,9 +122,10 @@ extension ServiceHost {
     }
 
     static func addStandardRoutes(to router: Router<ServiceContext>, health: HealthRegistry, metrics: MetricsSource) {
-        router.get("/livez") { _, _ in await health.report(.liveness).response }
-        router.get("/readyz") { _, _ in await health.report(.readiness).response }
+        router.get("/livez") { request, _ in await health.report(.liveness).response(to: request) }
+        router.get("/readyz") { request, _ in await health.report(.readiness).response(to: request) }
         router.get("/metrics") { request, _ in
+            try GatewayRules.requireNamedRoute(request)
             let (type, text) = metrics.registry.exposition(accepting: request.headers[.accept])
             return Response(
                 status: .ok, headers: [.contentType: type], body: ResponseBody(byteBuffer: ByteBuffer(string: text)))
@@ -150,7 +151,10 @@ private struct OwnedService: Service, CustomStringConvertible {
 }
 
 extension HealthReport {
-    fileprivate var response: Response {
+    /// The clients of a catch-all route get only the status: the checks can name internal addresses.
+    fileprivate func response(to request: Request) -> Response {
+        let json =
+            GatewayRules(request)?.isCatchAll == true ? #"{"status":"\#(isUp ? "up" : "down")","checks":[]}"# : json
         var headers: HTTPFields = [.contentType: "application/json"]
         if let name = HTTPField.Name(ApusVersion.headerName) { headers[name] = ApusVersion.text }
         return Response(

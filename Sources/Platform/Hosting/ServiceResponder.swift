@@ -110,6 +110,9 @@ final class ServiceResponder: Sendable {
             if let mesh, let peer = terms.peer,
                 ![.get, .head].contains(request.method) || !Self.unlimitedPaths.contains(request.uri.path)
             {
+                var context = context
+                context.meshCheck = { [call = HostMesh.Call(request, from: peer)] in try await mesh.checkPaths(call, $0)
+                }
                 request = try spelling.respelled(try await mesh.admitted(request, from: peer))
                 answer = try await CallingWorkload.$id.withValue(peer.identity) {
                     try await admitted(request, context, terms)

@@ -1,6 +1,7 @@
 public import ApusAuthorization
 import ApusCoordination
 import ApusPrimitives
+import ApusRPC
 public import ApusResilience
 public import ApusSecurity
 public import CoreMetrics
@@ -113,6 +114,30 @@ public final class PolicyGuard: Service {
         let verdict = judge(request, by: enforcement)
         guard verdict == .pending, let enforcement, let http = request.http else { return verdict }
         return judge(request, by: enforcement, tokens: await enforcement.tokens.verify(http))
+    }
+
+    /// Returns the denial of an allowed request by the paths of the RPC method that it calls, or nil if there is none.
+    func denial(of request: MeshRequest, calling paths: [CallPath]) async -> MeshVerdict.Denial? {
+        guard let enforcement = state.withLock({ $0.enforcement }), let http = request.http,
+            let sent = http.normalizedPath
+        else { return Self.notLoaded }
+        // The request has been judged by this path already.
+        if paths.count == 1, paths[0].path == sent.normalized { return nil }
+        var tokens = enforcement.tokens.remembered(http, path: sent)
+        if tokens == .pending { tokens = await enforcement.tokens.verify(http) }
+        guard case .allow(let admission) = tokens else { return .malformed }
+        var all: [(facts: RequestFacts, isREST: Bool)] = []
+        for call in paths {
+            var other = request
+            other.http?.method = call.method
+            other.http?.path = call.path
+            guard let path = RequestPath(call.path) else { return .malformed }
+            all.append(
+                (RequestFacts(other, path: path, admission: admission, trustedProxies: trustedProxies), call.isREST))
+        }
+        let denial = enforcement.denial(of: all)
+        if let denial { _ = log.refuse(all[0].facts.request, denial) }
+        return denial
     }
 
     private func judge(_ request: MeshRequest, by enforcement: Enforcement?, tokens: MeshVerdict? = nil) -> MeshVerdict

@@ -16,7 +16,7 @@ import TestSupport
 /// An authority, a `bank` that is in the mesh in its own process, and its callers.
 final class JoinedHosts: Sendable {
     static let who = RPCMethod<String, String>("Bank.Who")
-    static let rob = RPCMethod<String, String>("Bank.Rob")
+    static let rob = RPCMethod<String, String>("Bank.Rob", rest: "POST /internal/rob")
 
     let store = EmbeddedStore()
     let folder: TemporaryDirectory

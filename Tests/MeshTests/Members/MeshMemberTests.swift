@@ -65,6 +65,20 @@ struct MeshMemberTests {
         }
     }
 
+    @Test(arguments: [
+        "{action: DENY, rules: [{to: [{operation: {paths: ['/internal/*']}}]}]}",
+        "{rules: [{to: [{operation: {notPaths: ['/internal/*']}}]}]}",
+    ])
+    func `a rule on the REST path of a method holds on every protocol`(spec: String) async throws {
+        try await JoinedHosts.run(policy: Self.policy("AuthorizationPolicy", spec)) { mesh, _ in
+            let thief = try await mesh.client(mesh.member("thief"))
+            for wire in Self.wires {
+                #expect(try await ask(thief, by: wire, JoinedHosts.rob).contains("access denied"), "\(wire)")
+                #expect(try await ask(thief, by: wire) == JoinedHosts.id("thief"), "\(wire)")
+            }
+        }
+    }
+
     @Test func `no spelling of a path leads round a rule`() async throws {
         let spec = "{action: DENY, rules: [{to: [{operation: {paths: [/vault, '/vault/*']}}]}]}"
         try await JoinedHosts.run(policy: Self.policy("AuthorizationPolicy", spec)) { mesh, _ in

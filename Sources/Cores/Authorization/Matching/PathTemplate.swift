@@ -22,18 +22,28 @@ package struct PathTemplate: Hashable, Sendable {
         }
     }
 
-    func matches(_ path: UnsafeBufferPointer<UInt8>) -> Bool {
+    /// Returns the template with its literal parts changed.
+    func mapping(_ change: ([UInt8]) -> [UInt8]) -> Self {
+        var changed = self
+        (changed.heads, changed.middle, changed.tail) = (heads.map(change), change(middle), tail.map(change))
+        return changed
+    }
+
+    func matches(_ path: UnsafeBufferPointer<UInt8>, ignoringCase: Bool) -> Bool {
+        func isSame(_ left: UInt8, _ right: UInt8) -> Bool {
+            left == right || ignoringCase && left.lowercased == right.lowercased
+        }
         var rest = path[...]
         for head in heads {
-            guard rest.starts(with: head) else { return false }
+            guard rest.starts(with: head, by: isSame) else { return false }
             let start = rest.dropFirst(head.count)
             rest = start.drop { $0 != .slash }
             guard rest.count < start.count else { return false }
         }
-        guard let tail else { return rest.elementsEqual(middle) }
-        guard rest.starts(with: middle) else { return false }
+        guard let tail else { return rest.elementsEqual(middle, by: isSame) }
+        guard rest.starts(with: middle, by: isSame) else { return false }
         rest = rest.dropFirst(middle.count)
         // Istio's reference has `/foo/{**}/` match `/foo/bar/baz.txt`.
-        return tail == [.slash] ? rest.contains(.slash) : rest.suffix(tail.count).elementsEqual(tail)
+        return tail == [.slash] ? rest.contains(.slash) : rest.suffix(tail.count).elementsEqual(tail, by: isSame)
     }
 }

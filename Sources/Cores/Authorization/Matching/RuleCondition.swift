@@ -1,3 +1,5 @@
+import ApusPatterns
+
 /// One field of a rule: it holds when any of its values matches, or, in its `not…` form, when none does.
 package struct RuleCondition: Hashable, Sendable {
     package let attribute: RequestAttribute
@@ -28,8 +30,8 @@ package struct RuleCondition: Hashable, Sendable {
         case .remoteAddress: matches(address: facts.remoteAddress)
         case .destinationAddress: matches(address: facts.request.destinationAddress)
         case .port: values.contains(.port(facts.request.port))
-        case .host: matches(facts.request.http?.host, ignoringCase: true)
-        case .method: matches(facts.request.http?.method)
+        case .host: facts.request.http.map { matches(host: $0.host, inFavour: inFavour) } ?? false
+        case .method: facts.request.http.map { matchesMethod(of: $0, inFavour: inFavour) } ?? false
         case .path: facts.path.map { matches(path: $0, inFavour: inFavour) } ?? false
         case .requestPrincipal: matches(facts.admission.claims?.principal)
         case .header(let name): matches(facts.header(name))
@@ -37,18 +39,39 @@ package struct RuleCondition: Hashable, Sendable {
         }
     }
 
+    /// Returns whether one of its values is a pattern for this path, other than `*`.
+    func names(_ path: RequestPath) -> Bool {
+        attribute == .path && !values.contains(.present) && matches(path.normalized)
+    }
+
     private func matches(path: RequestPath, inFavour: Bool) -> Bool {
-        func reading(_ bytes: UnsafeBufferPointer<UInt8>) -> Bool {
-            if matches(bytes: bytes) { return true }
-            // Many routers, Hummingbird's too, take `/admin/` for `/admin`.
-            return !inFavour && bytes.count > 1 && bytes.last == .slash
-                && matches(bytes: .init(rebasing: bytes.dropLast()))
+        let isMatch = matches(path.normalized, ignoringCase: !inFavour)
+        guard let readings = path.readings else { return isMatch }
+        let patterns = values + values.map(\.decoded)
+        func reading(_ bytes: [UInt8]) -> Bool {
+            bytes.withUnsafeBufferPointer { text in patterns.contains { $0.matches(text, ignoringCase: !inFavour) } }
         }
-        func other(_ bytes: [UInt8]) -> Bool { bytes.withUnsafeBufferPointer { reading($0) } }
-        var normalized = path.normalized
-        let isMatch = normalized.withUTF8 { reading($0) }
-        guard inFavour else { return isMatch || path.otherReadings.contains(where: other) }
-        return isMatch && (!path.mayClimb || path.otherReadings.allSatisfy(other))
+        guard inFavour else { return isMatch || (readings.strict + readings.lenient).contains(where: reading) }
+        return isMatch && readings.strict.allSatisfy(reading)
+    }
+
+    private func matches(host: String, inFavour: Bool) -> Bool {
+        if matches(host, ignoringCase: true) { return true }
+        guard !inFavour else { return false }
+        // Servers ignore the port and a trailing dot when they choose a virtual host.
+        let colon = host.hasSuffix("]") ? host.endIndex : host.lastIndex(of: ":") ?? host.endIndex
+        let name = String(host[..<colon].dropLast(host[..<colon].hasSuffix(".") ? 1 : 0))
+        return matches(name, ignoringCase: true) || matches(name + host[colon...], ignoringCase: true)
+    }
+
+    private func matchesMethod(of http: MeshRequest.HTTP, inFavour: Bool) -> Bool {
+        let overrides = PathReadings.methodOverrides.compactMap(http.header).flatMap {
+            $0.uppercased().split { $0 == "," || $0 == " " }.map(String.init)
+        }
+        guard !inFavour else { return matches(http.method) && overrides.allSatisfy { matches($0) } }
+        // Servers answer HEAD by running the handler of GET.
+        return matches(http.method) || http.method == "HEAD" && !isNegated && matches("GET")
+            || overrides.contains { matches($0) }
     }
 
     private func matches(claim: TokenClaims.Value?) -> Bool {

@@ -1,3 +1,5 @@
+import ApusPatterns
+
 /// Why a value cannot stand in a policy.
 package struct PatternFlaw: Error {
     package let message: String
@@ -73,7 +75,7 @@ package enum ValuePattern: Hashable, Sendable {
             while index > 0 {
                 index -= 1
                 let byte = text[offset + index]
-                if (ignoringCase ? byte.lowercased : byte) != bytes[index] { return false }
+                if byte != bytes[index], !ignoringCase || byte.lowercased != bytes[index].lowercased { return false }
             }
             return true
         }
@@ -82,8 +84,19 @@ package enum ValuePattern: Hashable, Sendable {
         case .prefix(let bytes): has(bytes, at: 0)
         case .suffix(let bytes): has(bytes, at: text.count - bytes.count)
         case .present: !text.isEmpty
-        case .template(let template): template.matches(text)
+        case .template(let template): template.matches(text, ignoringCase: ignoringCase)
         case .block, .port: false
+        }
+    }
+
+    /// The pattern of a path with its escapes decoded, for comparison with decoded readings.
+    var decoded: Self {
+        switch self {
+        case .exact(let bytes): .exact(PathReadings.decoded(bytes))
+        case .prefix(let bytes): .prefix(PathReadings.decoded(bytes))
+        case .suffix(let bytes): .suffix(PathReadings.decoded(bytes))
+        case .template(let template): .template(template.mapping { PathReadings.decoded($0) })
+        default: self
         }
     }
 

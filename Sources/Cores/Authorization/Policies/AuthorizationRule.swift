@@ -19,6 +19,12 @@ package struct AuthorizationRule: Hashable, Sendable {
         return (from.isEmpty || from.contains(where: all)) && (to.isEmpty || to.contains(where: all)) && all(when)
     }
 
+    /// Returns whether `paths`, or `notPaths` if `negated`, has a pattern for the path of the request.
+    func names(_ facts: RequestFacts, negated: Bool) -> Bool {
+        guard let path = facts.path else { return false }
+        return to.joined().contains { $0.isNegated == negated && $0.names(path) }
+    }
+
     mutating func localize(to trustDomain: String) {
         for source in from.indices {
             for field in from[source].indices { from[source][field].localize(to: trustDomain) }

@@ -1,3 +1,5 @@
+import ApusPatterns
+
 /// The path of a request as Istio normalizes it, and the other ways in which a server may read that.
 package struct RequestPath: Sendable {
     /// Without the query. Unreserved characters are decoded, backslashes are slashes, and dot segments are resolved
@@ -7,10 +9,8 @@ package struct RequestPath: Sendable {
     package let query: Substring?
     /// Whether `normalized` differs from what was sent.
     package private(set) var isChanged = false
-    /// With everything decoded, slashes merged, or `;parameters` dropped. Empty for nearly all requests.
-    private(set) var otherReadings: [[UInt8]] = []
-    /// Whether another reading has a `..`, and so leaves the folder that `normalized` is in.
-    private(set) var mayClimb = false
+    /// Nil for nearly all requests.
+    private(set) var readings: PathReadings?
 
     /// Nil for a target with a NUL, a fragment or a control character, and for one that is no path.
     package init?(_ target: String) {
@@ -19,31 +19,19 @@ package struct RequestPath: Sendable {
         var sent = mark.map { String(Substring(target.utf8[..<$0])) } ?? target
         guard !sent.withUTF8(Self.isPlain) else {
             normalized = sent
+            readings = sent.withUTF8 { PathReadings(UnsafeRawBufferPointer($0)) }
             return
         }
         guard let path = Self.withoutAuthority(Array(sent.utf8)),
-            !Self.decoded(path, where: { _ in true }).contains(0),
+            !PathReadings.decoded(path, where: { _ in true }).contains(0),
             !path.contains(where: { $0 <= 0x20 || $0 == 0x7F || $0 == UInt8(ascii: "#") })
         else { return nil }
-        let base = Self.resolved(Self.segments(Self.decoded(path, where: Self.isUnreserved)))
+        let base = PathReadings.resolved(PathReadings.segments(PathReadings.decoded(path, where: Self.isUnreserved)))
         // Decoding must not make an escape (`%%36%31`), which the server would decode again.
-        guard Self.decoded(base, where: Self.isUnreserved) == base else { return nil }
+        guard PathReadings.decoded(base, where: Self.isUnreserved) == base else { return nil }
         normalized = String(decoding: base, as: UTF8.self)
         isChanged = !base.elementsEqual(sent.utf8)
-        addReadings(of: base)
-    }
-
-    private mutating func addReadings(of base: [UInt8]) {
-        let decoded = Self.segments(Self.decoded(base) { _ in true })
-        let bare = { (segments: [ArraySlice<UInt8>]) in segments.map { $0.prefix { $0 != UInt8(ascii: ";") } } }
-        let bareFirst = Array(bare(Self.segments(base)).joined(separator: [.slash]))
-        for segments in [decoded, bare(decoded), Self.segments([.slash] + Self.decoded(bareFirst) { _ in true })] {
-            mayClimb = mayClimb || segments.contains([.dot, .dot])
-            let merged = segments.dropLast().filter { !$0.isEmpty } + segments.suffix(1)
-            for reading in [Self.resolved(segments), Self.resolved(merged)] {
-                if reading != base, !otherReadings.contains(reading) { otherReadings.append(reading) }
-            }
-        }
+        readings = base.withUnsafeBytes(PathReadings.init)
     }
 
     /// `*` is the target of `OPTIONS`.
@@ -71,36 +59,6 @@ package struct RequestPath: Sendable {
 
     private static func isUnreserved(_ byte: UInt8) -> Bool {
         byte.lowercased &- 0x61 < 26 || byte &- 0x30 < 10 || "-._~".utf8.contains(byte)
-    }
-
-    /// An invalid escape stays as it is.
-    package static func decoded(_ bytes: [UInt8], where isWanted: (UInt8) -> Bool) -> [UInt8] {
-        var (result, index) = ([UInt8](), 0)
-        while index < bytes.count {
-            if bytes[index] == .percent, index + 2 < bytes.count, let high = bytes[index + 1].hexDigit,
-                let low = bytes[index + 2].hexDigit, isWanted(high << 4 | low)
-            {
-                result.append(high << 4 | low)
-                index += 3
-            } else {
-                result.append(bytes[index])
-                index += 1
-            }
-        }
-        return result
-    }
-
-    private static func segments(_ path: [UInt8]) -> [ArraySlice<UInt8>] {
-        path.dropFirst().split(omittingEmptySubsequences: false) { $0 == .slash || $0 == .backslash }
-    }
-
-    private static func resolved(_ segments: [ArraySlice<UInt8>]) -> [UInt8] {
-        var kept: [ArraySlice<UInt8>] = []
-        for segment in segments where segment != [.dot] {
-            if segment == [.dot, .dot] { _ = kept.popLast() } else { kept.append(segment) }
-        }
-        if segments.last == [.dot] || segments.last == [.dot, .dot] { kept.append([]) }
-        return [.slash] + kept.joined(separator: [.slash])
     }
 }
 

@@ -47,6 +47,13 @@ package struct RuleTable: Hashable, Sendable {
         return table
     }
 
+    /// The same rules in the same order, with paths that match in any letter case.
+    package var ignoringPathCase: Self {
+        var table = self
+        for index in rules.indices { table.rules[index].match.path.ignoresCase = true }
+        return table
+    }
+
     /// The most specific host that matches. No other is consulted.
     package func host(of request: RequestView) -> Host? {
         let name = request.host

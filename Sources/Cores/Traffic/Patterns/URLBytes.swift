@@ -1,10 +1,11 @@
+import ApusPatterns
+
 extension UInt8 {
     static let slash = UInt8(ascii: "/")
     static let colon = UInt8(ascii: ":")
     static let percent = UInt8(ascii: "%")
 
     var lowercased: UInt8 { self &- 0x41 < 26 ? self | 0x20 : self }
-    fileprivate var hexDigit: Int? { Character(Unicode.Scalar(self)).hexDigitValue }
 }
 
 extension UnsafeRawBufferPointer {
@@ -34,19 +35,5 @@ extension [UInt8] {
     var withoutTrailingSlashes: Self { dropLast(reversed().prefix { $0 == .slash }.count) }
 
     /// An invalid escape stays as it is.
-    var percentDecoded: Self {
-        var (result, index) = (Self(), 0)
-        while index < count {
-            if self[index] == .percent, index + 2 < count, let high = self[index + 1].hexDigit,
-                let low = self[index + 2].hexDigit
-            {
-                result.append(UInt8(high << 4 | low))
-                index += 3
-            } else {
-                result.append(self[index])
-                index += 1
-            }
-        }
-        return result
-    }
+    var percentDecoded: Self { PathReadings.decoded(self) }
 }

@@ -18,7 +18,9 @@ extension HostMesh {
                 head?.metadata.texts(named: $0) ?? []
             }
             if case .refuse(let problem) = await mesh.verdict(on: asked) { throw problem }
-            return try await CallingWorkload.$id.withValue(peer.identity) { try await call() }
+            return try await CallingWorkload.$id.withValue(peer.identity) {
+                try await CallPath.checking(by: { try await mesh.checkPaths(asked, $0) }) { try await call() }
+            }
         }
     }
 

@@ -42,11 +42,15 @@ package struct HostMesh: Sendable {
     /// Nil when it would have to wait.
     let check: @Sendable (Call) -> Verdict?
     let decide: @Sendable (Call) async -> Verdict
+    /// Throws if the policy denies an allowed call by the paths of its method.
+    let checkPaths: @Sendable (Call, [CallPath]) async throws -> Void
 
     package init(
         tls: MutualTLS, member: any Service, waitUntilReady: @escaping @Sendable () async throws -> Void,
-        check: @escaping @Sendable (Call) -> Verdict?, decide: @escaping @Sendable (Call) async -> Verdict
+        check: @escaping @Sendable (Call) -> Verdict?, decide: @escaping @Sendable (Call) async -> Verdict,
+        checkPaths: @escaping @Sendable (Call, [CallPath]) async throws -> Void
     ) {
+        self.checkPaths = checkPaths
         (self.tls, self.member, self.waitUntilReady) = (tls, member, waitUntilReady)
         (self.check, self.decide) = (check, decide)
     }
@@ -58,10 +62,7 @@ package struct HostMesh: Sendable {
     /// - Returns: the request as the policy has judged it, with the headers that it adds and without those that it removes.
     /// - Throws: the refusal.
     func admitted(_ request: Request, from peer: MutualPeer) async throws(Problem) -> Request {
-        let fields = request.headers
-        var call = Call(
-            peer: peer, host: request.head.authority, method: request.method.rawValue, target: request.head.path ?? "/"
-        ) { name in HTTPField.Name(name).map { fields[values: $0] } ?? [] }
+        var call = Call(request, from: peer)
         switch await verdict(on: call) {
         case .refuse(let problem): throw problem
         case .allow(let target, let removed, let added):
@@ -74,5 +75,14 @@ package struct HostMesh: Sendable {
             }
             return Request(head: head, body: request.body)
         }
+    }
+}
+
+extension HostMesh.Call {
+    init(_ request: Request, from peer: MutualPeer) {
+        let fields = request.headers
+        self.init(
+            peer: peer, host: request.head.authority, method: request.method.rawValue, target: request.head.path ?? "/"
+        ) { name in HTTPField.Name(name).map { fields[values: $0] } ?? [] }
     }
 }

@@ -49,10 +49,18 @@ final class Enforcement: Sendable {
             log.countAllowed()
             return .allow(facts.admission)
         }
-        guard let name = outcome.rule.map({ authorizer.rules[$0].name }) else {
-            return log.refuse(facts.request, noMatch)
-        }
-        return log.refuse(facts.request, .init(status: 403, rule: name, message: "RBAC: access denied by \(name)"))
+        return log.refuse(facts.request, denial(by: outcome.rule))
+    }
+
+    /// Returns the denial of an RPC call by the paths of its method, or nil if they allow it.
+    func denial(of paths: [(facts: RequestFacts, isREST: Bool)]) -> MeshVerdict.Denial? {
+        let outcome = authorizer.decide(paths: paths)
+        return outcome.isAllowed ? nil : denial(by: outcome.rule)
+    }
+
+    private func denial(by rule: Int?) -> MeshVerdict.Denial {
+        guard let name = rule.map({ authorizer.rules[$0].name }) else { return noMatch }
+        return .init(status: 403, rule: name, message: "RBAC: access denied by \(name)")
     }
 }
 

@@ -1,4 +1,5 @@
 import ApusAuthorization
+import ApusPatterns
 import ApusResilience
 import ApusSecurity
 import Foundation
@@ -161,7 +162,7 @@ extension TokenRule.Location {
 extension Substring {
     fileprivate var parameter: (name: String, value: String) {
         func decoded(_ text: Substring) -> String {
-            String(decoding: RequestPath.decoded(Array(text.utf8)) { _ in true }, as: UTF8.self)
+            String(decoding: PathReadings.decoded(Array(text.utf8)), as: UTF8.self)
         }
         let name = prefix { $0 != "=" }
         return (decoded(name), decoded(self[name.endIndex...].dropFirst()))

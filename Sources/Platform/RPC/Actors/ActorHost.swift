@@ -48,6 +48,7 @@ public final class ActorHost: Service {
     /// For the `ServiceHost`, which needs a port for RPC.
     public var rpc: RPCService {
         RPCService(ActorCall.method.signature.service) { $0.on(ActorCall.method) { try await self.answer($0) } }
+            .internalOnly
     }
 
     /// How many actors live here.

@@ -22,7 +22,15 @@ public struct RPCService: Sendable {
         add(
             method.signature, Input.self, Output.self,
             .unary { payload in
-                try payload.encode(try await handler(try payload.decode(Input.self)))
+                guard let check = CallPath.check else {
+                    return try payload.encode(try await handler(try payload.decode(Input.self)))
+                }
+                // Before decoding where possible, so that errors do not describe the input of a hidden method.
+                let hasMembers = !method.signature.route.members.isEmpty
+                if !hasMembers { try await check(method.signature.paths(for: nil)) }
+                let input = try payload.decode(Input.self)
+                if hasMembers { try await check(method.signature.paths(for: input)) }
+                return try payload.encode(try await CallPath.unchecked { try await handler(input) })
             })
     }
 
@@ -36,8 +44,11 @@ public struct RPCService: Sendable {
             method.signature, Input.self, Output.self,
             .streaming { payload in
                 let streams = CountedStreams(payload: payload, streaming: method.signature.streaming)
-                try await handler(
-                    RPCValues { try await streams.next(Input.self) }, RPCSender { try await streams.send($0) })
+                try await CallPath.check?(method.signature.paths(for: nil))
+                try await CallPath.unchecked {
+                    try await handler(
+                        RPCValues { try await streams.next(Input.self) }, RPCSender { try await streams.send($0) })
+                }
                 try streams.checkAnswers()
             })
     }

@@ -37,8 +37,10 @@ extension GRPCService {
     private static func answering<Value>(
         _ call: GRPCServerCall, _ body: () async throws -> Value
     ) async throws -> Value {
-        guard call.head.peer.mesh != nil else { return try await prioritized(call, body) }
-        return try await CallingWorkload.$grpcHead.withValue(call.head) { try await prioritized(call, body) }
+        try await GatewayRules.applying(GatewayRules(call.head)) {
+            guard call.head.peer.mesh != nil else { return try await prioritized(call, body) }
+            return try await CallingWorkload.$grpcHead.withValue(call.head) { try await prioritized(call, body) }
+        }
     }
 
     private static func prioritized<Value>(
@@ -55,5 +57,12 @@ extension GRPCService {
         } catch {
             throw GRPCError(handler: error)
         }
+    }
+}
+
+extension GatewayRules {
+    package init?(_ head: GRPCRequestHead) {
+        guard head.text("apus-gateway-rules") != nil else { return nil }
+        self.init(head.metadata.texts(named: Self.headerName))
     }
 }

@@ -1,0 +1,62 @@
+/// One of the HTTP paths that stand for a call. Rules on any of them apply to the call on every protocol.
+package struct CallPath: Sendable {
+    /// Throws if the rules deny a call with these paths.
+    package typealias Check = @Sendable ([CallPath]) async throws -> Void
+
+    /// The check of the current call, if it came through a gateway or the mesh.
+    @TaskLocal package static var check: Check?
+
+    package let method: String
+    /// Percent-encoded.
+    package let path: String
+    /// False for a path that is made of the method's name.
+    package let isREST: Bool
+
+    /// Runs a handler. The calls that it makes within the process are its own, so the caller's rules end here.
+    static func unchecked<Value>(_ body: () async throws -> Value) async rethrows -> Value {
+        try await $check.withValue(nil) { try await GatewayRules.$current.withValue(nil) { try await body() } }
+    }
+
+    /// Runs `body` with `check` added to the current one.
+    package static func checking<Value>(by check: Check?, _ body: () async throws -> Value) async rethrows -> Value {
+        guard let check else { return try await body() }
+        let outer = Self.check
+        let both: Check = {
+            try await outer?($0)
+            try await check($0)
+        }
+        return try await $check.withValue(both) { try await body() }
+    }
+}
+
+extension RPCSignature {
+    /// Returns the paths of a call.
+    ///
+    /// - Parameter input: fills the members of the REST path; nil if it has none.
+    func paths(for input: (any Encodable)?) -> [CallPath] {
+        // An input that REST cannot express is judged by the template.
+        let target = input.flatMap { try? RESTCall.request(self, $0).path.prefix { $0 != "?" } }.map(String.init)
+        let (rest, name) = (target ?? route.path, "/\(service)/\(method)")
+        var paths = [CallPath(method: route.method, path: rest, isREST: true)]
+        if rest != name { paths.append(CallPath(method: "POST", path: name, isREST: false)) }
+        return paths
+    }
+}
+
+extension RPCService {
+    /// The same service, for other services only: a gateway that hides or guards `/internal` does so with its methods.
+    package var internalOnly: RPCService { within(InternalCalls()) }
+}
+
+private struct InternalCalls: RPCMiddleware {
+    func run<Answer: Sendable>(
+        _ method: RPCSignature, _ call: @escaping @Sendable () async throws -> Answer
+    ) async throws -> Answer {
+        if let rules = GatewayRules.current {
+            try rules.check([
+                CallPath(method: "POST", path: "/internal/\(method.service)/\(method.method)", isREST: false)
+            ])
+        }
+        return try await call()
+    }
+}

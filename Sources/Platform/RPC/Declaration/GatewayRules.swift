@@ -1,0 +1,109 @@
+import ApusPatterns
+
+/// The paths that a gateway hides or guards from one request, which it lists in a header.
+///
+/// Only the host knows which REST path belongs to a method, so it applies them to calls by other protocols. A call must
+/// pass every value of the header: a value that the client adds can only restrict it further.
+package struct GatewayRules: Sendable {
+    /// Matches decoded paths. The first matching rule decides, and a path without one is allowed.
+    package struct Rule: Sendable {
+        package enum Kind: String, Sendable { case exact, prefix, segments, regex }
+
+        package var isAllowed: Bool
+        package var kind: Kind
+        package var path: [UInt8]
+        /// Empty for all methods.
+        package var methods: [String]
+
+        package init(isAllowed: Bool, kind: Kind, path: [UInt8], methods: [String] = []) {
+            (self.isAllowed, self.kind, self.path, self.methods) = (isAllowed, kind, path, methods)
+        }
+
+        /// The form in the header, such as `deny:segments:GET+POST:/admin`.
+        package var text: String {
+            let escaped = path.map { byte in
+                (0x21...0x7E).contains(byte) && !"%,".utf8.contains(byte)
+                    ? String(Unicode.Scalar(byte)) : (byte < 16 ? "%0" : "%") + String(byte, radix: 16)
+            }
+            return "\(isAllowed ? "allow" : "deny"):\(kind):\(methods.joined(separator: "+")):\(escaped.joined())"
+        }
+    }
+
+    package static let headerName = "apus-gateway-rules"
+    /// The first word of a value, for a route that names a path and for one that takes every path.
+    package static let (named, catchAll) = ("named", "catch-all")
+    /// A longer header, or one with more regular expressions, denies every call.
+    package static let (maxBytes, maxRegexes) = (4096, 16)
+    /// The value that denies every call.
+    package static let denyAll = "\(catchAll) deny:prefix::"
+
+    /// The rules of the current call.
+    @TaskLocal static var current: GatewayRules?
+
+    /// Whether the request came through a route that takes every path.
+    package let isCatchAll: Bool
+    private var lists: [[(rule: Rule, regex: LinearRegex?)]] = []
+
+    /// Returns nil for a request that did not come through a gateway.
+    package init?(_ values: [String]) {
+        guard !values.isEmpty else { return nil }
+        let isShort = values.reduce(0) { $0 + $1.utf8.count } <= Self.maxBytes
+        let words = (isShort ? values : [Self.denyAll]).flatMap { $0.utf8.split(separator: UInt8(ascii: ",")) }
+            .map { $0.split(separator: UInt8(ascii: " ")).map(Substring.init) }
+        isCatchAll = words.contains { $0.first != Self.named[...] }
+        var regexes = 0
+        lists = words.map { list in
+            list.dropFirst().map { word in
+                let unreadable = (Rule(isAllowed: false, kind: .prefix, path: []), LinearRegex?.none)
+                let parts = word.utf8.split(
+                    separator: UInt8(ascii: ":"), maxSplits: 3, omittingEmptySubsequences: false
+                )
+                .map { String(Substring($0)) }
+                guard parts.count == 4, let kind = Rule.Kind(rawValue: parts[1]) else { return unreadable }
+                let rule = Rule(
+                    isAllowed: parts[0] == "allow", kind: kind, path: PathReadings.decoded(Array(parts[3].utf8)),
+                    methods: parts[2].split(separator: "+").map(String.init))
+                guard kind == .regex else { return (rule, nil) }
+                regexes += 1
+                guard regexes <= Self.maxRegexes,
+                    let regex = try? LinearRegex(String(decoding: rule.path, as: UTF8.self))
+                else { return unreadable }
+                return (rule, regex)
+            }
+        }
+    }
+
+    /// Runs `body` so that the calls which it dispatches are checked against `rules`.
+    package static func applying<Value>(_ rules: GatewayRules?, to body: () async throws -> Value) async rethrows
+        -> Value
+    {
+        guard let rules, !rules.lists.allSatisfy(\.isEmpty) else { return try await body() }
+        return try await $current.withValue(rules) { try await CallPath.checking(by: { try rules.check($0) }, body) }
+    }
+
+    /// Checks the paths of one call.
+    ///
+    /// - Throws: `Problem` 403 if one of them is denied.
+    package func check(_ paths: [CallPath]) throws(Problem) {
+        for call in paths where !lists.allSatisfy({ Self.allows(call, by: $0) }) {
+            throw .forbidden("The gateway does not allow this call.")
+        }
+    }
+
+    private static func allows(_ call: CallPath, by list: [(rule: Rule, regex: LinearRegex?)]) -> Bool {
+        let path = PathReadings.decoded(Array(call.path.utf8))
+        let first = list.first { rule, regex in
+            guard rule.methods.isEmpty || rule.methods.contains(call.method) else { return false }
+            if let regex { return path.withUnsafeBytes(regex.matches) }
+            // The guard of a catch-all route is not about the name of a method whose REST path is public.
+            guard call.isREST || rule.path.count > 1 else { return false }
+            let foldsCase = call.isREST && !rule.isAllowed
+            guard path.starts(with: rule.path, by: { $0 == $1 || foldsCase && $0 | 0x20 == $1 | 0x20 }) else {
+                return false
+            }
+            return rule.kind == .prefix || path.count == rule.path.count
+                || rule.kind == .segments && path[rule.path.count] == UInt8(ascii: "/")
+        }
+        return first?.rule.isAllowed ?? true
+    }
+}
