@@ -87,7 +87,8 @@ public struct GatewaySettings: Sendable {
     /// Paths that are never routed, whatever the routes say; services keep their internal endpoints below them.
     public var hiddenPrefixes: [String] = ["/internal"]
     /// Whether to trust `X-Forwarded-*` from clients: `-For` is added to, `-Proto` and `-Host` are kept. Only for a
-    /// gateway behind another proxy; otherwise they are replaced.
+    /// gateway behind another proxy; otherwise they are replaced. If `AddressRules.trustedProxies` lists any
+    /// networks, only peers in them are trusted.
     public var trustForwarded: Bool = false
     /// The CORS policy for routes without their own, and for the gateway's own responses. Nil: the gateway adds no CORS
     /// headers, and services can add their own.

@@ -36,6 +36,9 @@ final class Worker {
     /// How often a client that takes its response slowly is looked at once its time is up.
     static let outputCheck = TimeAmount.milliseconds(250)
 
+    /// The maximum number of failed requests that one event loop logs in a second.
+    static let maxFailureLines = 5
+
     /// Output buffers that are kept for the next responses.
     static let maxSpareOutputs = 16
 
@@ -83,6 +86,7 @@ final class Worker {
     private var scratchHeaders = HTTP2Headers()
     private var sweep: RepeatedTask?
     private var hasReportedTLS = false
+    private var failureLines = (written: 0, omitted: 0)
     private(set) var isDraining = false
     var upstreams = 0
     /// The most bytes that ever waited for one peer.
@@ -112,6 +116,7 @@ final class Worker {
         if parked == nil, isCrowded { parked = ParkedConnections(worker: self) }
         parked?.tidy(at: now)
         hasReportedTLS = false
+        failureLines.written = 0
         for (plan, pool) in pools {
             pool.closeIdle(at: now)
             guard pool.users == 0 else { continue }
@@ -262,6 +267,14 @@ final class Worker {
             core.logger.warning(
                 "instance ejected", metadata: ["service": "\(set.service)", "instance": "\(id)"])
         }
+    }
+
+    func logFailure(_ details: @autoclosure () -> Logger.Metadata) {
+        guard failureLines.written < Self.maxFailureLines else { return failureLines.omitted += 1 }
+        var metadata = details()
+        if failureLines.omitted > 0 { metadata["lines_omitted"] = "\(failureLines.omitted)" }
+        failureLines = (failureLines.written + 1, 0)
+        core.logger.warning("upstream request failed", metadata: metadata)
     }
 
     /// Logs at most once a second, since a wrong certificate fails every request.

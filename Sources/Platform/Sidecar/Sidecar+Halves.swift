@@ -21,6 +21,8 @@ extension Sidecar {
         route.retry.maxAttempts = 1
         var engine = engineSettings(on: loops)
         engine.listeners = [settings.inboundListener]
+        // Members of the mesh are always trusted; plaintext callers only if the operator says that they are proxies.
+        engine.trustForwarded = PolicyGuard.defaultTrustedProxies > 0
         let admit: @Sendable (InboundCall) -> InboundVerdict = { [policy = member.policy, hasJoined] call in
             guard hasJoined.withLock({ $0 }) else {
                 return .deny(.unavailable("The sidecar has no certificate or no policy yet.", retryAfter: .seconds(1)))

@@ -63,6 +63,7 @@ struct CredentialCheck: Sendable {
             throw Self.invalidToken("a claim cannot be passed on in a header")
         }
         request.user = visitor.name
+        request.scopes = visitor.scopes
         guard rules.scopes.allSatisfy(visitor.scopes.contains) else {
             let scopes = rules.scopes.joined(separator: " ")
             var problem = Problem.forbidden("This route needs the scopes: \(scopes).")
@@ -78,7 +79,7 @@ struct CredentialCheck: Sendable {
     }
 
     private func single(_ name: String, in request: Request) throws(Problem) -> String? {
-        let values = request.headers(name)
+        let values = request.receivedHeaders(name)
         guard values.count <= 1 else { throw .badRequest("There is more than one \(name) header.") }
         return values.first
     }

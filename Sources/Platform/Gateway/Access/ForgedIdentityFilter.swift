@@ -26,7 +26,7 @@ struct ForgedIdentityFilter: RequestFilter {
     }
 
     /// To CGI and its heirs, `Apus_User` is `apus-user`.
-    private static func fold(_ byte: UInt8) -> UInt8 {
+    static func fold(_ byte: UInt8) -> UInt8 {
         byte == UInt8(ascii: "_") || byte == UInt8(ascii: ".") ? UInt8(ascii: "-") : byte | 0x20
     }
 }

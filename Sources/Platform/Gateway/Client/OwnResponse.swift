@@ -39,40 +39,9 @@ struct OwnResponse: Sendable {
         }
     }
 
-    /// - Parameter refusal: what the retry budget said, when it did not allow a second attempt.
-    init(_ failure: ExchangeState.Failure, service: String, refusal: ResilienceError? = nil) {
-        switch failure {
-        case .unavailable:
-            self.init(
-                .unavailable("No instance of \(service) can be reached.", retryAfter: .seconds(1)))
-        case .connectionLost:
-            self.init(
-                .badGateway(
-                    "The connection to an instance of \(service) was lost; the request may have been carried out."))
-        case .retryRefused:
-            let why = refusal.map { ": \($0.message)" } ?? ""
-            self.init(
-                .unavailable(
-                    "An instance of \(service) could not be reached, and no other was tried\(why).",
-                    policy: "retry-budget", retryAfter: refusal?.retryAfter ?? .seconds(1)))
-        case .retryRefusedAfterLoss:
-            let why = refusal.map { ": \($0.message)" } ?? ""
-            var problem = Problem.badGateway(
-                "The connection to an instance of \(service) was lost, and no other was tried\(why).")
-            problem.extensions["policy"] = "retry-budget"
-            self.init(problem)
-        case .overloaded:
-            self.init(
-                .unavailable(
-                    "Too many requests are waiting for \(service).", policy: "connection-pool", retryAfter: .seconds(1))
-            )
-        case .badResponse: self.init(.badGateway("The response from \(service) is not valid HTTP."))
-        case .timedOut: self.init(.timeout("\(service) did not respond before the deadline."))
-        case .bodyTimedOut: self.init(.requestTimeout(RequestFault.bodyTimeout.detail))
-        }
-    }
-
     static let notFound = OwnResponse(.notFound("No route matches this path."))
+    static let forbiddenReading = OwnResponse(
+        .forbidden("A service could read this path as one that has other access rules."))
     static let tooManyConnections = OwnResponse(
         .unavailable(
             "The gateway has reached its connection limit.", policy: "max-connections", retryAfter: .seconds(1)))
@@ -87,5 +56,37 @@ struct OwnResponse: Sendable {
 
     static func methodNotAllowed(_ allowed: [String]) -> OwnResponse {
         OwnResponse(.methodNotAllowed(allowed: allowed))
+    }
+}
+
+extension Problem {
+    /// Creates the reply to a failed exchange. It does not name the service, whose name can be an address.
+    ///
+    /// - Parameter refusal: what the retry budget said, when it did not allow a second attempt.
+    init(_ failure: ExchangeState.Failure, refusal: ResilienceError? = nil) {
+        switch failure {
+        case .unavailable:
+            self = .unavailable("No instance of the service can be reached.", retryAfter: .seconds(1))
+        case .connectionLost:
+            self = .badGateway(
+                "The connection to an instance of the service was lost; the request may have been carried out.")
+        case .retryRefused:
+            let why = refusal.map { ": \($0.message)" } ?? ""
+            self = .unavailable(
+                "An instance of the service could not be reached, and no other was tried\(why).",
+                policy: "retry-budget", retryAfter: refusal?.retryAfter ?? .seconds(1))
+        case .retryRefusedAfterLoss:
+            let why = refusal.map { ": \($0.message)" } ?? ""
+            var problem = Problem.badGateway(
+                "The connection to an instance of the service was lost, and no other was tried\(why).")
+            problem.extensions["policy"] = "retry-budget"
+            self = problem
+        case .overloaded:
+            self = .unavailable(
+                "Too many requests are waiting for the service.", policy: "connection-pool", retryAfter: .seconds(1))
+        case .badResponse: self = .badGateway("The response from the service is not valid HTTP.")
+        case .timedOut: self = .timeout("The service did not respond before the deadline.")
+        case .bodyTimedOut: self = .requestTimeout(RequestFault.bodyTimeout.detail)
+        }
     }
 }

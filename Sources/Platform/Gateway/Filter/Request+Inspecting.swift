@@ -49,7 +49,7 @@ extension Request {
     }
 
     /// Whether `X-Forwarded-*` in `head` are passed on. The first edit drops those of an untrusted client.
-    var trustsForwarded: Bool { received != nil || worker.settings.trustForwarded }
+    var trustsForwarded: Bool { received != nil || isFromTrustedProxy }
 
     private func rewritten(by edits: HeadEdits) -> ByteBuffer {
         let host = edits.authority ?? edits.set.last { FieldKind($0.name) == .host }?.value ?? authority ?? ""

@@ -35,7 +35,7 @@ package struct RequestExplainer {
             if [404, 405].contains(response.status) { lines += reasons(head, isTLS: isTLS, in: table) }
             lines += [("route", route.map(title)), ("cors", table.cors(of: route)?.summary)]
             lines.append(("answer", "\(response.status) \(response.reason)"))
-        case .rule(let index):
+        case .rule(let index), .ambiguous(let index, _):
             let rule = table.rules.rules[index]
             lines += reasons(head, isTLS: isTLS, in: table)
             lines += [("route", title(rule.route)), ("because", rule.match.description)]

@@ -54,6 +54,8 @@ extension Worker {
         client.request = copy
         detached[ObjectIdentifier(client)] = client
         (copy.head, copy.received, copy.routingKey) = (heads.current, heads.received, original.routingKey)
+        copy.isFromTrustedProxy = original.isFromTrustedProxy
+        (copy.exposure, copy.scopes) = (original.exposure, original.scopes)
         copy.head.wantsWebSocket = false
         copy.edit(edits)
         copy.observe(observer)

@@ -15,6 +15,14 @@ final class Request {
     var received: RequestHead?
     /// Fields that filters have set or removed; trailers must not bring them back.
     var editedNames: [String] = []
+    /// Whether the peer may send `X-Forwarded-*` and the other headers of a proxy.
+    var isFromTrustedProxy = true
+    /// The access rules of other readings of the request. They run before the route's own filters.
+    var otherGuards: [any RequestFilter] = []
+    /// Nil in a sidecar.
+    var exposure: RouteExposure?
+    /// The scopes of the credentials that the route has checked.
+    var scopes: [String] = []
     var editFault: RequestFault?
     /// Who the client has proven to be, for the access log.
     var user: String?
@@ -118,10 +126,13 @@ final class Request {
         guard let downstream, exchange == nil else { return }
         if let editFault { return refuse(editFault) }
         switch verdict {
-        case .answer(let response): respond(response)
+        case .answer(let response):
+            // Credentials for the route itself would not help, so there is no challenge.
+            respond(response.status == 401 && nextFilter == 0 ? .forbiddenReading : response)
         case .later: downstream.dueChanged(due)
         case .pass:
             guard let forwarding else { return }
+            if !otherGuards.isEmpty { return follow(otherGuards.removeFirst().inspect(self)) }
             guard nextFilter < forwarding.filters.count else { return forward(by: forwarding) }
             nextFilter += 1
             follow(forwarding.filters[nextFilter - 1].inspect(self))

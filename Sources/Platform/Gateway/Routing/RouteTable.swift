@@ -1,4 +1,5 @@
 import ApusHTTP
+import ApusPatterns
 import ApusTraffic
 
 /// Resolves the requests of one listener, for the router and for explanations alike.
@@ -7,6 +8,8 @@ final class RouteTable: Sendable {
 
     enum Resolution {
         case rule(Int)
+        /// Another reading of the request leads to `routes`, whose access rules it must pass too.
+        case ambiguous(rule: Int, routes: [Int])
         /// - Parameter route: whose CORS policy applies.
         case answer(OwnResponse, route: Int?)
         case page(OwnPage)
@@ -15,15 +18,21 @@ final class RouteTable: Sendable {
 
     let rules: RuleTable
     let hidden: HiddenPaths
+    /// By the index of the route.
+    let guards: [RouteGuard]
+    /// The rules with paths that ignore the letter case; nil if no route has a guard.
+    let guardedRules: RuleTable?
     private let servesPages: Bool
     private let isAdmin: Bool
     private let routeCORS: [CORSPolicy?]
     private let defaultCORS: CORSPolicy?
 
-    init(_ policy: GatewayPolicy, listener: String, settings: GatewaySettings) {
+    init(_ policy: GatewayPolicy, listener: String, settings: GatewaySettings, trustsPeer: Bool? = nil) {
         let written = policy.tables[listener] ?? policy.sharedTable
-        rules = settings.trustForwarded ? written : written.replacingHeaders(by: Self.asForwarded)
+        rules = trustsPeer ?? settings.trustForwarded ? written : written.replacingHeaders(by: Self.asForwarded)
         hidden = HiddenPaths(settings.hiddenPrefixes)
+        guards = policy.routes.map { RouteGuard($0, settings) }
+        guardedRules = guards.allSatisfy(RouteGuard().covers) ? nil : rules.ignoringPathCase
         servesPages = policy.tables[listener] == nil
         isAdmin = listener == GatewayPolicy.adminListener && !policy.tables.isEmpty
         routeCORS = policy.routes.map(\.options.cors)
@@ -36,7 +45,7 @@ final class RouteTable: Sendable {
         case .forwardedProto: .scheme
         case .forwardedHost: .authority
         case .forwarded: header.lowercased() == "x-forwarded-for" ? .clientAddress : .untrustedHeader(header)
-        default: .header(header)
+        default: Array(header.utf8).withUnsafeBytes(ProxyTrust.reserves) ? .untrustedHeader(header) : .header(header)
         }
     }
 
@@ -53,19 +62,22 @@ final class RouteTable: Sendable {
         if head.isAsterisk { return .answer(.noContent, route: nil) }
         return head.withView(isTLS: isTLS, from: clientAddress, to: destination) { view in
             do throws(RequestFault) {
-                guard let path = try RoutingPath(view.path) else { return resolve(head, view) }
+                let readings = PathReadings(view.path)
+                guard readings != nil, let path = try RoutingPath(view.path) else {
+                    return checked(resolve(head, view), head, view, readings)
+                }
                 // Whether an escaped slash divides segments or not, the rule must be the same.
                 if let whole = path.whole, view.withPath(whole, match) != view.withPath(path.bytes, match) {
                     throw .ambiguousPath
                 }
-                return view.withPath(path.bytes) { resolve(head, $0) }
+                return view.withPath(path.bytes) { checked(resolve(head, $0), head, $0, readings) }
             } catch {
                 return .refused(error)
             }
         }
     }
 
-    private func match(_ view: RequestView) -> RuleTable.Outcome {
+    func match(_ view: RequestView) -> RuleTable.Outcome {
         hidden.contains(view.path) ? .none : rules.match(view)
     }
 

@@ -11,26 +11,37 @@ final class Router {
         case later(@Sendable () async -> OwnResponse)
     }
 
+    private struct ExposureKey: Hashable {
+        let table: ObjectIdentifier
+        let rule: Int
+    }
+
+    /// Computed at the first request of each rule.
+    private var exposures: [ExposureKey: RouteExposure] = [:]
     /// Nil unless it is a sidecar's.
     let outbound: OutboundRoutes?
     let crossSite: CrossSiteGuard
     private let routing: Routing
-    /// With one target for each rule of the table.
-    private let listeners: [(name: String, table: RouteTable, targets: [RouteTarget])]
+    private let trust: ProxyTrust
+    /// With one target for each rule. `proxied` has the same rules, for the requests of trusted proxies.
+    private let listeners: [(name: String, table: RouteTable, proxied: RouteTable, targets: [RouteTarget])]
 
     init(_ routing: Routing, worker: Worker) {
         self.routing = routing
         outbound = OutboundRoutes(worker.core.sidecar)
         crossSite = CrossSiteGuard(hosts: worker.settings.allowedHosts, origins: worker.settings.allowedOrigins)
+        trust = ProxyTrust(routing.policy, worker.settings)
         var known: [RuleTable.Rule: RouteTarget] = [:]
         listeners = worker.settings.allListeners.map { listener in
-            let table = RouteTable(routing.policy, listener: listener.name, settings: worker.settings)
+            let table = RouteTable(
+                routing.policy, listener: listener.name, settings: worker.settings, trustsPeer: false)
+            let proxied = RouteTable(routing.policy, listener: listener.name, settings: worker.settings)
             let targets = table.rules.rules.map { rule in
                 let target = known[rule] ?? RouteTarget(rule, of: routing, worker: worker)
                 known[rule] = target
                 return target
             }
-            return (listener.name, table, targets)
+            return (listener.name, table, proxied, targets)
         }
     }
 
@@ -39,7 +50,9 @@ final class Router {
         guard let index = listeners.firstIndex(where: { $0.name == request.peer.listener }) ?? sharedListener else {
             return .answer(.notFound, cors: nil)
         }
-        let (table, peer) = (listeners[index].table, request.peer)
+        let peer = request.peer
+        if !trust.trusts(peer) { request.distrustPeer() }
+        let table = request.isFromTrustedProxy ? listeners[index].proxied : listeners[index].table
         // Which paths are ambiguous is for the mesh's policy to say, and no path is the sidecar's own.
         if peer.role == .inbound, !request.head.isAsterisk, let only = listeners[index].targets.first {
             return .forward(only.choose(for: request))
@@ -50,7 +63,12 @@ final class Router {
             return outbound.route(request)
         }
         switch table.resolve(request.head, isTLS: peer.isTLS, from: peer.address, to: peer.destination) {
-        case .rule(let rule): return .forward(listeners[index].targets[rule].choose(for: request))
+        case .rule(let rule): return forward(request, by: rule, of: table, on: index)
+        case .ambiguous(let rule, let routes):
+            request.otherGuards = routes.flatMap {
+                routing.access.filters(for: routing.policy.routes[$0].options.access ?? request.worker.settings.access)
+            }
+            return forward(request, by: rule, of: table, on: index)
         case .refused(let fault): throw fault
         case .answer(let response, let route):
             request.worker.metrics.refused(status: response.status, method: request.head.method)
@@ -60,6 +78,20 @@ final class Router {
         case .page(.metrics): return .later { [core = request.worker.core] in core.exposition() }
         case .page(.traffic): return .later { [routing] in OwnResponse(status: 200, text: Array(routing.report.utf8)) }
         }
+    }
+
+    private func forward(_ request: Request, by rule: Int, of table: RouteTable, on listener: Int) -> Decision {
+        if request.isFromTrustedProxy {
+            let access = routing.policy.routes[table.rules.rules[rule].route].options.access
+            if !trust.trusts(request.peer, on: access ?? request.worker.settings.access) { request.distrustPeer() }
+        }
+        let target = listeners[listener].targets[rule]
+        if request.worker.core.sidecar == nil, request.head.method != .connect {
+            let key = ExposureKey(table: ObjectIdentifier(table), rule: rule)
+            request.exposure = exposures[key] ?? RouteExposure(rule: rule, of: table, routing.policy)
+            exposures[key] = request.exposure
+        }
+        return .forward(target.choose(for: request))
     }
 
     /// Whether a CONNECT to a sidecar names an HTTP service.

@@ -1,6 +1,7 @@
 import ApusHTTP
 import ApusPlacement
 import ApusPrimitives
+import ApusRPC
 import ApusResilience
 import ApusTraffic
 import NIOCore
@@ -96,7 +97,7 @@ extension Exchange {
             if failure == .bodyTimedOut { request.endsConnection = true }
             let isRefusal = failure == .retryRefused || failure == .retryRefusedAfterLoss
             let refusal = isRefusal ? set.budget.refusal(at: MonotonicTime(.now())) : nil
-            request.respond(OwnResponse(failure, service: set.service, refusal: refusal))
+            request.respond(report(Problem(failure, refusal: refusal)))
         case .truncate:
             end(keep: nil)
             request.truncate(.internalError)

@@ -112,7 +112,8 @@ final class Exchange {
             certificate: request.peer.certificate,
             identity: request.peer.mutual == nil
                 ? nil : request.peer.clientCertificateField(by: worker.settings.mutualTLS),
-            isLocal: request.peer.role != nil && request.peer.mutual == nil)
+            isLocal: request.peer.role != nil && request.peer.mutual == nil,
+            rules: request.exposure?.header(for: request))
     }
 
     func bodyContinued(_ piece: ByteBuffer) {

@@ -34,6 +34,7 @@ extension UpstreamPool {
             endpoint.address.map { bootstrap.connect(to: $0) }
             ?? bootstrap.connect(host: endpoint.instance.host, port: endpoint.instance.port)
         connecting.assumeIsolated().whenComplete { [self] result in
+            connectError = if case .failure(let error) = result { "\(endpoint.authority): \(error)" } else { nil }
             guard case .success(let channel) = result, channel.isActive else { return done(nil) }
             if let mesh = worker.settings.mutualTLS, let identity = endpoint.identity {
                 return secure(channel, to: endpoint, as: identity, by: mesh, done: done)

@@ -17,6 +17,8 @@ final class UpstreamPool {
     var tls: UpstreamTLS.Contexts?
     /// The `Forwarding`s that lead here. The worker removes a pool without any.
     var users = 0
+    /// The reason why the latest connection attempt failed, for the log.
+    var connectError: String?
     var requests = 0
     var retries = 0
     private let idleTimeout: TimeAmount

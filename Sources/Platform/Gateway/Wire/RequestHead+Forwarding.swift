@@ -21,6 +21,8 @@ struct ForwardedFacts {
     var identity: String?
     /// Whether the client is a sidecar's own service, of which `X-Forwarded-*` have nothing to tell.
     var isLocal = false
+    /// For the header of `GatewayRules`.
+    var rules: String?
 }
 
 extension RequestHead {
@@ -59,6 +61,7 @@ extension RequestHead {
             out.writeField("client-cert", ":\(certificate):")
         }
         if let identity = facts.identity { out.writeLine("x-forwarded-client-cert: ", identity) }
+        if let rules = facts.rules { out.writeLine("apus-gateway-rules: ", rules) }
         if !facts.isLocal {
             out.writeLine("x-forwarded-for: ", facts.clientAddress)
             if !keeps(.forwardedProto, facts) { out.writeLine("x-forwarded-proto: ", facts.isTLS ? "https" : "http") }

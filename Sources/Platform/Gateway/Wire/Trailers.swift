@@ -14,7 +14,7 @@ struct Trailers {
         section.withUnsafeReadableBytes { bytes in
             var fields: [Field] = []
             try? Field.parse(bytes, from: 0, to: bytes.count - 2, atMost: .max, into: &fields)
-            for field in fields where field.kind == .plain {
+            for field in fields where field.kind == .plain && !ProxyTrust.reserves(bytes[field.name]) {
                 let name = bytes[field.name]
                 guard !Self.forbidden.contains(where: name.isName), !names.contains(where: name.isName) else {
                     continue

@@ -1,0 +1,53 @@
+import ApusHTTP
+import NIOCore
+
+/// Decides which peers may send the headers in which a proxy describes its client.
+struct ProxyTrust {
+    private static let starts: [StaticString] = ["x-fo", "x-re", "x-or", "apus", "clie"]
+    private static let identityHeaders = Visitor.headers + ["x-original-url", "x-rewrite-url"]
+
+    private let isEnabled: Bool
+    /// The `trustedProxies` of all routes. Empty trusts every peer.
+    private let proxies: [IPNetwork]
+
+    init(_ policy: GatewayPolicy, _ settings: GatewaySettings) {
+        isEnabled = settings.trustForwarded
+        let policies = [settings.access] + policy.routes.map(\.options.access)
+        proxies = Array(Set(policies.flatMap { $0?.addresses.trustedProxies ?? [] }))
+    }
+
+    /// - Parameter access: the policy of the route, whose own `trustedProxies` take precedence.
+    func trusts(_ peer: Peer, on access: AccessPolicy? = nil) -> Bool {
+        if peer.mutual?.identity != nil { return true }
+        guard isEnabled, !proxies.isEmpty else { return isEnabled }
+        guard let address = IPNetwork.Address(peer.address) else { return false }
+        let own = access?.addresses.trustedProxies ?? []
+        return (own.isEmpty ? proxies : own).contains { $0.contains(address) }
+    }
+
+    /// Returns whether a header that `FieldKind` takes for plain is reserved for proxies. CGI and its successors read
+    /// `X_Real_IP` as `X-Real-IP`, so such spellings count too.
+    static func reserves(_ name: UnsafeRawBufferPointer) -> Bool {
+        guard name.count >= 9,
+            starts.contains(where: { start in
+                (0..<4).allSatisfy { ForgedIdentityFilter.fold(name[$0]) == start.utf8Start[$0] }
+            })
+        else { return false }
+        let folded = String(decoding: name.lazy.map(ForgedIdentityFilter.fold), as: UTF8.self)
+        return folded.hasPrefix("x-forwarded-") || FieldKind(folded) == .forwarded || identityHeaders.contains(folded)
+    }
+}
+
+extension Request {
+    /// Drops the reserved headers of an untrusted peer, as if `Connection` had named them.
+    func distrustPeer() {
+        isFromTrustedProxy = false
+        let bytes = head.bytes
+        bytes.withUnsafeReadableBytes { bytes in
+            for index in head.fields.indices
+            where head.fields[index].kind == .plain && ProxyTrust.reserves(bytes[head.fields[index].name]) {
+                head.fields[index].kind = .hopByHop
+            }
+        }
+    }
+}

@@ -1,0 +1,187 @@
+import ApusCoordination
+import ApusHTTP
+import ApusPatterns
+import ApusRPC
+import ApusTraffic
+import NIOCore
+
+/// Tells an Apus host which of its paths are hidden or guarded from the requests of one rule; see `GatewayRules`.
+final class RouteExposure {
+    private struct Entry {
+        let rule: GatewayRules.Rule
+        let (allowed, denied): (String, String)
+        /// The guard that the request must pass; nil if the rule's own decision holds for every request.
+        let check: RouteGuard?
+        /// The conditions on headers, the query and the like, under which the entry applies.
+        let conditions: RequestMatch?
+
+        init(_ rule: GatewayRules.Rule, check: RouteGuard? = nil, conditions: RequestMatch? = nil) {
+            var copy = rule
+            copy.isAllowed = true
+            allowed = copy.text
+            copy.isAllowed = false
+            denied = copy.text
+            (self.rule, self.check, self.conditions) = (rule, check, conditions)
+        }
+    }
+
+    private let own: RouteGuard
+    private let isCatchAll: Bool
+    private var entries: [Entry] = []
+    /// The header, if it is the same for every request.
+    private var fixed: String?
+    /// Whether the rules exceed the bounds of the header, so that hosts deny every call.
+    private(set) var isTooLong = false
+
+    init(rule index: Int, of table: RouteTable, _ policy: GatewayPolicy) {
+        let rule = table.rules.rules[index]
+        let traffic = policy.routes[rule.route].traffic
+        let target = traffic.pathAtService(rule.match.path)
+        own = table.guards[rule.route]
+        isCatchAll = target?.isSpecific != true
+        /// A path without a rewrite of its own also reaches the service through this rule's.
+        func spellings(_ path: TextMatch) -> [GatewayRules.Rule] {
+            var spellings = [GatewayRules.Rule(path)]
+            if traffic.pathRewrite != nil, let target, path.bytes.count > rule.match.path.bytes.count,
+                path.bytes.starts(with: rule.match.path.bytes)
+            {
+                spellings.append(spellings[0])
+                spellings[1].path = target.bytes + path.bytes.dropFirst(rule.match.path.bytes.count)
+            }
+            return spellings
+        }
+        entries = table.hidden.prefixes.flatMap(spellings).map { Entry($0) }
+        var general: [Entry] = []
+        let neighbours = table.rules.hosts.first { $0.rules.contains(index) }?.rules ?? 0..<0
+        for other in table.rules.rules[neighbours] where !other.match.isTunnel && table.guardedRules != nil {
+            let (route, isOpen) = (policy.routes[other.route].traffic, own.covers(table.guards[other.route]))
+            let path = route.pathAtService(other.match.path) ?? other.match.path
+            let isRewritten = route.pathRewrite != nil
+            // A rewrite to another service neither opens a path of this one nor guards all of it.
+            if isRewritten, isOpen || !path.isSpecific, !route.clusters.contains(where: traffic.clusters.contains) {
+                continue
+            }
+            var conditions = RequestMatch(path: .any)
+            conditions.conditions = other.match.conditions.filter { $0.subject != .method && $0.subject != .path }
+            let methods = other.match.possibleMethods
+            if isOpen, other.match.conditions.contains(where: { $0.subject == .path }) { continue }
+            for var entry in isRewritten ? [GatewayRules.Rule(path)] : spellings(path) where methods != [] {
+                (entry.isAllowed, entry.methods) = (isOpen, methods ?? [])
+                let made = Entry(
+                    entry, check: isOpen ? nil : table.guards[other.route],
+                    conditions: conditions.conditions.isEmpty ? nil : conditions)
+                if isRewritten, !path.isSpecific { general.append(made) } else { entries.append(made) }
+            }
+        }
+        entries += general.filter(\.rule.isAllowed) + general.filter { !$0.rule.isAllowed }
+        while entries.last?.rule.isAllowed == true { entries.removeLast() }
+        let longest = value(entries.map(\.allowed))
+        isTooLong =
+            longest.utf8.count > GatewayRules.maxBytes
+            || entries.count { $0.rule.kind == .regex } > GatewayRules.maxRegexes
+        if isTooLong {
+            fixed = GatewayRules.denyAll
+        } else if entries.allSatisfy({ $0.check == nil && $0.conditions == nil }) {
+            fixed = value(entries.map(\.rule.text))
+        }
+    }
+
+    /// Returns the value of the header, or nil for a request that can reach neither RPC nor the host's own endpoints.
+    func header(for request: Request) -> String? {
+        guard isCatchAll || request.head.method == .post else { return nil }
+        return fixed
+            ?? (request.received ?? request.head).withView(isTLS: request.peer.isTLS, from: request.peer.address) {
+                view in
+                value(
+                    entries.filter { $0.conditions?.unmet(by: view) == nil }.map { entry in
+                        entry.check.map { own.admits(request, through: $0) } ?? entry.rule.isAllowed
+                            ? entry.allowed : entry.denied
+                    })
+            }
+    }
+
+    private func value(_ rules: [String]) -> String {
+        ([isCatchAll ? GatewayRules.catchAll : GatewayRules.named] + rules).joined(separator: " ")
+    }
+}
+
+extension GatewayRules.Rule {
+    /// Creates a rule that denies the path.
+    fileprivate init(_ path: TextMatch) {
+        switch path.kind {
+        case .exact: self.init(isAllowed: false, kind: .exact, path: path.bytes)
+        case .prefix: self.init(isAllowed: false, kind: .prefix, path: path.bytes)
+        case .segments: self.init(isAllowed: false, kind: .segments, path: path.bytes)
+        case .regex(let regex): self.init(isAllowed: false, kind: .regex, path: Array(regex.pattern.utf8))
+        }
+    }
+}
+
+extension TextMatch {
+    /// Whether it names a path. A regular expression has no bytes, and may match any.
+    fileprivate var isSpecific: Bool { kind == .exact || bytes.count > 1 }
+}
+
+extension RequestMatch {
+    /// The methods that it takes; nil for all.
+    fileprivate var possibleMethods: [String]? {
+        let tests = conditions.filter { $0.subject == .method }
+        guard !tests.isEmpty else { return methods }
+        return (methods ?? RequestFault.methods).filter { method in
+            tests.allSatisfy { Array(method.utf8).withUnsafeBytes($0.test.matches) != $0.isNegated }
+        }
+    }
+}
+
+extension TrafficRoute {
+    /// Returns the paths that the service receives for those of a rule; nil if a regular expression rewrites them.
+    fileprivate func pathAtService(_ path: TextMatch) -> TextMatch? {
+        switch (pathRewrite, path.kind) {
+        case (nil, _): path
+        case (.regex, _): nil
+        case (.matched(let new), .prefix): .prefix(new).decoded
+        case (.matched(let new), .segments): .segments(new).decoded
+        case (.matched(let new), _), (.whole(let new), _): .exact(new).decoded
+        }
+    }
+}
+
+extension GatewayPolicy {
+    /// Returns a warning for each way around `hide` and the guards that the gateway cannot close.
+    func exposureWarnings(_ settings: GatewaySettings) -> [String] {
+        var warnings: [String] = []
+        for listener in settings.allListeners {
+            let table = RouteTable(self, listener: listener.name, settings: settings)
+            guard !table.hidden.prefixes.isEmpty || table.guardedRules != nil else { continue }
+            let served = table.rules.rules.filter { !$0.match.isTunnel }
+            let hosts = Set(served.flatMap { routes[$0.route].traffic.clusters.flatMap(\.hosts) })
+            for (index, rule) in table.rules.rules.enumerated() {
+                let traffic = routes[rule.route].traffic
+                let title = "\(traffic.origin.map { "\($0): " } ?? "")route \(traffic.name)"
+                if !rule.match.isTunnel {
+                    guard !traffic.clusters.isEmpty, RouteExposure(rule: index, of: table, self).isTooLong else {
+                        continue
+                    }
+                    warnings.append(
+                        "\(title): there are too many guarded paths to pass on, so Apus hosts reject every RPC call")
+                    break
+                } else if !hosts.isDisjoint(with: traffic.clusters.flatMap(\.hosts)),
+                    served.contains(where: { table.guards[$0.route].covers(table.guards[rule.route]) })
+                {
+                    warnings.append(
+                        "\(title): 'hide' and guards do not apply inside a tunnel, and this one leads to the host of other "
+                            + "routes; give it stricter 'access' rules than theirs")
+                }
+            }
+        }
+        return warnings
+    }
+}
+
+extension UpstreamCluster {
+    /// The machines or the registered service that it leads to, whatever the port.
+    fileprivate var hosts: [String] {
+        if case .registry(let service, _) = source { return [service] }
+        return instances(registered: { _ in [] }).map(\.host)
+    }
+}

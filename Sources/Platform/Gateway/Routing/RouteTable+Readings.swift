@@ -1,0 +1,86 @@
+import ApusHTTP
+import ApusPatterns
+import ApusTraffic
+import NIOCore
+
+extension RouteTable {
+    /// A service may read a request in another way than the router. That must not lead around `hide` or a guard.
+    func checked(_ resolution: Resolution, _ head: RequestHead, _ view: RequestView, _ readings: PathReadings?)
+        -> Resolution
+    {
+        guard case .rule(let index) = resolution, head.method != .connect else { return resolution }
+        let overrides = head.methodOverrides
+        guard readings != nil || guardedRules != nil || !overrides.isEmpty else { return resolution }
+        if let readings, hidden.contains(readings) { return .answer(.notFound, route: nil) }
+        let own = rules.rules[index]
+        var (others, isUnrouted) = ([Int](), false)
+        func note(_ other: Int) {
+            let route = rules.rules[other].route
+            if route != own.route, !others.contains(route), !guards[own.route].covers(guards[route]) {
+                others.append(route)
+            }
+        }
+        func strictly(_ view: RequestView) {
+            if case .rule(let other) = rules.match(view) { note(other) } else { isUnrouted = true }
+        }
+        // Only a rule that takes precedence counts: a public `/docs/` is not judged by the catch-all route for `/docs`.
+        func leniently(_ view: RequestView) {
+            if case .rule(let other)? = guardedRules?.match(view), other < index { note(other) }
+            guard guardedRules != nil, view.path.contains(where: { ASCII.lowercase($0) != $0 }) else { return }
+            let folded = view.withPath(view.path.map(ASCII.lowercase), rules.match)
+            if case .rule(let other) = folded, other < index { note(other) }
+        }
+        func paths(_ view: RequestView) {
+            leniently(view)
+            guard let readings else { return }
+            for path in readings.strict { view.withPath(path, strictly) }
+            for path in readings.strict + readings.lenient { view.withPath(path, leniently) }
+        }
+        paths(view)
+        if head.method == .head || head.method == .other {
+            let method = head.method == .head ? "GET" : head.text(head.methodSpan).uppercased()
+            view.withMethod(method) { other in
+                leniently(other)
+                for path in readings.map({ $0.strict + $0.lenient }) ?? [] { other.withPath(path, leniently) }
+            }
+        }
+        for method in overrides {
+            view.withMethod(method) {
+                strictly($0)
+                paths($0)
+            }
+        }
+        // A route whose own path has a parameter has no counterpart without it.
+        if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
+        guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
+            return .answer(.forbiddenReading, route: own.route)
+        }
+        return others.isEmpty ? resolution : .ambiguous(rule: index, routes: others)
+    }
+}
+
+extension RequestHead {
+    /// The known methods that override headers ask for.
+    fileprivate var methodOverrides: [String] {
+        bytes.withUnsafeReadableBytes { bytes in
+            var found: [String] = []
+            for field in fields where field.name.count >= 13 && bytes[field.name][0] | 0x20 == UInt8(ascii: "x") {
+                let name = bytes[field.name].lazy.map(ForgedIdentityFilter.fold)
+                guard PathReadings.methodOverrides.contains(where: { $0.utf8.elementsEqual(name) }) else { continue }
+                let value = bytes[field.value].text.uppercased()
+                found += RequestFault.methods.filter { value.contains($0) && !found.contains($0) }
+            }
+            return found
+        }
+    }
+}
+
+extension RequestView {
+    fileprivate func withMethod(_ method: String, _ body: (RequestView) -> Void) {
+        Array(method.utf8).withUnsafeBytes {
+            var view = self
+            view.method = $0
+            body(view)
+        }
+    }
+}

@@ -1,0 +1,25 @@
+import ApusCoordination
+import ApusObservability
+import ApusRPC
+import Logging
+
+extension Exchange {
+    /// Logs where the exchange failed, and returns a reply that shares only a trace ID with the log line.
+    func report(_ problem: Problem) -> OwnResponse {
+        guard problem.status >= 500 else { return OwnResponse(problem) }
+        let trace =
+            newTrace?.context ?? request.header(TraceContext.parentHeader).flatMap { TraceContext(traceparent: $0) }
+        let id = trace?.traceID.description ?? "none"
+        worker.logFailure([
+            "status": "\(problem.status)", "detail": "\(problem.detail ?? "")", "trace_id": "\(id)",
+            "route": "\(forwarding.label)", "upstream": "\(pool.set.service)",
+            "address": "\(endpoint?.authority ?? "none")", "connect_error": "\(pool.connectError ?? "none")",
+        ])
+        var problem = problem
+        problem.instance = "urn:trace:\(id)"
+        var response = OwnResponse(problem)
+        // A gRPC client sees no body.
+        if request.isGRPC { response.reason += " (urn:trace:\(id))" }
+        return response
+    }
+}

@@ -1,0 +1,122 @@
+import ApusConfig
+import ApusGatewayConfig
+import ApusHosting
+import ApusPrimitives
+import ApusRPC
+import Logging
+import NIOCore
+import TestSupport
+import Testing
+
+@testable import ApusGateway
+
+struct BypassTests {
+    private static let guarded = "{path: /admin, to: api, access: {apiKeys: \(GuardedGateway.key)}}"
+
+    @Test func `a hidden or guarded method is so by JSON-RPC and gRPC, and the host's own endpoints are not routed`()
+        async throws
+    {
+        let calls = Locked<[String]>([])
+        let paths = ["Wipe": "POST /internal/wipe", "Ban": "POST /staff/ban", "Ping": "POST /ping"]
+        let service = RPCService("Ops") { service in
+            for (name, rest) in paths {
+                service.on(RPCMethod<NoContent, NoContent>("Ops.\(name)", rest: rest)) { input in
+                    calls.withLock { $0.append(name) }
+                    return input
+                }
+            }
+        }
+        var settings = HostSettings()
+        (settings.port, settings.rpcPort) = (0, 0)
+        let host = ServiceHost("ops", settings: settings, logger: .discarding, rpc: [service])
+        async let _ = host.run()
+        let (http, rpc) = (try await host.boundAddress, try #require(try await host.boundRPCAddress))
+        let policy = """
+            hide: /internal
+            access: {apiKeys: \(GuardedGateway.key)}
+            routes:
+              - {path: /staff, to: "\(http)", access: {scopes: staff}}
+              - {path: /Ops, to: "\(rpc)"}
+              - {exact: /openapi.json, to: "\(http)"}
+              - {to: "\(http)"}
+            """
+        try await serve(policy) { gateway async throws in
+            let key = "x-api-key: abc"
+            let batch = paths.keys.map { #"{"jsonrpc":"2.0","method":"Ops.\#($0)"}"# }.joined(separator: ",")
+            for extra in ["accept: */*", "apus-gateway-rules: named allow:prefix::", "connection: apus-gateway-rules"] {
+                try await gateway.ask(
+                    "/rpc", key, extra, "content-type: application/json", method: "POST", body: "[\(batch)]")
+            }
+            #expect(calls.withLock { $0 } == ["Ping", "Ping", "Ping"])
+            #expect(try await gateway.ask("/metrics", key).status == 404)
+            #expect(try await gateway.ask("/openapi.json", key).status == 200)
+
+            let port = try await gateway.boundAddress(of: "default").port ?? 0
+            for (name, status) in [("Wipe", 7), ("Ban", 7), ("Ping", 0)] {
+                let script =
+                    "printf '\\0\\0\\0\\0\\0' | curl -si --http2-prior-knowledge -H '\(key)' -H 'te: trailers' "
+                    + "-H 'content-type: application/grpc' --data-binary @- -D /dev/stdout -o /dev/null 127.0.0.1:\(port)/Ops/\(name)"
+                let output = try await ForeignProgram(["sh", "-c", script]).run()
+                #expect(output.contains("grpc-status: \(status)"), "\(name): \(output)")
+            }
+        }
+    }
+
+    @Test func `a path is denied if any reading of it is`() async throws {
+        let reports = "{exact: /reports, methods: [GET, DELETE], to: api, access: {allow: []}}"
+        let policy = "hide: /internal\nroutes: [\(Self.guarded), \(reports), {to: api}]"
+        try await GuardedGateway.run(policy, time: ManualTime()) { front throws in
+            for path in [
+                "/admin;x", "/admin%3Bx/y", "/admin%253Bx", "/ADMIN", "/admin.", "/a/%252e%252e/admin", "/reports/",
+            ] {
+                #expect(try await front.status(path) == 403, "\(path)")
+            }
+            #expect(try await front.status("/internal;x/wipe") == 404)
+            #expect(
+                try await front.gateway.ask("/reports", "x-http-method-override: DELETE", method: "POST").status == 403)
+            #expect(front.backend.requests.isEmpty)
+            #expect(try await front.status("/cars;color=red/1") == 200)
+            #expect(try await front.status("/admin;x", "x-api-key: abc") == 200)
+        }
+    }
+
+    @Test(arguments: [("127.0.0.1", true), ("192.0.2.1", false)])
+    func `only trusted proxies describe their clients`(proxy: String, isKept: Bool) async throws {
+        let policy = "trustForwarded: true\naccess: {trustedProxies: \(proxy)}\nroutes: {to: api}"
+        try await GuardedGateway.run(policy, time: ManualTime()) { front throws in
+            for name in ["client-cert", "x-forwarded-for", "x-forwarded-prefix", "x_real_ip", "forwarded", "apus-user"]
+            {
+                #expect(try await front.status("/", "\(name): 192.0.2.9") == 200)
+                #expect(front.backend.requests.last?[name].contains("192.0.2.9") == isKept, "\(name)")
+            }
+        }
+    }
+
+    @Test func `two Gateways share a port only on request`() throws {
+        let listeners = "listeners: [{name: web, port: 80, protocol: HTTP}]"
+        let servers = "servers: [{port: {number: 80, protocol: HTTP}, hosts: ['*']}]"
+        for pair in [
+            [object("Gateway", "public", listeners), object("Gateway", "staff", listeners)],
+            [istio("Gateway", "public", servers), istio("Gateway", "staff/public", servers)],
+        ] {
+            let error = #expect(throws: PolicyError.self) { try configuration(pair) }
+            #expect("\(error as Any)".contains("already used by another Gateway"))
+            #expect(try configuration(pair + ["mergeGateways: true"]).settings.listeners.count == 1)
+        }
+    }
+
+    @Test func `a local reply names no address`() async throws {
+        let server = try await Backend("gone") { _ in nil }
+        try await serve("routes: {to: '127.0.0.1:\(server.port)', timeout: 20ms}") { gateway async throws in
+            let response = try await gateway.ask("/")
+            #expect(response.status == 504 && response.bodyText.contains("urn:trace:"))
+            #expect(!response.bodyText.contains("127.0.0.1"))
+        }
+        withExtendedLifetime(server) {}
+    }
+
+    @Test func `a check warns of a tunnel around hidden paths`() throws {
+        let read = try configuration(["hide: /internal\nroutes: [{tunnel: 'api:1', to: api}, {to: api}]"])
+        #expect(try Gateway.check(read.policy, settings: read.settings, logger: .discarding).count == 1)
+    }
+}
