@@ -64,13 +64,15 @@ struct BypassTests {
 
     @Test func `a path is denied if any reading of it is`() async throws {
         let reports = "{exact: /reports, methods: [GET, DELETE], to: api, access: {allow: []}}"
-        let policy = "hide: /internal\nroutes: [\(Self.guarded), \(reports), {to: api}]"
+        let policy =
+            "hide: /internal\nroutes: [\(Self.guarded), \(reports), {path: /v1, rewrite: /, to: api}, {to: api}]"
         try await GuardedGateway.run(policy, time: ManualTime()) { front throws in
             for path in [
                 "/admin;x", "/admin%3Bx/y", "/admin%253Bx", "/ADMIN", "/admin.", "/a/%252e%252e/admin", "/reports/",
             ] {
                 #expect(try await front.status(path) == 403, "\(path)")
             }
+            #expect(try await front.status("/v1/admin") == 403)
             #expect(try await front.status("/internal;x/wipe") == 404)
             #expect(
                 try await front.gateway.ask("/reports", "x-http-method-override: DELETE", method: "POST").status == 403)
@@ -103,6 +105,14 @@ struct BypassTests {
             #expect("\(error as Any)".contains("already used by another Gateway"))
             #expect(try configuration(pair + ["mergeGateways: true"]).settings.listeners.count == 1)
         }
+    }
+
+    @Test func `the default listener stands in for only one absent Gateway`() {
+        let routes = ["public", "staff"].map {
+            object("HTTPRoute", $0, "parentRefs: [{name: \($0)}]\nrules: [{backendRefs: [{name: api, port: 80}]}]")
+        }
+        let error = #expect(throws: PolicyError.self) { try configuration(routes) }
+        #expect("\(error as Any)".contains("mergeGateways"))
     }
 
     @Test func `a local reply names no address`() async throws {

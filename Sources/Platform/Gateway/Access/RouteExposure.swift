@@ -135,7 +135,7 @@ extension RequestMatch {
 
 extension TrafficRoute {
     /// Returns the paths that the service receives for those of a rule; nil if a regular expression rewrites them.
-    fileprivate func pathAtService(_ path: TextMatch) -> TextMatch? {
+    func pathAtService(_ path: TextMatch) -> TextMatch? {
         switch (pathRewrite, path.kind) {
         case (nil, _): path
         case (.regex, _): nil

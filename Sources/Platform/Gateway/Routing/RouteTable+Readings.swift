@@ -37,6 +37,7 @@ extension RouteTable {
             for path in readings.strict + readings.lenient { view.withPath(path, leniently) }
         }
         paths(view)
+        for other in rulesReached(byRewriting: head, view, of: own) { note(other) }
         if head.method == .head || head.method == .other {
             let method = head.method == .head ? "GET" : head.text(head.methodSpan).uppercased()
             view.withMethod(method) { other in
@@ -56,6 +57,24 @@ extension RouteTable {
             return .answer(.forbiddenReading, route: own.route)
         }
         return others.isEmpty ? resolution : .ambiguous(rule: index, routes: others)
+    }
+
+    /// Returns the rules that name the rewritten path for the same service. A rewrite that itself names a path at or
+    /// below such a rule is the operator's decision, and does not count.
+    private func rulesReached(byRewriting head: RequestHead, _ view: RequestView, of own: RuleTable.Rule) -> [Int] {
+        guard let guardedRules, let rewrite = traffic[own.route].pathRewrite,
+            let new = rewrite.apply(to: head.text(head.path), matchedBy: own.match.path)
+        else { return [] }
+        let raw = Array(new.utf8.prefix { $0 != UInt8(ascii: "?") })
+        let paths = raw.withUnsafeBytes(PathReadings.init).map { $0.strict + $0.lenient } ?? [raw]
+        let named = traffic[own.route].pathAtService(own.match.path)?.bytes ?? []
+        return paths.compactMap { path in
+            guard case .rule(let index) = view.withPath(path, guardedRules.match) else { return nil }
+            let (other, route) = (rules.rules[index].match.path, traffic[rules.rules[index].route])
+            let isGeneral = named.withUnsafeBytes(other.matches) || Array("/".utf8).withUnsafeBytes(other.matches)
+            let isSameService = route.clusters.contains(where: traffic[own.route].clusters.contains)
+            return !isGeneral && route.pathRewrite == nil && isSameService ? index : nil
+        }
     }
 }
 

@@ -22,6 +22,8 @@ final class RouteTable: Sendable {
     let guards: [RouteGuard]
     /// The rules with paths that ignore the letter case; nil if no route has a guard.
     let guardedRules: RuleTable?
+    /// By the index of the route.
+    let traffic: [TrafficRoute]
     private let servesPages: Bool
     private let isAdmin: Bool
     private let routeCORS: [CORSPolicy?]
@@ -33,6 +35,7 @@ final class RouteTable: Sendable {
         hidden = HiddenPaths(settings.hiddenPrefixes)
         guards = policy.routes.map { RouteGuard($0, settings) }
         guardedRules = guards.allSatisfy(RouteGuard().covers) ? nil : rules.ignoringPathCase
+        traffic = policy.routes.map(\.traffic)
         servesPages = policy.tables[listener] == nil
         isAdmin = listener == GatewayPolicy.adminListener && !policy.tables.isEmpty
         routeCORS = policy.routes.map(\.options.cors)

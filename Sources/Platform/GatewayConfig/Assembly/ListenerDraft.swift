@@ -96,8 +96,14 @@ extension PolicyDraft {
 
     /// Whether the routes of a `Gateway` that is not in the files go to the default listener. Once there is any
     /// `Gateway`, they do not: they might be meant for an internal one.
-    func standsIn(forGateway name: String, at node: PolicyNode) -> Bool {
+    func standsIn(forGateway name: String, at node: PolicyNode) throws -> Bool {
         let standsIn = !isSidecar && all(.gateway).isEmpty && all(.istioGateway).isEmpty
+        if standsIn, let first = absentGateway, first != name, !site.mergesGateways {
+            throw node.error(
+                "neither \(first) nor \(name) is in the files, and the default listener would serve the routes of both; "
+                    + "add the Gateways, or set 'mergeGateways: true'")
+        }
+        absentGateway = name
         warn(
             node,
             "\(name) is not in the files, so \(standsIn ? "the default listener serves" : "it does not serve") this route"

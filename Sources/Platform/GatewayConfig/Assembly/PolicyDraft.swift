@@ -12,6 +12,8 @@ final class PolicyDraft {
     var listeners: [ListenerDraft] = []
     /// For the listeners of `listen`: routes that name no `Gateway`.
     var defaultClaims: [HostClaim] = []
+    /// The `Gateway` for which the default listener stands in.
+    var absentGateway: String?
     private(set) var routes: [GatewayPolicy.Route] = []
     private(set) var warnings: [String] = []
     private(set) var missingSecrets: [String] = []

@@ -73,7 +73,7 @@ final class GatewayAPIReader {
                     if let why = attach(try rules(parent.identity), of: object, hosts: hosts, to: parent) {
                         draft.warn(node, "not attached to \(target.title): \(why)")
                     }
-                } else if draft.standsIn(forGateway: target.title, at: node) {
+                } else if try draft.standsIn(forGateway: target.title, at: node) {
                     usesDefault = true
                 }
             }

@@ -62,7 +62,7 @@ final class IstioReader {
             if let servers = servers[gateway] {
                 let bound = servers.count { bind(own, hosts: patterns, namespace: object.namespace, to: $0) }
                 if bound == 0 { draft.warn(node, "no server of Gateway \(gateway) accepts these hosts") }
-            } else if gateway == IstioMatch.mesh || draft.standsIn(forGateway: "Gateway \(gateway)", at: node) {
+            } else if try gateway == IstioMatch.mesh || draft.standsIn(forGateway: "Gateway \(gateway)", at: node) {
                 bindToMesh(own, hosts: patterns)
             }
         }
