@@ -201,7 +201,7 @@ house.platform(
     "Coordination", on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Storage"],
     using: [.configuration, .lifecycle, .logging])
 house.platform(
-    "Identity", on: ["Primitives", "Channels", "Resilience", "KV", "Security", "GRPC", "Coordination"],
+    "Identity", on: ["Primitives", "Channels", "Resilience", "KV", "Security", "GRPC", "Storage", "Coordination"],
     using: [.crypto, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL, .swiftASN1, .x509])
 house.platform(
     "Sharding", on: ["Primitives", "Channels", "Resilience", "Placement", "KV", "SQL", "Coordination"],
@@ -253,13 +253,13 @@ house.platform(
     ],
     using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .nioTLS])
 house.platform(
-    "Transactions", on: ["Primitives", "Channels", "Resilience", "Observability", "SQL"],
+    "Transactions", on: ["Primitives", "Channels", "Resilience", "Observability", "SQL", "Storage"],
     using: [.lifecycle, .logging, .metrics])
 house.platform(
     "Participants", on: ["Primitives", "Channels", "Resilience", "Observability", "GRPC", "RPC", "Transactions"],
     using: [.asyncHTTPClient, .httpTypes, .hummingbird, .nioCore, .nioHTTP1, .protobuf])
 house.platform(
-    "Config", on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Coordination", "Patterns"],
+    "Config", on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Storage", "Coordination", "Patterns"],
     using: [.crypto, .lifecycle, .logging, .yams])
 house.platform(
     "Sites",
@@ -325,7 +325,7 @@ house.platform(
     "Healer",
     on: [
         "Primitives", "KV", "PromQL", "Healing", "Observability", "Coordination", "RPC", "Config", "Deployment",
-        "Alerting", "TelemetryStore", "Console",
+        "Alerting", "TelemetryStore", "Console", "Storage",
     ], using: [.lifecycle, .logging])
 house.platform(
     "Device", on: ["Primitives", "Channels", "Resilience", "Fleet", "Storage", "PSK"],
@@ -375,7 +375,7 @@ house.app(
         "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement", "Patterns", "Alerting", "OTLP", "TelemetryStore",
         "Anomaly", "Deployment", "Kubernetes", "Healing", "Healer", "Security", "Identity", "Authorization", "Mesh",
         "Sidecar", "SQL", "Postgres", "Sharding", "Consistency", "SiteHealth", "Sites", "DNS", "Fleet", "Device",
-        "Edge",
+        "Edge", "Storage",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,

@@ -1,9 +1,10 @@
 public import ApusCoordination
+import ApusStorage
 import Foundation
 
 extension ConfigAccess {
     /// Writes a namespace's files as `<application>/<environment>/<name>`, which `ConfigImport` reads. Secrets and gray
-    /// releases are left out. Existing files are replaced.
+    /// releases are left out. Existing files are replaced, and all are readable by their owner only.
     ///
     /// - Returns: the files that were written.
     public func export(namespace: String, to folder: String) throws -> [ConfigPath] {
@@ -18,7 +19,9 @@ extension ConfigAccess {
             do {
                 try FileManager.default.createDirectory(
                     at: target.deletingLastPathComponent(), withIntermediateDirectories: true)
-                try Data(file.text.utf8).write(to: target, options: .atomic)
+                try DiskFolder.replace(fileAt: target.path, with: Array(file.text.utf8))
+            } catch let error as DiskError {
+                throw ConfigRefusal.invalid("cannot write \(target.path): \(error)")
             } catch {
                 throw ConfigRefusal.invalid("cannot write \(target.path): \(error.localizedDescription)")
             }

@@ -4,6 +4,7 @@ public import ApusDeployment
 public import ApusHealing
 import ApusKV
 import ApusPrimitives
+import ApusStorage
 import ApusTelemetryStore
 import Foundation
 public import Logging
@@ -56,7 +57,10 @@ public final class Healer: Sendable {
             )
         } else {
             let store: EmbeddedStore
-            do { store = try EmbeddedStore(directory: "\(folder)/state") } catch {
+            do {
+                store = try EmbeddedStore(directory: "\(folder)/state")
+                try log.installation.add([.directory("state")])
+            } catch {
                 throw HealerError("cannot open \(folder)/state: \(error)")
             }
             (ledgers, ownStore, directory) = (LedgerStore(store: store), store, nil)

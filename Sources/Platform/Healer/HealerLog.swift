@@ -1,4 +1,5 @@
 import ApusHealing
+import ApusStorage
 import Foundation
 import Logging
 
@@ -12,19 +13,30 @@ final class HealerLog: Sendable {
     }
 
     static let maximumBytes: UInt64 = 8 << 20
+    private static let name = "audit.jsonl"
+    private static let oldName = "audit.jsonl.old"
+    /// The beginning of the first line identifies the file.
+    private static let headBytes = 64
 
-    private let path: String
+    let installation: Installation
     private let logger: Logger
     private let queue = DispatchQueue(label: "apus.healer.log")
 
     init(folder: String, logger: Logger) throws(HealerError) {
-        (path, self.logger) = ("\(folder)/audit.jsonl", logger)
+        installation = Installation(directory: folder, advice: "restore it from a backup")
+        self.logger = logger
         do {
+            try installation.checkAll()
             try FileManager.default.createDirectory(
                 atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
             try append(Data())
+            installation.folder.makePrivate(Self.name)
+            try installation.recordAll(parts)
+        } catch let error as InstallationError {
+            throw HealerError(error.description)
         } catch {
-            throw HealerError("cannot write \(path): \(error.localizedDescription)")
+            let reason = (error as? DiskError)?.description ?? error.localizedDescription
+            throw HealerError("cannot write \(folder)/\(Self.name): \(reason)")
         }
     }
 
@@ -51,16 +63,22 @@ final class HealerLog: Sendable {
         }
     }
 
+    private var parts: [Installation.Part] { [.log(Self.name, headBytes: Self.headBytes), .constant(Self.oldName)] }
+
     private func append(_ data: Data) throws {
-        let files = FileManager.default
-        if let size = try? files.attributesOfItem(atPath: path)[.size] as? UInt64, size > Self.maximumBytes {
-            try? files.removeItem(atPath: path + ".old")
-            try files.moveItem(atPath: path, toPath: path + ".old")
+        let folder = installation.folder
+        var file = try DiskFile(folder.file(Self.name), .readWrite)
+        if try file.size() > Self.maximumBytes {
+            try file.sync()
+            try installation.forget([Self.name, Self.oldName])
+            try folder.move(Self.name, to: Self.oldName)
+            file = try DiskFile(folder.file(Self.name), .readWrite)
         }
-        if !files.fileExists(atPath: path) { try Data().write(to: URL(filePath: path)) }
-        let file = try FileHandle(forWritingTo: URL(filePath: path))
-        defer { try? file.close() }
-        try file.seekToEnd()
-        try file.write(contentsOf: data)
+        let size = try file.size()
+        try file.write(Array(data), at: size)
+        try file.sync()
+        guard size < Self.headBytes, !data.isEmpty else { return }
+        try folder.sync()
+        try installation.add(parts)
     }
 }

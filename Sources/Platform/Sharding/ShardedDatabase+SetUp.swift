@@ -9,7 +9,8 @@ extension ShardedDatabase {
     /// The tables must be empty, unless there is one shard: that adopts a database, whose rows `fillSlots` then completes.
     ///
     /// - Parameter pinned: the shard of some slots, in place of the one that the scheme would choose.
-    /// - Throws: `SQLError`: `misuse` for an invalid layout, or another one than the shards have.
+    /// - Throws: `SQLError`: `misuse` for an invalid layout, or another one than the shards have; `cannotOpen` for a
+    ///   shard that has been in use and is empty now.
     public static func create(
         _ layout: ShardLayout, on names: [String], pinning pinned: [Int: String] = [:], open: @escaping Open
     ) async throws {
@@ -20,15 +21,30 @@ extension ShardedDatabase {
         }
         var charter = ShardCharter(identity: UUID().uuidString, layout: layout, founders: names)
         var databases: [String: any SQLDatabase] = [:]
+        var (new, witnessed) = ([String](), [String: Int64]())
         for name in names {
             let database = try await open(name)
             databases[name] = database
             if let found = try await ShardSession.charter(of: database, named: name) {
                 charter.identity = found.identity
                 guard found == charter else { throw taken(name) }
+                for row in try await database.query("SELECT name, pulse FROM apus_shard_members") {
+                    let member: String = try row.decode(at: 0)
+                    witnessed[member] = max(witnessed[member] ?? 0, try row.decode(at: 1))
+                }
             } else {
+                new.append(name)
                 try await checkTables(of: layout, in: database, name, mayHaveRows: names.count == 1)
             }
+        }
+        for name in new where (1..<Shard.removed).contains(witnessed[name] ?? 0) {
+            // A concurrent call may have set it up meanwhile.
+            guard let database = databases[name], try await ShardSession.charter(of: database, named: name) == nil
+            else { continue }
+            throw SQLError(
+                .cannotOpen,
+                "shard \(name) is missing or empty: restore it from a backup; or, to start afresh without its rows, run "
+                    + "`apus shards add \(name)` and `apus shards accept \(name)`")
         }
         let placement = layout.placement(on: names)
         for name in names {

@@ -9,6 +9,7 @@ import ApusGRPC
 import ApusHealer
 import ApusHosting
 import ApusObservability
+import ApusStorage
 import ApusTelemetryStore
 import ApusText
 import ArgumentParser
@@ -120,6 +121,9 @@ struct ConsoleCommand: AsyncParsableCommand {
             rules: healer == nil ? ruleSet : ruleSet.withHealer(), routing: routing, folder: "\(dataDir)/alerts",
             settings: alertSettings(settings),
             logger: logger)
+        // The telemetry store has checked all recorded parts of the directory.
+        try Installation(directory: dataDir, advice: "restore it from a backup")
+            .add([.directory("alerts"), .directory("healer"), .constant("token")])
         let console = ConsoleServer(sources, settings: settings, logger: logger)
         services.append(console)
         if let healer { services.append(healer) }
@@ -140,10 +144,7 @@ struct ConsoleCommand: AsyncParsableCommand {
     private static func keptToken(at path: String) throws -> String? {
         if !FileManager.default.fileExists(atPath: path) {
             let token = (0..<32).map { _ in String(Int.random(in: 0..<16), radix: 16) }.joined()
-            guard
-                FileManager.default.createFile(
-                    atPath: path, contents: Data("\(token)\n".utf8), attributes: [.posixPermissions: 0o600])
-            else { throw ServerFlaw("cannot write a token to \(path)") }
+            try DiskFolder.replace(fileAt: path, with: Array("\(token)\n".utf8))
         }
         return try ConsoleAccessOptions.token(file: path, variable: "")
     }

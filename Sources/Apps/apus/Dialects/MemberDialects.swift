@@ -17,6 +17,7 @@ struct MemberDialects: Service {
             try? await gracefulShutdown()
             return
         }
+        try ConfigKeyPart(options)?.record()
         let connection = try GlobalOptions.parse(["--endpoints", endpoint(address)])
         try await ServiceGroup(services: dialects.services(connection: connection, logger: logger), logger: logger)
             .run()

@@ -1,5 +1,6 @@
 import ApusMessaging
 import ApusRabbitMQ
+import ApusStorage
 import Foundation
 
 /// What `--broker` names.
@@ -52,7 +53,7 @@ enum BrokerPlace {
     private static func checkLog(in path: String) throws {
         if let refusal = CtlInput.refusal(ofOpening: path) { throw CtlFailure(.error, refusal) }
         let names = (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
-        guard names.contains(where: { $0.hasPrefix("topic-") }) else {
+        guard names.contains(where: { $0.hasPrefix("topic-") || $0 == Installation.recordName }) else {
             throw CtlFailure(.error, "\(path) holds no topics; name the folder of a log, or declare a topic")
         }
     }

@@ -39,7 +39,7 @@ struct ClusterPlan: Hashable, Sendable {
         _ settings: ControlPlaneSettings, patience: Duration = .seconds(30), logger: Logger
     ) async throws -> ClusterPlan {
         let folder = DataFolder(path: settings.dataFolder)
-        try folder.checkIsAccessible()
+        try folder.checkParts()
         if let plan = try MemberFile.read(in: settings.dataFolder) {
             try folder.checkIsWhole()
             return plan

@@ -76,6 +76,7 @@ public final class ControlPlaneServer: Service {
         let plan = try await ClusterPlan.make(settings, logger: logger)
         let host = ClusterHost(plan)
         let storage = try await MeasuredStorage(open(folder: "\(settings.dataFolder)/\(DataFolder.logName)"))
+        try DataFolder(path: settings.dataFolder).recordParts()
         let tokens = AuthTokens(ttl: settings.authTokenTTL, signer: signer)
         let machine = ControlMachine(
             cluster: plan.founders, tokens: tokens, quota: QuotaKeeper(quotaBytes: settings.effectiveQuotaBytes),
@@ -93,6 +94,7 @@ public final class ControlPlaneServer: Service {
         host.attach(node, observer, recovered: storage.recovered.hardState.commitIndex)
         let member = LocalMember(
             node: node, observer: observer, settings: settings, identity: plan.identity, tokens: tokens,
+            storage: storage,
             logger: logger)
         founded.send(member)
         let services = services(of: member, observer.watches, observer.leases)

@@ -1,9 +1,9 @@
-import ApusStorage
+package import ApusStorage
 import Foundation
 
 /// Checks a data folder before a member starts in it. The member must not start with an empty store if there may be data: clients
 /// would take the empty store for the real one.
-struct DataFolder {
+package struct DataFolder {
     let path: String
     /// The folder of the member's log, in the data folder; etcd's has the same name.
     static let logName = "member"
@@ -16,8 +16,32 @@ struct DataFolder {
 
         """
 
-    init(path: String) {
+    package init(path: String) {
         self.path = path.count > 1 && path.hasSuffix("/") ? String(path.dropLast()) : path
+    }
+
+    /// Returns the record of the directory's parts. A member without one of them must not take part in its cluster.
+    package func installation(wayOut: Installation.WayOut = .newDirectory) -> Installation {
+        let advice =
+            wayOut == .withoutPart
+            ? "restore it from a backup"
+            : "mount its disk, replace the member (`apus ctl member remove` and `add`), or use `apus ctl snapshot restore`"
+        return Installation(directory: path, advice: advice, wayOut: wayOut)
+    }
+
+    /// Checks that all recorded parts are there, and changes nothing.
+    ///
+    /// - Throws: `ControlPlaneError` `.badData`, whose message says what to do.
+    package func checkParts() throws(ControlPlaneError) {
+        try checkIsAccessible()
+        do { try installation().checkAll() } catch { throw ControlPlaneError(.badData, "\(error)") }
+    }
+
+    /// Records the member file and the log, once both exist.
+    func recordParts() throws(ControlPlaneError) {
+        do { try installation().recordAll([.constant(MemberFile.name), .directory(Self.logName)]) } catch {
+            throw ControlPlaneError(.badData, "cannot record the parts of \(path)", cause: error)
+        }
     }
 
     private var logPath: String { "\(path)/\(Self.logName)" }
@@ -52,7 +76,7 @@ struct DataFolder {
         throw ControlPlaneError(
             .badData,
             "\(path) belongs to a member, but its log, \(logPath), is missing: is a disk not mounted? To start with an empty store, "
-                + "or to join as a new member, remove \(path)/\(MemberFile.name) too")
+                + "or to join as a new member, empty the directory \(path)")
     }
 
     /// For a folder without a member: checks that no other data are in it, or next to it after a wrong path or an unfinished move.

@@ -12,6 +12,7 @@ final class LocalMember: Sendable {
     let identity: ClusterIdentity
     /// Say who calls.
     let tokens: AuthTokens
+    let storage: MeasuredStorage
     let logger: Logger
     /// The cluster has known this member since it was started.
     let hasJoined = Locked(false)
@@ -21,13 +22,14 @@ final class LocalMember: Sendable {
 
     init(
         node: ReplicatedNode<ControlMachine>, observer: MemberObserver, settings: ControlPlaneSettings,
-        identity: ClusterIdentity, tokens: AuthTokens, logger: Logger
+        identity: ClusterIdentity, tokens: AuthTokens, storage: MeasuredStorage, logger: Logger
     ) {
         self.node = node
         self.observer = observer
         self.settings = settings
         self.identity = identity
         self.tokens = tokens
+        self.storage = storage
         self.logger = logger
     }
 

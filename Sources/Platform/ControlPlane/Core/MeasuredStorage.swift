@@ -19,6 +19,10 @@ final class MeasuredStorage: NodeStorage {
     ]
     /// In the order of their sequence; the node bounds how many there are.
     private let pending = Locked<[Pending]>([])
+    private let isWritable = Locked(true)
+
+    /// Whether the disk has no room for more entries.
+    var isFull: Bool { !isWritable.withLock { $0 } }
 
     init(_ base: any NodeStorage) {
         self.base = base
@@ -27,7 +31,8 @@ final class MeasuredStorage: NodeStorage {
     var recovered: PersistentState { base.recovered }
 
     func start(_ events: @escaping @Sendable (NodeStorageEvent) -> Void) {
-        base.start { [pending, durations] event in
+        base.start { [pending, durations, isWritable] event in
+            if case .writable(let now) = event { isWritable.withLock { $0 = now } }
             if case .persisted(let sequence) = event {
                 let done = pending.withLock { pending in
                     let count = pending.firstIndex { $0.sequence > sequence } ?? pending.count

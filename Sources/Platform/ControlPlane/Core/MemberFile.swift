@@ -5,7 +5,6 @@ import Foundation
 /// The file in the data folder that says which member of which cluster it belongs to, and how the cluster began.
 enum MemberFile {
     static let name = "identity"
-    private static let newName = "identity.new"
 
     /// Nil when the folder has no member.
     ///
@@ -36,12 +35,7 @@ enum MemberFile {
         writer.write(raw: content)
         do {
             try DataFolder(path: folder).found()
-            let folder = DiskFolder(path: folder)
-            let file = try DiskFile(folder.file(newName), .replace)
-            try file.write(writer.bytes, at: 0)
-            try file.sync()
-            try folder.move(newName, to: name)
-            try folder.sync()
+            try DiskFolder(path: folder).replace(name, with: writer.bytes)
         } catch {
             // The folder above may be somebody else's.
             throw ControlPlaneError(

@@ -28,6 +28,7 @@ extension HTTPFrontend {
         do throws(EtcdError) {
             let raised = try await member.glance { $0.alarms.names }
             if let alarm = raised.first(where: { !alarms.contains($0) }) { return "ALARM \(alarm)" }
+            if member.storage.isFull, !alarms.contains("NOSPACE") { return "DISK FULL" }
             if !serializable, member.node.standing.leader == nil { return "RAFT NO LEADER" }
             if !serializable { try await member.read(linearizable: true) { _ in } }
             return nil

@@ -1,7 +1,7 @@
 import ApusEtcdAPI
 import ApusGRPC
 
-/// What `/livez` and `/readyz` look at, as etcd has them since 3.5.11.
+/// What `/livez` and `/readyz` look at, as etcd has them since 3.5.11, and `writable`.
 enum ReadinessCheck: String, CaseIterable, Sendable {
     /// No member holds other data than the rest.
     case dataCorruption = "data_corruption"
@@ -10,6 +10,8 @@ enum ReadinessCheck: String, CaseIterable, Sendable {
     /// A majority is there.
     case linearizableRead = "linearizable_read"
     case nonLearner = "non_learner"
+    /// Neither the disk nor the quota is full.
+    case writable
 
     /// The checks of a path; nil for another path.
     static func named(by path: String) -> [ReadinessCheck]? {
@@ -33,6 +35,9 @@ enum ReadinessCheck: String, CaseIterable, Sendable {
             if alarms.contains("CORRUPT") { throw EtcdError(.dataLoss, "alarm activated: CORRUPT") }
         case .serializableRead: try await member.glance { _ in }
         case .linearizableRead: try await member.read(linearizable: true) { _ in }
+        case .writable:
+            if member.storage.isFull { throw EtcdError(.resourceExhausted, "the disk is full") }
+            if member.view.hasNoSpace { throw EtcdError(.resourceExhausted, "alarm activated: NOSPACE") }
         case .nonLearner:
             let isLearner = try await member.glance { $0.cluster[member.id]?.isLearner == true }
             if isLearner { throw EtcdError(.failedPrecondition, "not supported for learner") }

@@ -2,6 +2,7 @@ import ApusEtcdAPI
 import ApusGRPC
 import ApusNode
 import ApusRaft
+import ApusStorage
 import Crypto
 import Foundation
 import NIOPosix
@@ -55,7 +56,7 @@ extension MaintenanceService {
         let folder = member.settings.dataFolder
         return try await NIOThreadPool.singleton.runIfActive {
             let path = "\(folder)/snapshot-\(UUID().uuidString).tmp"
-            guard FileManager.default.createFile(atPath: path, contents: nil, attributes: [.posixPermissions: 0o600])
+            guard (try? DiskFile(path, .replace)) != nil
             else { throw EtcdError(.resourceExhausted, "etcdserver: cannot create a file for the snapshot").status }
             do {
                 let file = try FileHandle(forWritingTo: URL(filePath: path))

@@ -65,7 +65,7 @@ public enum SnapshotArchive {
             let database = try BoltReader(try contents(of: path, checkingHash: checkingHash))
             return try DatabaseDecoder.machine(from: database, cluster: plan.founders)
         }
-        try MemberFile.write(plan, in: folder)
+        try DataFolder(path: folder).found()
         let storage = try DiskStorage.open(folder: "\(folder)/member")
         do {
             try storage.found(machine, members: members)
@@ -74,6 +74,9 @@ public enum SnapshotArchive {
             throw error
         }
         await storage.close()
+        // Last, so that an interrupted restore does not start as an empty store.
+        try MemberFile.write(plan, in: folder)
+        try DataFolder(path: folder).recordParts()
     }
 
     /// The database alone. A file of whole pages and 32 bytes ends with its SHA-256.

@@ -1,4 +1,5 @@
 import ApusSecurity
+import ApusStorage
 import Crypto
 import Foundation
 import X509
@@ -24,6 +25,7 @@ struct AuthorityKey: Sendable {
         guard let secret = Base64URL.decode(text.utf8), secret.count == 32 else {
             throw IdentityError(.invalid, "'\(file.path)' is damaged: copy it from another authority or from a backup")
         }
+        for name in ["authority.key", "root.key"] { DiskFolder(path: folder).makePrivate(name) }
         (path, self.secret) = (file.path, secret)
     }
 

@@ -1,4 +1,5 @@
 import ApusPrimitives
+import ApusStorage
 import Foundation
 
 extension Workflow {
@@ -69,8 +70,8 @@ extension WorkflowWorker {
             // An id can be long and contain anything; the checksum keeps those apart that read the same here.
             let readable = String(run.id.prefix(100).map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "-" })
             let file = "\(folder)/\(readable)-\(String(CRC32C.checksum(Array(run.id.utf8)), radix: 16)).json"
-            try (encoder.encode(await history(of: run.id)) + [UInt8(ascii: "\n")]).write(
-                to: URL(filePath: file), options: .atomic)
+            let history = try encoder.encode(await history(of: run.id))
+            try DiskFolder.replace(fileAt: file, with: Array(history) + [UInt8(ascii: "\n")])
         }
         return runs.count
     }

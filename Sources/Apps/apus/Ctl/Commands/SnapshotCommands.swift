@@ -1,6 +1,7 @@
 import ApusEtcd
 import ApusEtcdAPI
 import ApusGRPC
+import ApusStorage
 import ApusText
 import ArgumentParser
 import Crypto
@@ -59,7 +60,9 @@ private struct SnapshotFile {
     private let shows = isatty(STDERR_FILENO) == 1
 
     init(_ path: String) throws {
-        guard FileManager.default.createFile(atPath: path, contents: nil, attributes: [.posixPermissions: 0o600]),
+        // A file that is there already would keep its mode.
+        unlink(path)
+        guard (try? DiskFile(path, .replace)) != nil,
             let handle = FileHandle(forWritingAtPath: path)
         else { throw CtlFailure(.interrupted, "could not open \(path) (open \(path): \(CtlInput.lastError))") }
         self.handle = handle

@@ -1,3 +1,5 @@
+import ApusControlPlane
+import ApusStorage
 import Crypto
 import Foundation
 import SwiftASN1
@@ -11,11 +13,15 @@ enum SelfSigned {
     ) throws(ServerFlaw) -> (certificate: String, key: String) {
         let folder = "\(dataFolder)/fixtures/client"
         let paths = (certificate: "\(folder)/cert.pem", key: "\(folder)/key.pem")
+        let parts = (certificate: "fixtures/client/cert.pem", key: "fixtures/client/key.pem")
+        let installation = DataFolder(path: dataFolder).installation(wayOut: .withoutPart)
+        do { try DataFolder(path: dataFolder).checkParts() } catch { throw ServerFlaw("\(error)") }
         do {
             if let text = try? String(contentsOfFile: paths.certificate, encoding: .utf8),
                 let kept = try? Certificate(pemEncoded: text), kept.notValidAfter > Date(),
                 FileManager.default.fileExists(atPath: paths.key)
             {
+                try installation.add([.constant(parts.certificate), .constant(parts.key)])
                 return paths
             }
             for made in [dataFolder, folder] {
@@ -24,8 +30,11 @@ enum SelfSigned {
             }
             let key = Certificate.PrivateKey(P256.Signing.PrivateKey())
             let certificate = try make(key, years: years, names: names)
-            try write(key.serializeAsPEM().pemString, to: paths.key)
-            try write(certificate.serializeAsPEM().pemString, to: paths.certificate)
+            // The certificate goes first and comes last, so that a crash leaves no pair that does not match.
+            try installation.remove([parts.certificate, parts.key])
+            try DiskFolder.replace(fileAt: paths.key, with: Array(key.serializeAsPEM().pemString.utf8))
+            try DiskFolder.replace(fileAt: paths.certificate, with: Array(certificate.serializeAsPEM().pemString.utf8))
+            try installation.add([.constant(parts.certificate), .constant(parts.key)])
             return paths
         } catch {
             throw ServerFlaw("--auto-tls: cannot create a certificate in '\(folder)': \(error)")
@@ -65,14 +74,5 @@ enum SelfSigned {
         var six = in6_addr()
         if inet_pton(AF_INET6, text, &six) == 1 { return withUnsafeBytes(of: six) { Array($0) } }
         return nil
-    }
-
-    private static func write(_ text: String, to path: String) throws {
-        let url = URL(filePath: path)
-        try? FileManager.default.removeItem(at: url)
-        guard
-            FileManager.default.createFile(
-                atPath: path, contents: Data(text.utf8), attributes: [.posixPermissions: 0o600])
-        else { throw ServerFlaw("'\(path)' cannot be written") }
     }
 }

@@ -26,6 +26,7 @@ enum ServerProcess {
             logger.warning("flags without effect here: \(options.withoutEffect.joined(separator: ", "))")
         }
         do {
+            try ConfigKeyPart(options)?.check()
             let server = try ControlPlaneServer(options.settings(), logger: logger)
             try options.checkPorts()
             var configuration = ServiceGroupConfiguration(
