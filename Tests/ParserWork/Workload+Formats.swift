@@ -47,7 +47,8 @@
             }
             return [
                 Workload("YAML: keys", 30, { keys($0) }, yaml),
-                Workload("YAML: excessive nesting", 100, rejected: "levels", { "[" * $0 }, yaml),
+                // libyaml looks ahead through up to 1,000 levels before it reports the first.
+                Workload("YAML: excessive nesting", 1100, rejected: "level", { "[" * $0 }, yaml),
                 Workload("YAML: aliases", 8, rejected: "expand", aliases, yaml),
                 Workload("YAML: aliases in many documents", 8, rejected: "expand", { ("---\n" + aliases(5)) * $0 }) {
                     _ = try YAMLDocuments.read($0)

@@ -61,6 +61,11 @@ public enum JSONCoding {
         _ type: Value.Type, fromChecked bytes: some Collection<UInt8>, strictly: Bool
     ) throws -> Value {
         do {
+            if type == JSONValue.self || type == [String: JSONValue].self {
+                let value = try tree(JSONReader.Document(Array(bytes)), 0)
+                if let value = value as? Value { return value }
+                if case .object(let members) = value, let members = members as? Value { return members }
+            }
             let (data, decoder) = (Data(bytes), decoder())
             if strictly { return try decoder.decode(Strict<Value>.self, from: data).value }
             do {
@@ -98,6 +103,37 @@ public enum JSONCoding {
         encoder.dateEncodingStrategy = .iso8601
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
         return encoder
+    }
+
+    /// Builds a value from its tokens. Through `JSONDecoder`, each value tries several types in turn, and each failed
+    /// attempt costs more the deeper the value lies.
+    private static func tree(_ document: JSONReader.Document, _ index: Int) throws -> JSONValue {
+        let token = document.tokens[index]
+        var child = index + 1
+        switch Unicode.Scalar(document.first(index)) {
+        case "n": return .null
+        case "t": return .bool(true)
+        case "f": return .bool(false)
+        case "\"": return .string(document.string(index))
+        case "[":
+            var elements: [JSONValue] = []
+            while child < token.next {
+                elements.append(try tree(document, child))
+                child = document.tokens[child].next
+            }
+            return .array(elements)
+        case "{":
+            var members: [String: JSONValue] = [:]
+            while child < token.next {
+                members[document.string(child)] = try tree(document, child + 1)
+                child = document.tokens[child + 1].next
+            }
+            return .object(members)
+        default:
+            let number = document.text[token.start..<token.end]
+            return try Int64(String(decoding: number, as: UTF8.self)).map(JSONValue.integer)
+                ?? decoder().decode(JSONValue.self, from: Data(number))
+        }
     }
 }
 
