@@ -270,7 +270,10 @@ import Testing
             }
             try await group.waitForAll()
         }
+        chmod(try #require(database.path), 0o600)
         try await database.backup(to: directory.file("copy.db"))
+        let mode = try FileManager.default.attributesOfItem(atPath: directory.file("copy.db"))[.posixPermissions]
+        #expect((mode as? NSNumber)?.intValue == 0o600)
         _ = try await database.transaction { try $0.execute("DELETE FROM t") }
         let copy = try SQLiteDatabase(path: directory.file("copy.db"))
         defer { copy.close() }

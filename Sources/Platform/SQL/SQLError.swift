@@ -91,7 +91,7 @@ public struct SQLError: Error, Sendable, CustomStringConvertible {
     public var retry: Retry {
         switch code {
         case .busy, .overloaded, .conflict, .unavailable, .interrupted: .soon
-        case .full, .ioError, .cannotOpen, .readOnly, .permissionDenied: .afterRepair
+        case .full, .ioError, .cannotOpen, .readOnly, .permissionDenied, .corrupt, .notADatabase: .afterRepair
         default: .never
         }
     }

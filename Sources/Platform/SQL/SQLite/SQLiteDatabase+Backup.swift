@@ -5,7 +5,8 @@ import GRDB
 extension SQLiteDatabase {
     /// Writes a copy of the database as it is now to a new file, while others go on reading and writing.
     ///
-    /// The copy appears at `destination` complete and on disk, or not at all. Not for a database in memory.
+    /// The copy appears at `destination` complete and on disk, or not at all, and is no more readable than the original.
+    /// Not for a database in memory.
     ///
     /// - Throws: `SQLError`: `misuse` when there is a file at `destination`, `full`, `cannotOpen`, …
     public func backup(to destination: String) async throws {
@@ -25,6 +26,11 @@ extension SQLiteDatabase {
         let partial = destination + ".partial"
         try? FileManager.default.removeItem(atPath: partial)
         do {
+            // SQLite would create the copy readable by all, whatever the original allows.
+            let mode = try FileManager.default.attributesOfItem(atPath: path)[.posixPermissions] as? NSNumber
+            let descriptor = open(partial, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode_t(mode?.intValue ?? 0) | 0o600)
+            guard descriptor >= 0 else { throw SQLError(.cannotOpen, "cannot create \(partial)") }
+            Foundation.close(descriptor)
             var configuration = Configuration()
             configuration.readonly = true
             configuration.busyMode = .timeout(5)
