@@ -172,7 +172,7 @@ package struct Installation: Sendable {
     static func marker(of directory: String) -> String { "\(directory)/\(markerName)" }
 
     /// The file is always at the top of the data directory, since the part's own directory may be gone.
-    static func signal(for name: String) -> String { "\(String(name.map { $0 == "/" ? "-" : $0 })).afresh" }
+    package static func signal(for name: String) -> String { "\(String(name.map { $0 == "/" ? "-" : $0 })).afresh" }
 
     func isGivenUp(_ name: String, in record: InstallationRecord?) -> Bool {
         record?.entries[name]?.wayOut != .newDirectory && folder.has(Self.signal(for: name))

@@ -78,7 +78,7 @@ extension LiveTests {
             try await Self.open(settings)
             try await LiveShop.expect(
                 1, "are on 3 shards", "run", "--port", "0", "--data", restored, "--order-shards", "1")
-            for (file, words) in [("order-3.db", "has no order-3.db"), ("order.db", "put it back")] {
+            for (file, words) in [("order-3.db", "has no order-3.db"), ("order.db", "order.db is missing")] {
                 try FileManager.default.removeItem(atPath: "\(restored)/\(file)")
                 try await LiveShop.expect(1, words, "run", "--port", "0", "--data", restored)
             }

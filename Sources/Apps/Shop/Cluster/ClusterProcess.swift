@@ -3,6 +3,7 @@ import ApusCoordination
 import ApusDeployment
 import ApusEtcd
 import ApusObservability
+import ApusStorage
 import ApusText
 import Foundation
 import Logging
@@ -22,16 +23,19 @@ enum ClusterProcess {
         try ShopFolder.prepare(common.data)
         let lock = try await lock(common.data)
         defer { withExtendedLifetime(lock) {} }
+        let installation = ShopInstallation(in: common.data).record
+        var parts: [Installation.Part] = common.console == nil ? [] : [.directory("console")]
+        if common.controlPlane == nil { parts += [.directory("control-plane"), .constant("control-plane/ports.json")] }
+        try installation.check(parts)
         var consolePort: Int?
         if let port = common.console {
             consolePort = try await ShopConsole.choose(port, besides: [common.port, common.port + 1])
         }
         let plan = try await plan(settings, consolePort: consolePort)
-        if common.database != nil || common.orderShards != nil {
-            // A mistake is told here once, and not in twelve logs.
-            let opened = try await ServiceData.open(common, logger: logger)
-            for data in opened.values { data.close() }
-        }
+        // A mistake is reported here once, and not in twelve logs.
+        for data in try await ServiceData.open(common, logger: logger).values { data.close() }
+        let eventLogs = (1...ShopCluster.instanceCount).map { Installation.Part.directory("messages/mail-\($0)") }
+        try installation.check((common.hasEventLog ? eventLogs : []) + (common.isInMesh ? [.directory("mesh")] : []))
         let store = try plan.controlPlane.openStore(logger: logger)
         let directory = ServiceDirectory(store: store, logger: logger)
         let supervisor = try LocalSupervisor(
@@ -42,6 +46,7 @@ enum ClusterProcess {
                 port: $0, settings: common, store: store, additions: ConsoleAdditions(), deployment: supervisor,
                 logger: logger)
         }
+        try installation.add(parts)
         let opening = ClusterOpening(
             plan: plan, settings: common, directory: directory, supervisor: supervisor, console: console)
         var services: [any Service] = [store, directory] + (console?.services ?? []) + [supervisor]

@@ -62,7 +62,8 @@ extension DataSite {
             .orWhereverItWent()
         if !creates, try await site.database.read({ try site.isVacant($0) }) {
             site.close()
-            throw DataFailure("\(site) is empty, and should have shard \(number) of the orders")
+            throw DataFailure(
+                "\(site) is empty, and should have shard \(number) of the orders; \(ShopInstallation.advice)")
         }
         return site
     }

@@ -1,5 +1,6 @@
 import ApusPostgres
 import ApusSQL
+import ApusStorage
 import Foundation
 
 /// The open database of one service at one location, whether its rows are still there or not.
@@ -20,6 +21,7 @@ final class DataSite: Sendable, CustomStringConvertible {
     let purpose: Purpose
     let database: any SQLDatabase
     let close: @Sendable () -> Void
+    private let inode: UInt64?
 
     /// - Parameter creates: whether a missing file is created.
     init(_ part: ShopPart, shard: Int = 1, at location: DataLocation, for purpose: Purpose, creates: Bool = false)
@@ -32,8 +34,10 @@ final class DataSite: Sendable, CustomStringConvertible {
             let path = folder.appending(path: fileName).path(percentEncoded: false)
             guard creates || FileManager.default.fileExists(atPath: path) else {
                 throw DataFailure(
-                    "\(location) is not the data folder of a complete shop: it has no \(fileName)")
+                    "\(location) is not the data folder of a complete shop: it has no \(fileName); \(ShopInstallation.advice)"
+                )
             }
+            if creates || purpose == .serving { Self.makePrivate(path) }
             do {
                 var settings = SQLiteDatabase.Settings()
                 if purpose == .serving {
@@ -42,8 +46,12 @@ final class DataSite: Sendable, CustomStringConvertible {
                 }
                 let file = try SQLiteDatabase(path: path, settings: settings)
                 (self.location, database, close) = (location, file, file.close)
+                inode = Self.inode(of: path)
             } catch {
-                throw DataFailure("cannot open the database \(path): \(error)", cause: error)
+                let isDamaged = [.corrupt, .notADatabase].contains((error as? SQLError)?.code)
+                throw DataFailure(
+                    "cannot open the database \(path): \(error)\(isDamaged ? "; \(ShopInstallation.advice)" : "")",
+                    cause: error)
             }
         case .server(let address, let replicas):
             var settings = PostgresDatabase.Settings()
@@ -64,8 +72,28 @@ final class DataSite: Sendable, CustomStringConvertible {
             }
             let server = try await PostgresDatabase(address, settings: settings)
             (self.location, database, close) = (.server(server.address), server, server.close)
+            inode = nil
         }
     }
+
+    /// Creates the file if it is missing, and hides it from other users. SQLite gives a new log the mode of its database.
+    static func makePrivate(_ path: String) {
+        // Only a new file is opened: closing a descriptor would release the locks that this process has on it.
+        let descriptor = Foundation.open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
+        if descriptor >= 0 { Foundation.close(descriptor) }
+        let file = URL(filePath: path)
+        let folder = DiskFolder(path: file.deletingLastPathComponent().path)
+        for suffix in ["", "-wal", "-shm"] { folder.makePrivate(file.lastPathComponent + suffix) }
+    }
+
+    private static func inode(of path: String) -> UInt64? {
+        let target = URL(filePath: path).resolvingSymlinksInPath().path
+        return ((try? FileManager.default.attributesOfItem(atPath: target))?[.systemFileNumber] as? NSNumber)?
+            .uint64Value
+    }
+
+    /// Whether the file was removed or replaced. SQLite would go on writing to the one that nobody can open again.
+    var isUnlinked: Bool { !isOnServer && Self.inode(of: description) != inode }
 
     var fileName: String { part.databaseFile(ofShard: shard) }
     var schema: String { part.schema(ofShard: shard) }

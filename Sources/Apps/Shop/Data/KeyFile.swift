@@ -5,7 +5,7 @@ import Foundation
 
 /// The key of a service: 32 bytes that stay out of its database, so that a copy of that gives no card away.
 ///
-/// Data that is not next to its key remembers the key's digest, so that no host works with another one.
+/// The database remembers the key's digest, so that no process works with another one.
 struct KeyFile: Sendable {
     private static let length = 32
 
@@ -29,9 +29,13 @@ struct KeyFile: Sendable {
         return try file.read(at: 0, count: Self.length)
     }
 
-    /// - Parameter digest: nil takes any key.
-    func read(matching digest: String?) throws -> [UInt8] {
-        let advice = "copy it from a host of this shop or from a backup, or name its folder with --keys"
+    /// - Parameters:
+    ///   - digest: nil takes any key.
+    ///   - signal: the file by which an operator can give the key up.
+    func read(matching digest: String?, signal: String? = nil) throws -> [UInt8] {
+        let advice =
+            "copy it from a host of this shop or from a backup, or name its folder with --keys"
+            + (signal.map { "; or, to start afresh with another key, create the empty file \($0)" } ?? "")
         guard let key = try read() else { throw DataFailure("there is no \(path); \(advice)") }
         guard digest == nil || digest == Self.digest(key) else {
             throw DataFailure("\(path) is not the key of this data; \(advice)")
@@ -57,11 +61,27 @@ struct KeyFile: Sendable {
     }
 
     /// The key that the data of `site` is written with.
-    func key(for site: DataSite) async throws -> [UInt8] {
-        if let digest = try await site.database.read({ try site.keyDigest($0) }) { return try read(matching: digest) }
-        let own = Self.digest(try readOrCreate())
-        guard site.isOnServer else { return try read(matching: own) }
-        return try read(matching: await site.database.transaction { try site.keyDigest(orRecord: own, $0) })
+    ///
+    /// Called before the first migration, so that data without a key has lost it.
+    func key(for site: DataSite, in installation: ShopInstallation) async throws -> [UInt8] {
+        let name = URL(filePath: path).lastPathComponent
+        let isGivenUp = installation.isGivenUp(name)
+        let (digest, isVacant) = try await site.database.read { (try site.keyDigest($0), try site.isVacant($0)) }
+        folder.makePrivate(name)
+        return isGivenUp || isVacant
+            ? try readOrCreate() : try read(matching: digest, signal: installation.signal(for: name))
+    }
+
+    /// Stores the digest of `key` in the migrated database, unless another process was first with another key.
+    func record(_ key: [UInt8], at site: DataSite, in installation: ShopInstallation) async throws {
+        let name = URL(filePath: path).lastPathComponent
+        let isGivenUp = installation.isGivenUp(name)
+        let digest = try await site.database.transaction { connection in
+            if isGivenUp { try connection.execute("DROP TABLE IF EXISTS shop_key") }
+            return try site.keyDigest(orRecord: Self.digest(key), connection)
+        }
+        _ = try read(matching: digest)
+        if isGivenUp { try FileManager.default.removeItem(atPath: installation.signal(for: name)) }
     }
 }
 

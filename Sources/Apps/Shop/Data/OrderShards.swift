@@ -46,7 +46,10 @@ struct OrderShards: Sendable {
     /// Nil for a shop without shards.
     ///
     /// - Parameter wanted: the setting; nil takes what the data says.
-    init?(_ wanted: Int?, first site: DataSite, _ first: ServiceDatabase, logger: Logger) async throws {
+    init?(
+        _ wanted: Int?, first site: DataSite, _ first: ServiceDatabase, in installation: ShopInstallation,
+        logger: Logger
+    ) async throws {
         var found = try await site.checkedShardPlan()
         if found == nil, let wanted, wanted > 1 {
             try await first.migrate(site.part.migrations + Self.migrations)
@@ -62,7 +65,9 @@ struct OrderShards: Sendable {
             for number in 2...plan.count {
                 let next = try await site.shard(number, creates: !plan.isComplete)
                 further.append(ServiceDatabase(next, logger: logger))
+                if plan.isComplete { try await installation.check(next) }
                 try await next.database.migrate(site.part.migrations + Self.migrations)
+                try await installation.adoptIfGivenUp(next)
             }
             set = try await Self.open([first] + further, as: plan, logger: logger)
         } catch {

@@ -50,7 +50,7 @@ extension DataSite {
     /// Writes the row, and puts the tables out of use.
     func park(_ tables: [String], as residence: Residence, _ connection: any SQLConnection) throws {
         // The row may hold a password.
-        if !isOnServer { for suffix in ["", "-wal"] { chmod(description + suffix, 0o600) } }
+        if !isOnServer { Self.makePrivate(description) }
         for table in tables {
             try connection.execute("ALTER TABLE \(raw: table) RENAME TO \(raw: Self.parked + table)")
         }

@@ -1,10 +1,20 @@
 import ApusChannels
+import ApusObservability
 import ApusPrimitives
+import ApusResilience
 import ApusSQL
 import Logging
 
 /// The database of a service, which follows its data when `shop move` takes it elsewhere.
 final class ServiceDatabase: SQLDatabase {
+    /// Shorter than the timeout of a health check, so that a probe that waits behind other writes does not fail it.
+    private static let probeTimeout = Duration.seconds(1)
+    /// 64 MiB, which take a fraction of a second to check. A larger file is checked while the service runs.
+    private static let maxPagesVerifiedAtStart = 16_384
+
+    /// Its name in the record of the installation, on either engine.
+    let name: String
+    private let health: DatabaseHealth
     /// Nil once it is closed.
     private let site: Locked<DataSite?>
     private let search = Semaphore(permits: 1)
@@ -12,7 +22,11 @@ final class ServiceDatabase: SQLDatabase {
 
     init(_ site: DataSite, logger: Logger) {
         (self.site, self.logger) = (Locked(site), logger)
+        name = site.fileName
+        health = DatabaseHealth(logger: logger)
     }
+
+    var isFile: Bool { site.withLock { $0?.isOnServer == false } }
 
     func read<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
         try await following { try await $0.read(body) }
@@ -28,7 +42,41 @@ final class ServiceDatabase: SQLDatabase {
 
     func close() { site.withLock { $0.take() }?.close() }
 
+    /// Returns whether it takes writes, after trying one.
+    func status() async -> HealthStatus {
+        if health.beginProbe() {
+            // `following` records what the failure means.
+            _ = try? await Deadline.within(Self.probeTimeout) { try await self.transaction(DatabaseMark.advance) }
+        }
+        return health.status
+    }
+
+    func verifyIfSmall() async throws {
+        guard isFile, let pages: Int = try await query("PRAGMA page_count").first?.decode(at: 0) else { return }
+        if pages <= Self.maxPagesVerifiedAtStart { try await verifyIfNeeded() }
+    }
+
+    /// Checks every page of a file, once and again after any sign of damage. PostgreSQL is simply tried again.
+    func verifyIfNeeded() async throws {
+        guard let used = site.withLock({ $0 }) else { return }
+        do {
+            // After a move the file may be deleted, and its tables are out of use anyway.
+            if used.isUnlinked, try await used.database.read({ try used.tables($0) }).contains("shop_mark") {
+                throw SQLError(.corrupt, "the file was removed or replaced while it was in use")
+            }
+            guard !health.isVerified else { return }
+            for row in used.isOnServer ? [] : try await used.database.query("PRAGMA quick_check(1)") {
+                let finding: String = try row.decode(at: 0)
+                guard finding == "ok" else { throw SQLError(.corrupt, finding) }
+            }
+            health.recordVerified()
+        } catch let error as SQLError {
+            health.record(error, at: used)
+        }
+    }
+
     private func following<T>(_ call: (any SQLDatabase) async throws -> T) async throws -> T {
+        if let damage = health.damage { throw damage }
         var triesLeft = 2
         while let used = site.withLock({ $0 }) {
             do {
@@ -37,6 +85,9 @@ final class ServiceDatabase: SQLDatabase {
                 // The tables are gone, or another call has found that out and closed the site. Nothing was done.
                 triesLeft -= 1
                 try await search.withPermit { try await leave(used) }
+            } catch let error as SQLError {
+                health.record(error, at: used)
+                throw error
             }
         }
         throw SQLError(.closed, "the database is closed")

@@ -3,9 +3,11 @@ import ApusTransactions
 
 extension ShopPart {
     /// The parts that have a database.
-    static let stored = allCases.filter { !$0.migrations.isEmpty }
+    static let stored = allCases.filter { !$0.ownMigrations.isEmpty }
 
-    var migrations: [SQLMigration] {
+    var migrations: [SQLMigration] { ownMigrations + [DatabaseMark.migration] }
+
+    private var ownMigrations: [SQLMigration] {
         switch self {
         case .user: UserService.migrations
         case .auth: AuthService.migrations

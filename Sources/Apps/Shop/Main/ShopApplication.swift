@@ -5,9 +5,11 @@ import ApusHosting
 import ApusKV
 import ApusMesh
 import ApusMessaging
+import ApusObservability
 import ApusRPC
 import ApusSecurity
 import ApusSites
+import ApusStorage
 import Foundation
 import Logging
 import ServiceLifecycle
@@ -29,11 +31,14 @@ struct ShopApplication: Sendable {
     private let door: SiteDoor?
     private let tenancy: FolderTenancy?
     private let data: [ShopPart: ServiceData]
+    private let maintenance: DataMaintenance
 
     /// Opens what is in the data folder and builds every part.
     init(_ settings: RunSettings, clock: WallClock = .system, logger: Logger) async throws {
         let remote = try settings.controlPlane?.openStore(logger: logger)
         try ShopFolder.prepare(settings.data)
+        let installation = ShopInstallation(in: settings.data)
+        try installation.record.check(ShopInstallation.directories(of: settings))
         if let remote {
             tenancy = try await FolderTenancy(settings.data, instances: settings.names)
             store = remote
@@ -44,6 +49,7 @@ struct ShopApplication: Sendable {
             _ = try await store.delete(DeleteRangeRequest(.prefix(ServiceInstance.keyPrefix)))
         }
         data = try await ServiceData.open(settings, logger: logger)
+        maintenance = DataMaintenance(installation: installation, databases: data.databases, logger: logger)
         // Services would take a preserved instance for one that is ready, and the dashboard would show it.
         let preservation = settings.parts == [.gateway] ? SelfPreservation() : nil
         directory = ServiceDirectory(store: store, selfPreservation: preservation, logger: logger)
@@ -79,7 +85,9 @@ struct ShopApplication: Sendable {
         (gatewaySettings.allowedHosts, gatewaySettings.allowedOrigins) = (["*"], ["*"])
         gateway =
             settings.parts.contains(.gateway)
-            ? Gateway(routes: Self.routes, directory: directory, settings: gatewaySettings, logger: logger) : nil
+            ? Gateway(
+                routes: Self.routes, directory: directory, settings: gatewaySettings, health: .checking(data.databases),
+                logger: logger) : nil
         let publicURL = PublicURL(settings, gateway: gateway)
         var (members, eventLogs) = ([ShopMember](), [EventLog]())
         var additions = ConsoleAdditions(settings: controls.settings)
@@ -110,7 +118,7 @@ struct ShopApplication: Sendable {
     /// What runs, in the order of the start; it stops in the opposite order.
     var services: [any Service] {
         var services: [any Service] = [store, directory]
-        services += controls.services + caches.services
+        services += [maintenance.service] + controls.services + caches.services
         services += (mesh?.services ?? []) + (gatewayMember.map { [$0] } ?? [])
         if let site { services.append(site.network) }
         services += members as [any Service]
@@ -124,6 +132,7 @@ struct ShopApplication: Sendable {
     /// Lets go of the data folder, after the end of all services.
     func close() async {
         if let store = store as? EmbeddedStore { await store.close() }
+        await maintenance.finish()
         for data in data.values { data.close() }
         for log in eventLogs { await log.broker.close() }
         tenancy?.end()

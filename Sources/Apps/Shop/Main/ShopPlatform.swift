@@ -68,7 +68,6 @@ struct ShopPlatform: Sendable {
     /// - Parameter services: what runs as long as it does; they start before the first request and stop after the last.
     func host(
         services: [any Service] = [], rpc: RPCService? = nil, site: SitePart? = nil,
-        health: HealthRegistry = HealthRegistry(),
         routes: (Router<ServiceContext>) throws -> Void
     ) rethrows -> ServiceHost {
         var settings = HostSettings()
@@ -89,7 +88,8 @@ struct ShopPlatform: Sendable {
         rpc = rpc.map { $0.internalOnly.within(DatabaseProblems(logger: logger)) }
         if let faults { rpc = rpc.map { $0.within(faults) } }
         let host = try ServiceHost(
-            instance.service, id: instance.id, store: store, settings: settings, health: health, logger: logger,
+            instance.service, id: instance.id, store: store, settings: settings,
+            health: .checking(stored?.databases ?? []), logger: logger,
             services: services, rpc: rpc
         ) { router in
             router.add(middleware: PeerProblems())

@@ -4,6 +4,7 @@ import ApusHosting
 import ApusOTLP
 import ApusObservability
 import ApusSQL
+import ApusStorage
 import ApusText
 import Foundation
 import Logging
@@ -30,6 +31,7 @@ enum ShopProcess {
             let shop = try await ShopApplication(settings, logger: logger)
             var services = shop.services
             let console = try await Self.console(of: shop, settings, logger: logger)
+            try ShopInstallation(in: settings.data).record.add(ShopInstallation.directories(of: settings))
             if let made = console {
                 // After the store, and so there for the last spans of all else.
                 services.insert(contentsOf: made.services + [made.exporter as any Service], at: 1)

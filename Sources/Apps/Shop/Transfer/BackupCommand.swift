@@ -51,6 +51,7 @@ struct BackupCommand: AsyncParsableCommand {
     private func copy(_ settings: RunSettings, to draft: URL) async throws -> Int {
         let sources = try await ShopSites(startingAt: settings.location)
         defer { sources.close() }
+        try await ShopInstallation(in: settings.data).checkAll(sources)
         try ShopFolder.prepare(draft, flag: "--to")
         for site in sources.all where site.part.hasKey {
             let digest = try await site.database.read { try site.keyDigest($0) }

@@ -28,7 +28,9 @@ struct BackupFolder {
     static func registryFiles(in data: URL) throws -> [String] {
         let folder = data.appending(path: registry).path
         guard FileManager.default.fileExists(atPath: folder) else { return [] }
-        return try DiskFolder(path: folder).names().filter { $0 != "lock" }.map { "\(registry)/\($0)" }
+        return try DiskFolder(path: folder).names().filter { $0 != "lock" && $0 != Installation.markerName }.map {
+            "\(registry)/\($0)"
+        }
     }
 
     /// Writes the list, and gives the folder its final name.

@@ -43,6 +43,7 @@ struct MoveCommand: AsyncParsableCommand {
         try await reportingFailure {
             let sources = try await ShopSites(startingAt: source)
             defer { sources.close() }
+            if case .folder(let folder) = source { try await ShopInstallation(in: folder).checkAll(sources) }
             let targets = try await ShopSites(creatingAt: target, orderShards: sources.orderShards)
             defer { targets.close() }
             var moves: [(ShopPart, ServiceMove)] = []
@@ -56,7 +57,7 @@ struct MoveCommand: AsyncParsableCommand {
             print("The data of all services is in \(targets.all[0].location).")
             if case .folder(let folder) = target, try KeyFile(of: .payment, in: folder).read() == nil {
                 print(
-                    "Before you start the shop there, copy payment.key, order.key and coordination/ from its old data folder."
+                    "Before you start the shop there, copy payment.key, order.key and coordination/ (without its file part-of) from its old data folder."
                 )
             }
         }

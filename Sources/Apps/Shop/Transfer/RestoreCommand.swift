@@ -1,4 +1,5 @@
 import ApusSQL
+import ApusStorage
 import ArgumentParser
 import Foundation
 
@@ -8,7 +9,7 @@ struct RestoreCommand: AsyncParsableCommand {
         abstract: "Restore a backup to an empty data folder or PostgreSQL database.",
         discussion: """
             Never overwrites the data of a shop. The keys and settings go to the data folder. Orders that were open in \
-            the backup continue at the next start. If a restore is interrupted, run it again.
+            the backup continue at the next start, and all sessions end. If a restore is interrupted, run it again.
 
             Exit status: 0 if all is restored; 1 if not (one line says why); 64 for an invalid flag.
             """)
@@ -32,6 +33,8 @@ struct RestoreCommand: AsyncParsableCommand {
             defer { targets.close() }
             let (residence, vacant) = try await plan(backup, for: targets)
             try restoreFiles(from: unpacked, settings)
+            // The folder may have had other data before; its next start records what is restored.
+            try ShopInstallation(in: settings.data).record.forget(targets.all.map(\.fileName) + [BackupFolder.registry])
             var rows = 0
             for site in vacant { rows += try await fill(site, from: unpacked, as: residence) }
             for site in targets.all { try await site.activate(residence) }
@@ -72,6 +75,10 @@ struct RestoreCommand: AsyncParsableCommand {
         let source = try await DataSite(site.part, shard: site.shard, at: .folder(unpacked), for: .maintenance)
         defer { source.close() }
         try await source.migrate()
+        try await source.database.transaction { connection in
+            try DatabaseMark.succeed(nil, connection)
+            if site.part == .auth { try AuthStore.endAllSessions(connection) }
+        }
         let copy = try await TableCopy(of: site.part, in: source.database)
         let key = try KeyFile(of: site.part, in: unpacked).read()
         let target = try await HeldTransaction.begin(at: site, writes: true)

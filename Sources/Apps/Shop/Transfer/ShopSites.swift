@@ -10,7 +10,9 @@ struct ShopSites: Sendable {
         try await open(ShopPart.stored) { try await DataSite($0, at: location, for: .maintenance).orWhereverItWent() }
         for site in all where try await site.database.read({ try site.isVacant($0) }) {
             close()
-            throw DataFailure("\(site.location) does not hold a complete shop: it has no data of \(site.part)")
+            throw DataFailure(
+                "\(site.location) does not hold a complete shop: \(site.isOnServer ? site.schema : site.fileName) has no data; \(ShopInstallation.advice)"
+            )
         }
         for site in all {
             let count = try await site.checkedShardPlan()?.count ?? 1

@@ -1,0 +1,76 @@
+import ApusObservability
+import ApusPrimitives
+import ApusSQL
+import Logging
+
+/// What the recent calls have shown about a database: whether it is damaged, or takes no writes.
+final class DatabaseHealth: Sendable {
+    /// How long a failure counts. On a full disk a small write may succeed where those of orders fail.
+    private static let failureLifetime = Duration.seconds(2)
+    /// Anybody may ask for `/readyz`, and each probe is a commit.
+    private static let minProbeInterval = Duration.seconds(1)
+    /// Overload is not among them: an instance that left for it would overload the others.
+    private static let reasons: [SQLError.Code: String] = [
+        .full: "is full", .readOnly: "is read-only", .permissionDenied: "denies access", .ioError: "has I/O errors",
+        .cannotOpen: "cannot be opened", .unavailable: "is unavailable",
+    ]
+
+    private struct State {
+        var damage: SQLError?
+        var isVerified = false
+        var failure: (reason: String, time: ContinuousClock.Instant)?
+        var lastProbe: ContinuousClock.Instant?
+    }
+
+    private let state = Locked(State())
+    private let logger: Logger
+
+    init(logger: Logger) {
+        self.logger = logger
+    }
+
+    /// The error for every call while the database is damaged, since writes would spread the damage.
+    var damage: SQLError? { state.withLock { $0.damage } }
+
+    /// Whether the last integrity check has passed, and no call has met damage since.
+    var isVerified: Bool { state.withLock { $0.isVerified } }
+
+    /// The public gateway shows the reason, so it has no path or address.
+    var status: HealthStatus {
+        state.withLock { state in
+            if state.damage != nil { return .down("the database is damaged") }
+            guard let failure = state.failure, failure.time.duration(to: .now) < Self.failureLifetime else {
+                return .up
+            }
+            return .down("the database \(failure.reason)")
+        }
+    }
+
+    /// Returns whether the caller should probe now.
+    func beginProbe() -> Bool {
+        state.withLock { state in
+            if let last = state.lastProbe, last.duration(to: .now) < Self.minProbeInterval { return false }
+            state.lastProbe = .now
+            return true
+        }
+    }
+
+    func record(_ error: SQLError, at site: DataSite) {
+        if let reason = Self.reasons[error.code] { state.withLock { $0.failure = (reason, .now) } }
+        guard error.code == .corrupt || error.code == .notADatabase else { return }
+        let finding = error.message.split(whereSeparator: \.isNewline).joined(separator: " ")
+        let damage = SQLError(.corrupt, "\(site) is damaged (\(finding)): restore a backup with `shop restore`")
+        let isNew = state.withLock { state in
+            state.isVerified = false
+            return exchange(&state.damage, with: damage) == nil
+        }
+        if isNew { logger.error("the database is damaged", metadata: ["error": "\(damage.message)"]) }
+    }
+
+    func recordVerified() {
+        state.withLock { state in
+            state.damage = nil
+            state.isVerified = true
+        }
+    }
+}
