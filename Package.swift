@@ -535,7 +535,7 @@ house.tests(
     using: [
         .argumentParser, .asyncHTTPClient, .crypto, .hummingbird, .jwtKit, .lifecycle, .logging, .nioCore, .nioHTTP1,
         .nioPosix,
-    ], except: ["Released", "Install/manifests.py"])
+    ], except: ["Install/manifests.py"])
 house.program(
     "LockHolder", product: "lock-holder",
     on: ["Primitives", "KV", "SQL", "Coordination", "Messaging", "Config", "Etcd", "Postgres"], using: [.logging])
