@@ -72,7 +72,7 @@ struct TelemetryFileTests {
             try await bench.write("\(Int(value))")
             try await bench.push(bench.metric("count", [:], .counter(value)))
         }
-        #expect(bench.dropped["logs disk"] == 2)
+        #expect(bench.dropped["logs disk"] == 2 && bench.store.isDiskFailing)
         #expect(try bench.current("apus_console_dropped_total", by: "signal")["logs"] == 2)
         #expect(try bench.series("count")[0].samples.map(\.value) == [1, 2, 3, 4])
         try await bench.reopen()

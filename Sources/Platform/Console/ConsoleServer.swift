@@ -63,6 +63,9 @@ public struct ConsoleServer: Service {
             }
             pages.addRoutes(to: router)
         }
+        if let store = sources.telemetry {
+            host.health.register("disk") { store.isDiskFailing ? .down("telemetry cannot be written") : .up }
+        }
     }
 
     /// The sink for a `TelemetryExporter` in the console's own process.

@@ -154,6 +154,7 @@ extension TelemetryStore {
         let now = nowUnixNanoseconds
         let isNews = contents.withLock { contents in
             contents.statistics.drop(failure.count, of: signal, .disk)
+            contents.lastDiskFailure = now
             guard now - contents.lastComplaint > 60_000_000_000 else { return false }
             contents.lastComplaint = now
             return true

@@ -20,11 +20,14 @@ public final class TelemetryStore: Service {
         var services: Set<String> = []
         var waitingRecords = 0
         var lastComplaint: Int64 = 0
+        /// When the disk last rejected a write, in nanoseconds since 1970.
+        var lastDiskFailure: Int64?
     }
 
     /// The most spans or lines that one query returns.
     public static let maximumResults = 10_000
     private static let upkeepInterval = Duration.seconds(5)
+    private static let diskFailureNanoseconds: Int64 = 30_000_000_000
 
     let settings: Settings
     let retentionNanoseconds: Int64
@@ -76,6 +79,12 @@ public final class TelemetryStore: Service {
         var statistics = contents.withLock { $0.statistics }
         statistics.series = metrics.withLock { $0.table.count }
         return statistics
+    }
+
+    /// Whether the disk has rejected a write in the last 30 seconds. It ends by itself, since a console that is not ready
+    /// may get no telemetry to try again with.
+    package var isDiskFailing: Bool {
+        contents.withLock { $0.lastDiskFailure }.map { abs(clock() - $0) < Self.diskFailureNanoseconds } ?? false
     }
 
     /// The services that have spans or log lines, sorted; a new one is there within five seconds.
