@@ -36,6 +36,7 @@ import Testing
                 return response.alarms
             }
             try await eventually { try await alarm(.get).map(\.alarm) == [.nospace] }
+            await #expect(throws: EtcdError.self) { try await ReadinessCheck.writable.run(member.server.member) }
             // A small one is refused too, now that the alarm is raised.
             await #expect(throws: GRPCError.self) { _ = try await member.put("small", "") }
             #expect(try await member.value("k") == value)

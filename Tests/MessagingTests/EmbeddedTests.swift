@@ -132,6 +132,21 @@ import Testing
         }
     }
 
+    @Test(arguments: [0, 1, 2])
+    func `a missing segment is rejected, and skipped once it is given up`(index: Int) async throws {
+        try await open { bench in for _ in 0..<14 { try await bench.publish(kilobyte) } }
+        let lost = try segments[index == 2 ? segments.count - 1 : index]
+        try FileManager.default.removeItem(at: lost)
+        await expect(.corrupt, saying: lost.lastPathComponent + " is missing") { try await open { _ in } }
+        try Data().write(to: lost.appendingPathExtension("afresh"))
+        try await open { bench in
+            try await bench.publish("1")
+            let lag = try await bench.status.lag
+            #expect(try await bench.drain(lag).texts.contains("1"))
+        }
+        try await open { _ in }
+    }
+
     @Test func `retention removes files, but not that of a delayed message`() async throws {
         try await open(Topic("t", maxBytes: 2500)) { bench in
             try await bench.broker.publish(Message("later").delayed(by: .seconds(3600)), to: "t")

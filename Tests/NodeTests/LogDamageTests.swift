@@ -118,7 +118,7 @@ import Testing
 
     @Test mutating func `a segment that is missing is noticed, at either end of a log`() async throws {
         _ = try await makeLog(writes: 40, bytes: 700)
-        for number in [1, 2] as [UInt64] {
+        for number in [1, 2, UInt64(try bench.names().count { $0.hasPrefix("wal-") })] {
             let name = SegmentFolder.segment(number)
             let segment = try bench.bytes(name)
             try FileManager.default.removeItem(atPath: bench.path + "/" + name)
@@ -128,6 +128,14 @@ import Testing
             try bench.replace(name, with: segment)
         }
         #expect(try await entriesFound(bytes: 700) == 40)
+    }
+
+    @Test mutating func `the segment of another log is damage`() async throws {
+        _ = try await makeLog(writes: 1)
+        let other = try LogBench()
+        _ = try await other.recovered()
+        try bench.replace(firstSegment, with: try other.bytes(firstSegment))
+        #expect(#expect(throws: RaftLogError.self) { try bench.open() }?.code == .corrupt)
     }
 
     @Test mutating func `one segment in the place of another is damage`() async throws {

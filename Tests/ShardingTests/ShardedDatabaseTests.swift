@@ -28,6 +28,13 @@ struct ShardedDatabaseTests {
         #expect([.misuse, .invalidValue].contains(await failure { try await Bank(.sqlite, on: ["a"], scheme) }))
     }
 
+    @Test func `an emptied shard is not set up again`() async throws {
+        let bank = try await Bank(.sqlite, on: ["a", "b"])
+        let open: ShardedDatabase.Open = { try await bank.database($0 == "b" ? "empty" : $0) }
+        #expect(
+            await failure { try await ShardedDatabase.create(bank.layout, on: ["a", "b"], open: open) } == .cannotOpen)
+    }
+
     @Test func `databases that do not belong together are refused`() async throws {
         let (bank, other) = (try await Bank(.sqlite, on: ["a", "b"]), try await Bank(.sqlite, on: ["a", "b"]))
         try await ShardedDatabase.create(bank.layout, on: ["a", "b"], open: bank.database)
