@@ -85,6 +85,14 @@ package struct Authorizer: Sendable {
         return Outcome(isAllowed: isGranted || !isReserved, rule: nil)
     }
 
+    /// The different path patterns of the enforced rules.
+    package var pathPatterns: [ValuePattern] {
+        var seen: Set<ValuePattern> = [.present]
+        return (enforced.deny + enforced.allow).flatMap { rules[$0].rule.pathPatterns }.filter {
+            seen.insert($0).inserted
+        }
+    }
+
     package func decide(_ facts: RequestFacts) -> Decision {
         func first(_ positions: [Int], allows: Bool) -> Int? {
             positions.first { rules[$0].rule.matches(facts, allows: allows) }

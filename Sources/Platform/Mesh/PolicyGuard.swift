@@ -140,6 +140,21 @@ public final class PolicyGuard: Service {
         return denial
     }
 
+    /// Returns the header of `GatewayRules` for an allowed RPC request, if the policy denies its caller any path.
+    package func rulesHeader(for request: MeshRequest, _ admission: MeshVerdict.Admission) -> String? {
+        guard let http = request.http, http.method == "POST", let enforcement = state.withLock({ $0.enforcement }),
+            !enforcement.guardedPaths.isEmpty, let path = http.normalizedPath
+        else { return nil }
+        let isJSONRPC = path.normalized.split(separator: "/") == ["rpc"]
+        guard isJSONRPC || http.header("content-type")?.lowercased().contains("application/grpc") == true else {
+            return nil
+        }
+        let facts = RequestFacts(request, path: path, admission: admission, trustedProxies: trustedProxies)
+        var rules = enforcement.guardedPaths.flatMap { $0.rules(for: facts, namesMethod: !isJSONRPC, by: enforcement) }
+        while rules.last?.isAllowed == true { rules.removeLast() }
+        return rules.isEmpty ? nil : ([GatewayRules.named] + rules.map(\.text)).joined(separator: " ")
+    }
+
     private func judge(_ request: MeshRequest, by enforcement: Enforcement?, tokens: MeshVerdict? = nil) -> MeshVerdict
     {
         guard let enforcement else { return log.refuse(request, Self.notLoaded) }

@@ -76,20 +76,23 @@ extension PolicyGuard {
                 return values.isEmpty ? nil : values.joined(separator: name == "cookie" ? "; " : ",")
             }
         }
-        return InboundVerdict(check(request))
-            ?? .later { [request] in InboundVerdict(await self.decide(request)) ?? .deny(.internalError()) }
+        return InboundVerdict(check(request), on: request, by: self)
+            ?? .later { [request] in
+                InboundVerdict(await self.decide(request), on: request, by: self) ?? .deny(.internalError())
+            }
     }
 }
 
 extension InboundVerdict {
     /// Nil while it is pending.
-    fileprivate init?(_ verdict: MeshVerdict) {
+    fileprivate init?(_ verdict: MeshVerdict, on request: MeshRequest, by policy: PolicyGuard) {
         switch verdict {
         case .pending: return nil
         case .allow(let admission):
+            let rules = policy.rulesHeader(for: request, admission).map { [(GatewayRules.headerName, $0)] } ?? []
             self = .allow(
                 target: admission.path, removing: admission.removedHeaders,
-                adding: admission.addedHeaders.map { ($0.name, $0.value) })
+                adding: admission.addedHeaders.map { ($0.name, $0.value) } + rules)
         case .deny(let denial): self = .deny(Problem.denied(denial, policy: denial.rule))
         }
     }

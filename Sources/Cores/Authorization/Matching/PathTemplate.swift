@@ -22,6 +22,9 @@ package struct PathTemplate: Hashable, Sendable {
         }
     }
 
+    /// The literal parts, between which the operators stand.
+    var literals: [[UInt8]] { heads + [middle] + (tail.map { [$0] } ?? []) }
+
     /// Returns the template with its literal parts changed.
     func mapping(_ change: ([UInt8]) -> [UInt8]) -> Self {
         var changed = self

@@ -89,6 +89,17 @@ package enum ValuePattern: Hashable, Sendable {
         }
     }
 
+    /// The literal parts of a path pattern, between which any text may stand.
+    package var literals: [[UInt8]] {
+        switch self {
+        case .exact(let bytes): [bytes]
+        case .prefix(let bytes): [bytes, []]
+        case .suffix(let bytes): [bytes.first == .slash ? [] : [.slash], bytes]
+        case .template(let template): template.literals
+        case .present, .block, .port: []
+        }
+    }
+
     /// The pattern of a path with its escapes decoded, for comparison with decoded readings.
     var decoded: Self {
         switch self {

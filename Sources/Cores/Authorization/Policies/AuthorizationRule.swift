@@ -19,6 +19,9 @@ package struct AuthorizationRule: Hashable, Sendable {
         return (from.isEmpty || from.contains(where: all)) && (to.isEmpty || to.contains(where: all)) && all(when)
     }
 
+    /// The values of `paths` and `notPaths`.
+    var pathPatterns: [ValuePattern] { to.joined().filter { $0.attribute == .path }.flatMap(\.values) }
+
     /// Returns whether `paths`, or `notPaths` if `negated`, has a pattern for the path of the request.
     func names(_ facts: RequestFacts, negated: Bool) -> Bool {
         guard let path = facts.path else { return false }

@@ -7,6 +7,7 @@ import Logging
 final class Enforcement: Sendable {
     let peers: PeerModes
     let tokens: TokenGate
+    let guardedPaths: [GuardedPath]
     private let authorizer: Authorizer
     private let noMatch: MeshVerdict.Denial
     /// For each rule of the authorizer, so that a match costs no look-up by name.
@@ -21,6 +22,7 @@ final class Enforcement: Sendable {
         peers = PeerModes(policies, for: workload)
         tokens = TokenGate(policies, after: previous?.tokens, time: time, clock: clock, logger: logger)
         authorizer = Authorizer(policies, for: workload, trustDomain: trustDomain)
+        guardedPaths = GuardedPath.all(of: authorizer)
         noMatch = .init(
             status: 403, rule: "no rule of \(authorizer.allowPolicies.abridged)",
             message: "RBAC: access denied: no ALLOW policy matches")
