@@ -230,13 +230,15 @@ house.platform(
     "Messaging",
     on: [
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Storage", "Coordination", "RPC",
+        "HTTP",
     ],
     using: [.deque, .heap, .lifecycle, .logging, .metrics, .nioCore])
 house.platform(
     "Cache", on: ["Primitives", "Channels", "Resilience", "Placement", "KV", "Coordination"],
     using: [.deque, .lifecycle, .logging, .metrics])
 house.platform(
-    "Consistency", on: ["Primitives", "Channels", "Resilience", "KV", "CRDT", "SQL", "Coordination", "RPC", "Cache"],
+    "Consistency",
+    on: ["Primitives", "Channels", "Resilience", "KV", "CRDT", "SQL", "Coordination", "RPC", "Cache", "HTTP"],
     using: [.lifecycle, .logging, .nioCore, .nioPosix])
 house.platform(
     "Hosting",

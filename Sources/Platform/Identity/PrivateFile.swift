@@ -1,12 +1,12 @@
 import Foundation
 
 /// A file with a secret: only its owner can read it, and it is whole or not there.
-struct PrivateFile {
+package struct PrivateFile {
     private static let maxBytes = 1 << 20
 
     let path: String
 
-    init(_ path: String) {
+    package init(_ path: String) {
         self.path = path
     }
 
@@ -30,7 +30,7 @@ struct PrivateFile {
     }
 
     /// Its text, which is `new` when there was no file. Of several that come at once, all get the same.
-    func text(creating new: String) throws(IdentityError) -> String {
+    package func text(creating new: String) throws(IdentityError) -> String {
         if let data = try read() { return Self.trimmed(data) }
         try place(Data("\(new)\n".utf8)) { link($0, path) == 0 || errno == EEXIST }
         return try text()

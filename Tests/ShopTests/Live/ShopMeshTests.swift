@@ -20,7 +20,6 @@ extension LiveTests {
         func `every call has an identity, and the policy's file says who may call the payment service`() async throws {
             let shop = try await LiveShop(arguments: ["--mesh"])
             try await shop.start()
-            try await Operator(of: shop, client: .shared).makeSignUpCheap()
             let ada = try await buy(as: "ada", at: shop.url)
             for (id, port) in shop.instances where !id.hasPrefix("dashboard") {
                 let answer = try await Customer.call(.shared, .GET, "http://127.0.0.1:\(port)/openapi.json")
@@ -48,6 +47,13 @@ extension LiveTests {
             _ = try await buy(as: "ada", at: cluster.doors[0])
             let payment = try #require(cluster.url(of: "payment-2"))
             #expect(try await Customer.call(.shared, .POST, "\(payment)/internal/cards").status == 403)
+            let dashboard = try #require(cluster.url(of: "dashboard-1"))
+            #expect(try await Customer.call(.shared, .GET, "\(dashboard)/internal/sale").status == 401)
+            let node = try #require(cluster.nodes.first).url
+            #expect(node.hasPrefix("https://"))
+            await #expect(throws: (any Error).self) {
+                try await ForeignProgram(["curl", "-sfk", "\(node)/version"]).run()
+            }
             #expect(try await cluster.end(SIGINT) == 0, "\(cluster.log)")
         }
     }

@@ -1,5 +1,6 @@
 import ApusCache
 import ApusConsistency
+import ApusHTTP
 import ApusHosting
 import ApusRPC
 import ApusSites
@@ -10,7 +11,10 @@ enum CartHost {
     static func make(_ platform: ShopPlatform) -> ServiceHost {
         let verifier = TokenVerifier.make(platform)
         let client = platform.client
-        let peers = platform.site?.network.peers() ?? platform.settings.carts?.peers.map(\.connection)
+        let certificate = platform.credentials?.certificate
+        let peers =
+            platform.site?.network.peers()
+            ?? platform.settings.carts?.peers.map { $0.connection(certificate: certificate) }
         let replica = peers.map {
             CartReplica(
                 database: platform.data.database, peers: $0,
@@ -26,7 +30,9 @@ enum CartHost {
         }
         let routes = CartRoutes(service: service, verifier: verifier, door: platform.waitingRoom())
         var services = ([verifier.revocations, service.cache] as [(any Service)?]).compactMap { $0 }
-        services += replica?.services(listeningAt: platform.settings.cartAddress(of: platform.instance)) ?? []
+        services +=
+            replica?.services(
+                listeningAt: platform.settings.cartAddress(of: platform.instance), certificate: certificate) ?? []
         let site = platform.site.flatMap { site in
             replica.map { SiteCarts.part($0, at: site, logger: platform.logger) }
         }

@@ -1,4 +1,5 @@
 import ApusConsistency
+import ApusHTTP
 import ArgumentParser
 import Foundation
 
@@ -21,7 +22,7 @@ struct CartOptions: ParsableArguments {
         help: ArgumentHelp(
             "Where other places fetch the changes of carts.",
             discussion: """
-                cart-2 uses the next port, and so on. Whoever reaches it can read all carts: use a private network. \
+                cart-2 uses the next port, and so on. Without --mesh, whoever reaches it can read all carts. \
                 Environment: SHOP_CART_LISTEN. Default: nowhere.
                 """, valueName: "host:port"))
     var cartListen: String?
@@ -49,7 +50,10 @@ struct CartReplication: Sendable, Equatable {
         let addresses: [Address]
 
         var description: String { addresses.map(\.description).joined(separator: "+") }
-        var connection: CRDTPeer { CRDTPeer(description, addresses: addresses.map { ($0.host, $0.port) }) }
+
+        func connection(certificate: SharedCertificate?) -> CRDTPeer {
+            CRDTPeer(description, addresses: addresses.map { ($0.host, $0.port) }, certificate: certificate)
+        }
     }
 
     static let maxPeers = 16

@@ -1,5 +1,6 @@
 import ApusCRDT
 import ApusConsistency
+import ApusHTTP
 import ApusRPC
 import ApusResilience
 import ApusSQL
@@ -98,12 +99,18 @@ struct CartReplica: Sendable {
     }
 
     /// What runs as long as the instance does.
-    func services(listeningAt address: CartReplication.Address?) -> [any Service] {
+    func services(listeningAt address: CartReplication.Address?, certificate: SharedCertificate? = nil) -> [any Service]
+    {
         let adoption = PeriodicWork(
             name: "taking over carts", pause: { Self.adoptionInterval }, time: .continuous, logger: logger
         ) { try await adoptAll() }
         guard let address else { return [store, adoption] }
-        return [store, adoption, Door(server: FrameServer([store.service], logger: logger), address: address)]
+        var settings = FrameSettings()
+        settings.certificate = certificate
+        return [
+            store, adoption,
+            Door(server: FrameServer([store.service], settings: settings, logger: logger), address: address),
+        ]
     }
 
     private struct Door: Service {

@@ -13,6 +13,7 @@ struct ClusterOpening: Service {
     let directory: ServiceDirectory
     let supervisor: LocalSupervisor
     let console: ShopConsole?
+    let credentials: MeshCredentials?
 
     func run() async throws {
         do {
@@ -38,6 +39,7 @@ struct ClusterOpening: Service {
             ? "The control plane is at \(plan.controlPlane.endpoints.joined(separator: ", "))."
             : "Control plane:\n\(list(plan.nodes))"
         let doors = plan.gateways.compactMap(\.url)
+        let notes = [console, credentials?.instructions].compactMap { $0.map { "\n\($0)" } }
         return """
             \(nodes)
 
@@ -49,7 +51,7 @@ struct ClusterOpening: Service {
             Gateways:
             \(list(plan.gateways))
 
-            The shop is open at \(doors.joined(separator: " and "))\(console.map { "\n\($0)" } ?? "")
+            The shop is open at \(doors.joined(separator: " and "))\(notes.joined())
 
             Paste this to place an order, and watch its saga at \(doors.first ?? ""):
 

@@ -26,16 +26,17 @@ enum ClusterProcess {
         let installation = ShopInstallation(in: common.data).record
         var parts: [Installation.Part] = common.console == nil ? [] : [.directory("console")]
         if common.controlPlane == nil { parts += [.directory("control-plane"), .constant("control-plane/ports.json")] }
-        try installation.check(parts)
+        if common.isInMesh { parts.append(.directory("mesh")) }
+        let eventLogs = (1...ShopCluster.instanceCount).map { Installation.Part.directory("messages/mail-\($0)") }
+        try installation.check(parts + (common.hasEventLog ? eventLogs : []))
         var consolePort: Int?
         if let port = common.console {
             consolePort = try await ShopConsole.choose(port, besides: [common.port, common.port + 1])
         }
-        let plan = try await plan(settings, consolePort: consolePort)
+        let credentials = try MeshCredentials(common, isCluster: true)
+        let plan = try await plan(settings, consolePort: consolePort, token: credentials?.token)
         // A mistake is reported here once, and not in twelve logs.
         for data in try await ServiceData.open(common, logger: logger).values { data.close() }
-        let eventLogs = (1...ShopCluster.instanceCount).map { Installation.Part.directory("messages/mail-\($0)") }
-        try installation.check((common.hasEventLog ? eventLogs : []) + (common.isInMesh ? [.directory("mesh")] : []))
         let store = try plan.controlPlane.openStore(logger: logger)
         let directory = ServiceDirectory(store: store, logger: logger)
         let supervisor = try LocalSupervisor(
@@ -48,7 +49,8 @@ enum ClusterProcess {
         }
         try installation.add(parts)
         let opening = ClusterOpening(
-            plan: plan, settings: common, directory: directory, supervisor: supervisor, console: console)
+            plan: plan, settings: common, directory: directory, supervisor: supervisor, console: console,
+            credentials: credentials)
         var services: [any Service] = [store, directory] + (console?.services ?? []) + [supervisor]
         if let healer = console?.healer { services.append(healer) }
         var configuration = ServiceGroupConfiguration(
@@ -63,7 +65,8 @@ enum ClusterProcess {
         StandardStream.output.print(line)
     }
 
-    private static func plan(_ settings: ClusterSettings, consolePort: Int?) async throws -> ShopCluster {
+    private static func plan(_ settings: ClusterSettings, consolePort: Int?, token: String?) async throws -> ShopCluster
+    {
         let common = settings.common
         let ports =
             common.port == 0
@@ -88,7 +91,7 @@ enum ClusterProcess {
         return ShopCluster(
             common, programs: .init(shop: shop, apus: apus), nodePorts: nodePorts, gatewayPorts: ports,
             environment: consolePort.map {
-                ShopConsole.environment(environment, port: $0, isHealed: common.healing != nil)
+                ShopConsole.environment(environment, port: $0, isHealed: common.healing != nil, token: token)
             } ?? environment)
     }
 

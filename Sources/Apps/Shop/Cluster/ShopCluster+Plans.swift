@@ -1,6 +1,10 @@
 import ApusCoordination
 import ApusDeployment
+import AsyncHTTPClient
 import Foundation
+import NIOCore
+import NIOHTTP1
+import NIOSSL
 
 extension ShopCluster {
     private static let maxInstances = 8
@@ -11,7 +15,7 @@ extension ShopCluster {
     ///
     /// - Parameter directory: tells the port that a service has taken.
     func servicePlans(directory: ServiceDirectory, hasEventLog: Bool) -> [ServicePlan] {
-        let ground = nodes.isEmpty ? [] : [Self.fixed(Self.nodeService, nodes, after: [])]
+        let ground = nodes.isEmpty ? [] : [Self.fixed(Self.nodeService, nodes, after: [], access: controlPlane)]
         let after = ground.map(\.name)
         let services = ShopPart.services.map { part in
             let hasLog = part == .mail && hasEventLog
@@ -39,18 +43,27 @@ extension ShopCluster {
         }
     }
 
-    private static func fixed(_ name: String, _ members: [ClusterMember], after: [String]) -> ServicePlan {
+    private static func fixed(
+        _ name: String, _ members: [ClusterMember], after: [String], access: ControlPlaneAccess? = nil
+    ) -> ServicePlan {
         ServicePlan(name, replicas: members.count, after: after) { number in
             let member = members[number - 1]
-            return member.process { member.url.map { String($0.trimmingPrefix("http://")) } }
+            return member.process(access: access) { member.url.map { String($0.trimmingPrefix(/https?:\/\//)) } }
         }
     }
 }
 
 extension ClusterMember {
-    fileprivate func process(address: @escaping @Sendable () -> String?) -> ProcessPlan {
+    fileprivate func process(access: ControlPlaneAccess? = nil, address: @escaping @Sendable () -> String?)
+        -> ProcessPlan
+    {
         ProcessPlan(ProcessCommand(program, arguments, environment: environment), address: address) {
             guard let address = address() else { return false }
+            if let tls = try? access?.tls() {
+                var request = HTTPClientRequest(url: "https://\(address)/readyz")
+                request.tlsConfiguration = tls
+                return (try? await HTTPClient.shared.execute(request, timeout: .seconds(2)))?.status == .ok
+            }
             return await Probe.http("http://\(address)/readyz", status: 200).failure(within: .seconds(2)) == nil
         }
     }

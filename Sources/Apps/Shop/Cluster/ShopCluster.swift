@@ -49,8 +49,16 @@ struct ShopCluster: Sendable, Equatable {
             !["SHOP_", "ETCD_", "APUSCTL_", "ETCDCTL_"].contains { name.hasPrefix($0) }
         }
         let data = settings.data.path(percentEncoded: false)
-        nodes = nodePorts.map { Self.nodes($0, programs.apus, data: data, environment: inherited) } ?? []
-        controlPlane = settings.controlPlane ?? ControlPlaneAccess(endpoints: nodes.compactMap(\.url))
+        let certificate = settings.isInMesh ? MeshCredentials.certificateFile(in: settings.data) : nil
+        nodes =
+            nodePorts.map {
+                Self.nodes($0, programs.apus, data: data, certificate: certificate, environment: inherited)
+            } ?? []
+        var own = ControlPlaneAccess(endpoints: nodes.compactMap(\.url))
+        own.authority = certificate
+        own.certificate = certificate
+        own.key = certificate
+        controlPlane = settings.controlPlane ?? own
 
         inherited.merge(controlPlane.environment) { $1 }
         inherited.merge(settings.databaseEnvironment) { $1 }
@@ -88,11 +96,18 @@ struct ShopCluster: Sendable, Equatable {
     }
 
     private static func nodes(
-        _ ports: ClusterPorts, _ program: String, data: String, environment: [String: String]
+        _ ports: ClusterPorts, _ program: String, data: String, certificate: String?, environment: [String: String]
     ) -> [ClusterMember] {
         let names = ports.clients.indices.map { "node-\($0 + 1)" }
-        let clients = ports.clients.map { "http://127.0.0.1:\($0)" }
-        let peers = ports.peers.map { "http://127.0.0.1:\($0)" }
+        // Members store only each other's host and port for connecting, so existing data starts with either scheme.
+        let scheme = certificate == nil ? "http" : "https"
+        let tls = certificate.map { file in
+            ["--", "--peer-"].flatMap {
+                ["\($0)cert-file", file, "\($0)key-file", file, "\($0)trusted-ca-file", file, "\($0)client-cert-auth"]
+            }
+        }
+        let clients = ports.clients.map { "\(scheme)://127.0.0.1:\($0)" }
+        let peers = ports.peers.map { "\(scheme)://127.0.0.1:\($0)" }
         let cluster = zip(names, peers).map { "\($0)=\($1)" }.joined(separator: ",")
         return names.indices.map { index in
             ClusterMember(
@@ -104,7 +119,7 @@ struct ShopCluster: Sendable, Equatable {
                     "--initial-cluster", cluster, "--initial-cluster-token", "shop",
                     // Registrations and settings need no history; a revision that somebody watches from stays.
                     "--auto-compaction-retention", "1",
-                ], environment: environment, url: clients[index])
+                ] + (tls ?? []), environment: environment, url: clients[index])
         }
     }
 }

@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusHTTP
 import ApusMessaging
 import ApusPrimitives
 import ApusRabbitMQ
@@ -15,7 +16,9 @@ protocol EventBrokers: Service {
 extension ShopPlatform {
     /// It is a `Service`: hand it to `host`.
     func eventBrokers() throws -> any EventBrokers {
-        guard let url = settings.broker else { return RegisteredLogs(directory: directory) }
+        guard let url = settings.broker else {
+            return RegisteredLogs(directory: directory, certificate: credentials?.certificate)
+        }
         return SharedRabbit(broker: try RabbitMQBroker(url: url, logger: logger))
     }
 }
@@ -42,6 +45,7 @@ private struct RegisteredLogs: EventBrokers {
     private static let publishTimeout = Duration.seconds(10)
 
     let directory: ServiceDirectory
+    let certificate: SharedCertificate?
     let clients = Locked([ServiceInstance: RemoteBroker]())
 
     func run() async {
@@ -70,10 +74,16 @@ private struct RegisteredLogs: EventBrokers {
         throw failure
     }
 
+    private func client(of log: ServiceInstance) -> RemoteBroker {
+        var client = RemoteBroker(host: log.host, port: log.port)
+        client.certificate = certificate
+        return client
+    }
+
     /// One for each of `logs`; all others are closed.
     private func keepClients(of logs: [ServiceInstance]) async -> [RemoteBroker] {
         let (kept, stale) = clients.withLock { clients in
-            let kept = logs.map { clients.removeValue(forKey: $0) ?? RemoteBroker(host: $0.host, port: $0.port) }
+            let kept = logs.map { clients.removeValue(forKey: $0) ?? client(of: $0) }
             return (kept, exchange(&clients, with: Dictionary(zip(logs, kept)) { $1 }))
         }
         for client in stale.values { await client.close() }

@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusHTTP
 import ApusMessaging
 import Foundation
 import Logging
@@ -13,12 +14,15 @@ struct EventLog: Service {
 
     let broker: EmbeddedBroker
     private let instance: ShopInstance
-    private let server: BrokerServer
+    private var server: BrokerServer
     private let registry: ServiceRegistry
     private let logger: Logger
 
     /// - Throws: `StartFailure`.
-    init(of instance: ShopInstance, in data: URL, store: any CoordinationStore, logger: Logger) async throws {
+    init(
+        of instance: ShopInstance, in data: URL, store: any CoordinationStore, certificate: SharedCertificate? = nil,
+        logger: Logger
+    ) async throws {
         let folder = data.appending(path: "messages/\(instance.id)").path(percentEncoded: false)
         do {
             broker = try EmbeddedBroker(directory: folder, logger: logger)
@@ -28,6 +32,7 @@ struct EventLog: Service {
         }
         let port = instance.port == 0 ? 0 : instance.port + Self.portOffset
         server = BrokerServer(broker, host: instance.host, port: port, logger: logger)
+        server.certificate = certificate
         registry = ServiceRegistry(store: store, logger: logger)
         (self.instance, self.logger) = (instance, logger)
     }

@@ -90,7 +90,7 @@ struct ControlPlaneAccess: Sendable, Equatable {
         }
     }
 
-    private func tls() throws -> TLSConfiguration? {
+    func tls() throws -> TLSConfiguration? {
         guard authority != nil || certificate != nil else { return nil }
         var tls = TLSConfiguration.makeClientConfiguration()
         func read<T>(_ flag: String, _ path: String, _ parse: (String) throws -> T) throws -> T {

@@ -24,6 +24,7 @@ struct ShopApplication: Sendable {
     let gateway: Gateway?
     /// What a console in this process shows of the shop.
     let consoleAdditions: ConsoleAdditions
+    let credentials: MeshCredentials?
     private let caches: ShopCaches
     private let mesh: ShopMesh?
     private let gatewayMember: MeshMember?
@@ -57,6 +58,7 @@ struct ShopApplication: Sendable {
         caches = try ShopCaches(settings, coordination: store, logger: logger)
         let mesh = settings.isInMesh ? try ShopMesh(settings, store: store, logger: logger) : nil
         self.mesh = mesh
+        credentials = try MeshCredentials(settings)
         gatewayMember = settings.parts.contains(.gateway) ? mesh?.member(.gateway) : nil
         let shared = mesh == nil ? PeerClient(ServiceClient(directory: directory), controls: controls) : nil
         // In the mesh each instance calls under its own name.
@@ -100,8 +102,11 @@ struct ShopApplication: Sendable {
                     instance: instance, store: store, directory: directory, client: client(member), stored: data[part],
                     clock: clock, logger: logger, controls: controls, settings: settings, publicURL: publicURL)
                 (platform.caches, platform.mesh, platform.site) = (caches, member, site)
+                platform.credentials = credentials
                 if part == .mail, settings.hasEventLog {
-                    let log = try await EventLog(of: instance, in: settings.data, store: store, logger: logger)
+                    let log = try await EventLog(
+                        of: instance, in: settings.data, store: store, certificate: credentials?.certificate,
+                        logger: logger)
                     platform.eventLog = log
                     eventLogs.append(log)
                 }

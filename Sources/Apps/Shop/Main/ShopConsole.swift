@@ -59,6 +59,8 @@ struct ShopConsole: Sendable {
         deployment: (any Deployment)? = nil, logger: Logger
     ) throws {
         url = Self.url(port: port)
+        var console = ConsoleSettings(host: Self.host, port: port)
+        console.token = try MeshCredentials(settings)?.token
         config = ConfigManager(store: store, logger: logger)
         do {
             let folder = settings.data.appending(path: "console").path(percentEncoded: false)
@@ -78,7 +80,7 @@ struct ShopConsole: Sendable {
                 rules: healer == nil ? rules : rules.withHealer(),
                 routing: environment[Self.receiversVariable].map { try AlertRouting(file: $0) } ?? AlertRouting.none,
                 folder: "\(folder)/alerts", settings: alerting, logger: logger)
-            server = ConsoleServer(sources, settings: ConsoleSettings(host: Self.host, port: port), logger: logger)
+            server = ConsoleServer(sources, settings: console, logger: logger)
         } catch {
             throw StartFailure(description: "cannot start the console: \(error)")
         }
@@ -102,9 +104,12 @@ struct ShopConsole: Sendable {
     }
 
     /// With what makes a process send its telemetry to the console on this port, and nowhere else.
-    static func environment(_ inherited: [String: String], port: Int, isHealed: Bool) -> [String: String] {
+    static func environment(_ inherited: [String: String], port: Int, isHealed: Bool, token: String? = nil) -> [String:
+        String]
+    {
         var environment = watched(inherited, isHealed: isHealed).filter { !$0.key.hasPrefix("OTEL_EXPORTER_OTLP_") }
         environment["OTEL_EXPORTER_OTLP_ENDPOINT"] = url(port: port)
+        environment["OTEL_EXPORTER_OTLP_HEADERS"] = token.map { "authorization=Bearer%20\($0)" }
         return environment
     }
 

@@ -31,6 +31,7 @@ struct ShopPlatform: Sendable {
     var pages: ShopPages?
     var caches = ShopCaches()
     var mesh: MeshMember?
+    var credentials: MeshCredentials?
     var site: ShopSite?
 
     var data: ServiceData {
@@ -93,6 +94,10 @@ struct ShopPlatform: Sendable {
             services: services, rpc: rpc
         ) { router in
             router.add(middleware: PeerProblems())
+            // Its policy admits plaintext, for the operator's curl.
+            if instance.part == .dashboard, let credentials {
+                router.add(middleware: OperatorGuard(token: credentials.token))
+            }
             if let site { router.add(middleware: SiteMiddleware(replica: site.replica)) }
             router.add(middleware: MirroredWrites())
             if let faults { router.add(middleware: faults) }

@@ -122,7 +122,9 @@ private struct Announcer: Service {
         var logs: [ServiceInstance] = []
         for log in shop.eventLogs { logs.append(try await log.registration) }
         let mail = settings.parts.contains(.mail) ? OpeningMessage.mail(in: settings.data, logs: logs) : nil
+        let notes = [try await console?.announcement(), shop.credentials?.instructions].compactMap(\.self)
         return OpeningMessage.text(
-            url: url, instances: instances, mail: mail, console: try await console?.announcement(), isWhole: isWhole)
+            url: url, instances: instances, mail: mail, console: notes.isEmpty ? nil : notes.joined(separator: "\n"),
+            isWhole: isWhole)
     }
 }

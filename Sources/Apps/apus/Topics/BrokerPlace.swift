@@ -1,3 +1,4 @@
+import ApusHTTP
 import ApusMessaging
 import ApusRabbitMQ
 import ApusStorage
@@ -35,11 +36,14 @@ enum BrokerPlace {
     }
 
     /// - Parameter creates: whether a folder without a log gets one.
-    func open(creates: Bool) throws -> (broker: any MessageBroker, close: @Sendable () async -> Void) {
+    func open(creates: Bool, certificate: SharedCertificate? = nil) throws -> (
+        broker: any MessageBroker, close: @Sendable () async -> Void
+    ) {
         switch self {
         case .server(let host, let port):
-            let broker = RemoteBroker(host: host, port: port)
-            return (broker, { await broker.close() })
+            var broker = RemoteBroker(host: host, port: port)
+            broker.certificate = certificate
+            return (broker, { [broker] in await broker.close() })
         case .rabbit(let url):
             let broker = try RabbitMQBroker(url: url)
             return (broker, { await broker.close() })

@@ -1,3 +1,4 @@
+import ApusHTTP
 import ApusMessaging
 import ApusResilience
 import ApusText
@@ -9,6 +10,9 @@ struct TopicOptions: ParsableArguments {
     @Option(
         help: "host:port, an amqp:// URL, or the folder of a log that is not in use (\(BrokerPlace.defaultAddress)).")
     var broker: String?
+    @Option(
+        help: "A PEM file with the certificate and key that the broker requires, such as mesh/cluster.pem of a Shop.")
+    var brokerCert: String?
     @Option(name: [.long, .customShort("w")], help: "Output format: table or json (table).")
     var writeOut: String?
     @Option(help: "Timeout of a command (1m).")
@@ -53,7 +57,13 @@ struct TopicOptions: ParsableArguments {
     private func withBroker(
         creates: Bool, _ body: (any MessageBroker) async throws -> TopicReport
     ) async throws -> TopicReport {
-        let opened = try BrokerPlace(value(broker, "BROKER") ?? BrokerPlace.defaultAddress).open(creates: creates)
+        let certificate = try value(brokerCert, "BROKER_CERT").map { file in
+            do { return try SharedCertificate(file: file) } catch {
+                throw CtlFailure.arguments("--broker-cert: \(file) is not a PEM file with a certificate and its key")
+            }
+        }
+        let opened = try BrokerPlace(value(broker, "BROKER") ?? BrokerPlace.defaultAddress)
+            .open(creates: creates, certificate: certificate)
         do {
             let report = try await body(opened.broker)
             await opened.close()

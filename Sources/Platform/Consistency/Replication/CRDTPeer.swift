@@ -1,3 +1,4 @@
+package import ApusHTTP
 import ApusPrimitives
 public import ApusRPC
 import NIOCore
@@ -20,8 +21,12 @@ public struct CRDTPeer: Sendable {
     ///
     /// - Parameter addresses: of its processes, at least one. After a failure the next is used.
     public init(_ name: String, addresses: [(host: String, port: Int)]) {
+        self.init(name, addresses: addresses, certificate: nil)
+    }
+
+    package init(_ name: String, addresses: [(host: String, port: Int)], certificate: SharedCertificate?) {
         precondition(!addresses.isEmpty, "the peer \(name) has no address")
-        let link = FrameLink(addresses)
+        let link = FrameLink(addresses, certificate: certificate)
         self.init(name) { try await link.call($0, $1) }
     }
 }
@@ -32,9 +37,13 @@ private final class FrameLink: Sendable {
     private static let maxAnswerBytes = 64 << 20
 
     private let addresses: [(host: String, port: Int)]
+    private let certificate: SharedCertificate?
     private let state = Locked<(client: FrameClient?, turn: Int)>((nil, 0))
 
-    init(_ addresses: [(host: String, port: Int)]) { self.addresses = addresses }
+    init(_ addresses: [(host: String, port: Int)], certificate: SharedCertificate?) {
+        self.addresses = addresses
+        self.certificate = certificate
+    }
 
     deinit {
         if let client = state.withLock({ $0.client }) { Task { await client.close() } }
@@ -45,6 +54,7 @@ private final class FrameLink: Sendable {
             if let client = state.client, client.takesCalls { return client }
             var settings = FrameSettings()
             settings.maxMessageBytes = Self.maxAnswerBytes
+            settings.certificate = certificate
             let address = addresses[state.turn % addresses.count]
             let client = FrameClient(host: address.host, port: address.port, settings: settings)
             state = (client, state.turn + 1)

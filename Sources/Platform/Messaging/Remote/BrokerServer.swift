@@ -1,4 +1,5 @@
 import ApusChannels
+package import ApusHTTP
 import ApusPrimitives
 import ApusRPC
 public import Logging
@@ -27,6 +28,8 @@ public struct BrokerServer: Service {
     private let logger: Logger
     private let members = Locked([Int: Member]())
     private let bound = Signal<Int>()
+    /// The certificate that callers must have; nil trusts every caller.
+    package var certificate: SharedCertificate?
 
     /// - Parameter port: 0 takes a free one.
     public init(
@@ -41,7 +44,9 @@ public struct BrokerServer: Service {
 
     /// - Throws: why the port cannot be had.
     public func run() async throws {
-        let server = FrameServer([service], settings: BrokerCalls.settings, logger: logger)
+        var settings = BrokerCalls.settings
+        settings.certificate = certificate
+        let server = FrameServer([service], settings: settings, logger: logger)
         do {
             try await cancelWhenGracefulShutdown {
                 try await server.run(host: address.host, port: address.port) { bound.send($0.port ?? 0) }

@@ -1,4 +1,5 @@
 import ApusChannels
+package import ApusHTTP
 import ApusPrimitives
 import ApusRPC
 public import ServiceLifecycle
@@ -11,6 +12,8 @@ public struct RemoteBroker: ReplayableBroker, Service {
     private let port: Int
     private let window: PublishWindow
     private let connection = Locked<(client: FrameClient?, isClosed: Bool)>((nil, false))
+    /// The certificate of a server that requires one.
+    package var certificate: SharedCertificate?
 
     /// - Parameter maxPendingBytes: of messages that wait for the server's answer.
     public init(host: String = "127.0.0.1", port: Int = defaultPort, maxPendingBytes: Int = 8 << 20) {
@@ -107,7 +110,9 @@ public struct RemoteBroker: ReplayableBroker, Service {
         try connection.withLock { connection in
             if connection.isClosed { throw MessagingError.closed }
             if let client = connection.client, client.takesCalls { return client }
-            let client = FrameClient(host: host, port: port, settings: BrokerCalls.settings)
+            var settings = BrokerCalls.settings
+            settings.certificate = certificate
+            let client = FrameClient(host: host, port: port, settings: settings)
             connection.client = client
             return client
         }

@@ -37,6 +37,7 @@ public final class FrameClient: Sendable {
             .connect(host: host, port: port)
             .flatMapThrowing { [handler] channel in
                 try settings.mesh?.begin(on: channel)
+                try settings.certificate?.connect(channel)
                 try settings.prepareChannel?(channel)
                 channel.detectDeadPeer()
                 try channel.pipeline.syncOperations.addHandler(handler)

@@ -1,3 +1,4 @@
+import ApusHTTP
 public import Logging
 public import NIOCore
 public import NIOPosix
@@ -22,6 +23,7 @@ public struct FrameServer: Sendable {
     /// Takes calls on a channel from now on. Call it on the channel's event loop.
     public func serve(_ channel: any Channel) throws {
         channel.detectDeadPeer()
+        try settings.certificate?.accept(channel)
         try channel.pipeline.syncOperations.addHandler(FrameServerHandler(self))
     }
 

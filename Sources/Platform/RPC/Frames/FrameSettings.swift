@@ -1,4 +1,4 @@
-import ApusHTTP
+package import ApusHTTP
 package import NIOCore
 
 /// The limits of frames, for each connection.
@@ -22,6 +22,8 @@ public struct FrameSettings: Sendable {
     public var connectTimeout = Duration.seconds(10)
     /// Of a client whose server is in the mesh.
     var mesh: MutualTLS.Dialing?
+    /// The certificate that both ends must have; nil for plaintext.
+    package var certificate: SharedCertificate?
     /// Adds a client's handlers between the socket and the frames, such as TLS. It runs on the event loop.
     package var prepareChannel: (@Sendable (any Channel) throws -> Void)?
     /// Whether calls carry deadline, priority and trace. False for frames that are not authenticated: a client then sends none of

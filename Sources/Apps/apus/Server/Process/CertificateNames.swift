@@ -1,3 +1,4 @@
+import ApusIdentity
 import Foundation
 import NIOSSL
 import SwiftASN1
@@ -33,7 +34,7 @@ struct CertificateNames: Sendable, Equatable {
     }
 
     private static func isFor(_ host: String, _ names: SubjectAlternativeNames) -> Bool {
-        let address = SelfSigned.address(host)
+        let address = SelfSignedCertificate.address(host)
         return names.contains { name in
             switch name {
             case .dnsName(let pattern): address == nil && matches(host, pattern)
