@@ -7,8 +7,9 @@ import Testing
 struct BuyerTrustTests {
     private static let parts: [ShopPart] = [.user, .auth, .inventory, .cart, .payment, .order, .dashboard]
 
-    @Test func `an order is for the cart that it names, and stays off the public page`() async throws {
-        try await ServiceBench.run(Self.parts) { bench in
+    @Test(arguments: ["rows", "crdt"])
+    func `an order is for the cart that it names, and stays off the public page`(carts: String) async throws {
+        try await ServiceBench.run(Self.parts, carts: CartReplication(.init(kind: carts), [:])) { bench in
             let token = try await bench.newUser().tokens.accessToken
             func add() async throws -> String {
                 let added = try await bench.call(

@@ -36,9 +36,12 @@ struct ServiceBench: Sendable {
     let store: EmbeddedStore
     let addresses: [ShopPart: ServiceAddress]
     let clock: MovableClock
+    let data: [ShopPart: ServiceData]
 
     /// Starts one instance of each part, runs `body`, and stops them.
-    static func run(_ parts: [ShopPart], _ body: (ServiceBench) async throws -> Void) async throws {
+    static func run(_ parts: [ShopPart], carts: CartReplication? = nil, _ body: (ServiceBench) async throws -> Void)
+        async throws
+    {
         let folder = try TemporaryDirectory()
         let store = EmbeddedStore()
         // The cost of a hash is not what these tests are about.
@@ -51,7 +54,7 @@ struct ServiceBench: Sendable {
         let controls = ShopControls(store: store, allowsFaults: true, logger: logger)
         let client = PeerClient(ServiceClient(directory: directory), controls: controls)
         var settings = RunSettings()
-        (settings.parts, settings.data) = (Set(parts), folder.url)
+        (settings.parts, settings.data, settings.carts) = (Set(parts), folder.url, carts)
         let data = try await ServiceData.open(settings, logger: logger)
         var hosts: [ShopPart: ServiceHost] = [:]
         for part in parts {
@@ -75,7 +78,7 @@ struct ServiceBench: Sendable {
             let outcome: Result<Void, any Error>
             do {
                 outcome = .success(
-                    try await body(ServiceBench(store: store, addresses: addresses, clock: clock)))
+                    try await body(ServiceBench(store: store, addresses: addresses, clock: clock, data: data)))
             } catch {
                 outcome = .failure(error)
             }

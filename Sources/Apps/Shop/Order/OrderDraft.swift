@@ -38,10 +38,14 @@ struct OrderDraft: Codable, Sendable {
         try connection.queryOne("SELECT draft FROM order_drafts WHERE user_id = \(user)").map(decode)
     }
 
-    /// Returns the oldest drafts whose IDs are lower than `id`.
-    static func find(before id: String, limit: Int, in connection: any SQLConnection) throws -> [OrderDraft] {
-        try connection.query("SELECT draft FROM order_drafts WHERE order_id < \(id) ORDER BY order_id LIMIT \(limit)")
-            .map(decode)
+    /// Returns the oldest drafts whose IDs are not in `ids`.
+    static func find(outside ids: Range<String>, limit: Int, in connection: any SQLConnection) throws -> [OrderDraft] {
+        try connection.query(
+            """
+            SELECT draft FROM order_drafts WHERE order_id < \(ids.lowerBound) OR order_id >= \(ids.upperBound)
+            ORDER BY order_id LIMIT \(limit)
+            """
+        ).map(decode)
     }
 
     private static func decode(_ row: SQLRow) throws -> OrderDraft {

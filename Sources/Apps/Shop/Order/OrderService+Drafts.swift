@@ -34,9 +34,11 @@ extension OrderService {
 
     /// Settles the drafts that a crash or an outage has left behind.
     func settleOldDrafts() async throws {
-        let mark = Identifiers.first(at: clock.milliseconds - Self.draftTimeoutSeconds * 1000)
+        // A draft from the future was made before the clock was set back, and must not wait for it to catch up.
+        let (now, timeout) = (clock.milliseconds, Self.draftTimeoutSeconds * 1000)
+        let recent = Identifiers.first(at: now - timeout)..<Identifiers.first(at: now + timeout)
         let drafts = try await store.database.read {
-            try OrderDraft.find(before: mark, limit: Self.maxDraftsPerSweep, in: $0)
+            try OrderDraft.find(outside: recent, limit: Self.maxDraftsPerSweep, in: $0)
         }
         for draft in drafts { try await settle(draft) }
     }
