@@ -27,6 +27,8 @@ struct ClusterOpening: Service {
 
     private func announcement(_ instances: [DeployedInstance], console: String?) -> String {
         let width = plan.members.map(\.name.count).max() ?? 0
+        let address = instances.first { $0.name.hasPrefix(ShopPart.dashboard.rawValue) }?.address
+        let dashboard = address.map { "http://\($0)\(DashboardHost.path)" } ?? "the dashboard"
         func list(_ members: [ClusterMember]) -> String {
             members.map { member in
                 let instance = instances.first { $0.name == member.name }
@@ -53,7 +55,7 @@ struct ClusterOpening: Service {
 
             The shop is open at \(doors.joined(separator: " and "))\(notes.joined())
 
-            Paste this to place an order, and watch its saga at \(doors.first ?? ""):
+            Paste this to place an order, and watch its saga at \(dashboard):
 
             \(OpeningMessage.journey(url: doors.first ?? "").split(separator: "\n").map { "  " + $0 }.joined(separator: "\n"))
 
