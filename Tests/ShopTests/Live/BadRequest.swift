@@ -80,7 +80,7 @@ struct BadRequestMaker {
             ("POST", "/internal/cards", #"{"card_number":"1"}"#), ("GET", "/readyz", nil), ("GET", "/metrics", nil),
         ]
         let (method, target, body) = routes.randomElement(using: &random) ?? routes[0]
-        var headers = [("host", "shop.example")]
+        var headers = [("host", "localhost")]
         // Logging out for real would leave nothing to be let in with.
         if target != "/auth/logout" { headers.append(("authorization", "Bearer \(goodToken)")) }
         if let body {

@@ -45,7 +45,7 @@ extension LiveTests {
 
         private func wait(for texts: [String], at shop: LiveShop) async throws {
             try await eventually(within: .seconds(120)) {
-                let page = try await Customer.call(.shared, .GET, shop.url).text
+                let page = try await Operator(of: shop, client: .shared).page()
                 return texts.allSatisfy { page.contains($0) }
             }
         }

@@ -53,7 +53,7 @@ extension LiveTests {
         func `what both sides of a cut take counts once, and a restored site sells nothing again`() async throws {
             let sites = try await LiveSites()
             try await sites.start()
-            let ada = try await Customer("ada", client: .shared, url: sites.a.url)
+            var ada = try await Customer("ada", client: .shared, url: sites.a.url)
             #expect(try await ada.add("nest-box", quantity: 2).status == 200)
             for shop in [sites.b, sites.c] {
                 try await eventually {
@@ -65,7 +65,7 @@ extension LiveTests {
             for shop in [sites.b, sites.c] { shop.freeze(true) }
             try await eventually { try await sites.a.siteSummary().minority }
             let original = try await ada.checkOut(key: "once")
-            let older = try await Customer("twin", client: .shared, url: sites.a.url)
+            var older = try await Customer("twin", client: .shared, url: sites.a.url)
             sites.a.freeze(true)
             for shop in [sites.b, sites.c] { shop.freeze(false) }
             for shop in [sites.b, sites.c] { try await shop.sees(["down", "up", "up"]) }
@@ -92,6 +92,9 @@ extension LiveTests {
             try FileManager.default.removeItem(atPath: sites.a.data)
             try await LiveShop.expect(0, "verified", "restore", "--from", backup, "--data", sites.a.data)
             try await sites.start()
+            try await eventually { try await ada.get("/cart").status == 401 }
+            try await ada.logInAgain()
+            try await older.logInAgain()
             #expect(try await ada.checkOut(key: "lost").id == lost.id)
             // Not Ada: if the emptying of her cart was not copied, it has the eight again.
             let last = try await older.buy(2, Self.print, key: "last")
