@@ -1,5 +1,6 @@
 import ApusCoordination
 import ApusDeployment
+import ApusStorage
 import Foundation
 import ServiceLifecycle
 
@@ -19,6 +20,7 @@ struct ClusterOpening: Service {
         do {
             try await cancelWhenGracefulShutdown {
                 let instances = try await supervisor.waitUntilReady(within: Self.limit)
+                if !plan.nodes.isEmpty { try ShopInstallation(in: settings.data).record.add(ShopCluster.nodeParts) }
                 ClusterProcess.write(announcement(instances, console: try await console?.announcement()))
             }
         } catch is CancellationError {}

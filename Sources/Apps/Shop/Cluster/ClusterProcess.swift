@@ -25,7 +25,9 @@ enum ClusterProcess {
         defer { withExtendedLifetime(lock) {} }
         let installation = ShopInstallation(in: common.data).record
         var parts: [Installation.Part] = common.console == nil ? [] : [.directory("console")]
-        if common.controlPlane == nil { parts += [.directory("control-plane"), .constant("control-plane/ports.json")] }
+        if common.controlPlane == nil {
+            parts += [.directory("control-plane"), .constant("control-plane/ports.json")] + ShopCluster.nodeParts
+        }
         if common.isInMesh { parts.append(.directory("mesh")) }
         let eventLogs = (1...ShopCluster.instanceCount).map { Installation.Part.directory("messages/mail-\($0)") }
         try installation.check(parts + (common.hasEventLog ? eventLogs : []))
