@@ -78,6 +78,13 @@ extension LiveTests {
             try await shop.start()
             let name = try #require(URL(string: url)).lastPathComponent
             for (setting, status) in [("on", 503), ("off", 200)] {
+                if status == 200 {
+                    try await shop.stop()
+                    try await shop.start()
+                    let bo = ["email": "bo@example.com", "password": Customer.password]
+                    #expect(try await Customer.call(.shared, .GET, shop.url + "/products").status == 200)
+                    #expect(try await Customer.call(.shared, .POST, shop.url + "/auth/login", body: bo).status == 503)
+                }
                 try await server.sql("ALTER DATABASE \(name) SET default_transaction_read_only = \(setting)")
                 try await eventually { try await readiness(of: "cart-1", in: shop) == status }
             }

@@ -16,8 +16,6 @@ enum AuthHost {
         ) { request in
             try await client.call(UserRPC.verify, request, of: .user)
         }
-        // The coordination store may have lost what it was told by the process before.
-        try await service.store.forgetPublications(now: platform.clock.milliseconds)
         let verifier = TokenVerifier(
             keys: PublishedKeys { try await service.acceptedKeys() },
             revocations: Revocations(

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import ApusResilience
 import ApusSecurity
 import Logging
@@ -10,10 +11,16 @@ extension AuthService {
     /// What an instance does beside answering: telling the services of ended sessions, rotating the signing keys, and
     /// deleting what has expired.
     func upkeep(time: TimeSource, logger: Logger) -> [any Service] {
-        [
+        let isFirstTurn = Locked(true)
+        return [
             PeriodicWork(
                 name: "publishing revocations", pause: { .seconds(1) }, time: time, logger: logger,
-                work: { try await publishRevocations() }),
+                work: {
+                    // The coordination store may have lost what the process before has published.
+                    if isFirstTurn.withLock({ $0 }) { try await store.forgetPublications(now: clock.milliseconds) }
+                    isFirstTurn.withLock { $0 = false }
+                    try await publishRevocations()
+                }),
             PeriodicWork(
                 name: "rotating signing keys", pause: { .seconds(30) }, time: time, logger: logger,
                 work: { try await signingKeys.maintain() }),

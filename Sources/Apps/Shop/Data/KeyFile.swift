@@ -76,6 +76,7 @@ struct KeyFile: Sendable {
     func record(_ key: [UInt8], at site: DataSite, in installation: ShopInstallation) async throws {
         let name = URL(filePath: path).lastPathComponent
         let isGivenUp = installation.isGivenUp(name)
+        if !isGivenUp, try await site.database.read({ try site.keyDigest($0) }) == Self.digest(key) { return }
         let digest = try await site.database.transaction { connection in
             if isGivenUp { try connection.execute("DROP TABLE IF EXISTS shop_key") }
             return try site.keyDigest(orRecord: Self.digest(key), connection)

@@ -34,7 +34,12 @@ struct ServiceData: Sendable {
             if [ShopPart.user, .auth].contains(where: { installation.isGivenUp($0.databaseFile) }) {
                 try await opened[.auth]?.database.transaction(AuthStore.endAllSessions)
             }
-            try await installation.advance(opened.databases)
+            do {
+                try await installation.advance(opened.databases)
+            } catch let error as SQLError where error.code == .readOnly || error.code == .full {
+                // The services serve reads, and become ready when writes succeed again.
+                logger.warning("a database takes no writes", metadata: ["error": "\(error)"])
+            }
             for database in opened.databases { try await database.verifyIfSmall() }
             return opened
         } catch {

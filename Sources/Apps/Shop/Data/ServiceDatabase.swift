@@ -86,7 +86,8 @@ final class ServiceDatabase: SQLDatabase {
                 triesLeft -= 1
                 try await search.withPermit { try await leave(used) }
             } catch let error as SQLError {
-                health.record(error, at: used)
+                // Without a statement, it is about one value that a caller could not decode.
+                if error.code != .corrupt || error.sql != nil { health.record(error, at: used) }
                 throw error
             }
         }
