@@ -2,7 +2,7 @@ import ApusStorage
 import HeapModule
 import Logging
 
-/// The topics and groups of an embedded broker. It has no thread and no clock, so a simulation can drive it.
+/// The topics and groups of an embedded broker. It has no thread and reads no clock, so a simulation can drive it.
 ///
 /// A turn is `advance`, any changes, `commit`; then deliveries, and `commit` again.
 final class TopicFolder {
@@ -22,7 +22,10 @@ final class TopicFolder {
     /// Something failed that is tried again with the next upkeep.
     private var isStuck = false
     private var outage: Outage
-    private(set) var now: UnixTime = 0
+    private var clock: WaitClock
+
+    /// The time of the turn, by the `WaitClock`.
+    var now: UnixTime { clock.now }
 
     init(path: String, limits: EmbeddedBrokerLimits, disk: Disk, logger: Logger) throws {
         (self.limits, self.logger) = (limits, logger)
@@ -31,6 +34,7 @@ final class TopicFolder {
         let givenUp = try installation.checkAll()
         let folder = installation.folder
         lock = try folder.open()
+        clock = WaitClock(directory: path)
         let numbers = try folder.names().compactMap { $0.wholeMatch(of: /topic-(\d{1,9})-[0-9a-f]{16}/)?.1 }
         for number in Set(numbers.compactMap { Int($0) }).sorted() { try open(Topic(""), number: number) }
         if !givenUp.isEmpty { try continueAfterLoss() }
@@ -115,7 +119,8 @@ final class TopicFolder {
     }
 
     func advance(to time: UnixTime) throws(DiskError) {
-        now = time
+        clock.advance(to: time)
+        for log in logs { log.clockLead = clock.lead }
         if abs(now - lastUpkeep) >= Self.upkeepMilliseconds {
             if !isStuck { outage.end() }
             (lastUpkeep, isStuck) = (now, false)
@@ -141,6 +146,7 @@ final class TopicFolder {
     /// A dead letter is synced before its message is finished: a crash between may double it, but cannot lose it.
     func commit() throws(DiskError) {
         for log in logs.reversed() { try log.commit() }
+        if clock.needsStoring, logs.contains(where: \.hasWaits) { clock.store() }
     }
 
     func sync() throws(DiskError) {
@@ -152,7 +158,7 @@ final class TopicFolder {
     private func retain(_ log: TopicLog) throws {
         try log.sweep()
         let (first, before) = (log.state.first.offset, log.state.groups.mapValues(\.expired))
-        if try log.trim(at: now) { lastUpkeep = 0 }
+        if try log.trim(at: now - clock.lead) { lastUpkeep = 0 }
         guard log.state.first.offset > first else { return }
         for (name, progress) in log.state.groups where progress.expired != before[name] {
             try reader(of: progress.group).dispatcher.discard(keepingHeld: true) {
@@ -176,6 +182,7 @@ final class TopicFolder {
 
     private func open(_ topic: Topic, number: Int) throws {
         let log = try TopicLog(topic, in: installation, prefix: Self.prefix(of: number), limits: limits)
+        log.clockLead = clock.lead
         logs.insert(log, at: Topic.holdsDeadLetters(log.state.topic.name) ? logs.endIndex : 0)
         (logsByName[log.state.topic.name], lastNumber) = (log, number)
     }

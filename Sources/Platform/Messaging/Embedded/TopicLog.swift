@@ -24,6 +24,8 @@ final class TopicLog {
     private var needsSync = false
     /// Set when a segment may have become obsolete.
     var needsSweep = true
+    /// How far the `WaitClock` is ahead of the wall clock. Due times are by the former, the times of messages by the latter.
+    var clockLead = 0
 
     /// - Parameter topic: for a log that is not there yet.
     init(_ topic: Topic, in installation: Installation, prefix: String, limits: EmbeddedBrokerLimits) throws {
@@ -41,6 +43,9 @@ final class TopicLog {
     }
 
     var end: LogMark { LogMark(offset: state.nextOffset, time: state.lastTime, position: log.end) }
+
+    /// Whether it holds due times.
+    var hasWaits: Bool { !state.scheduled.isEmpty || state.groups.values.contains { !$0.retries.isEmpty } }
 
     private var spareBytes: Int { limits.segmentBytes / 64 }
 
@@ -64,7 +69,7 @@ final class TopicLog {
         }
         let first = state.nextOffset
         for var message in messages {
-            let due = message.notBefore.take()?.unixTime ?? 0
+            let due = message.notBefore.take().map { $0.unixTime + clockLead } ?? 0
             let stored = StoredMessage(
                 offset: state.nextScheduled, time: due, partition: state.topic.partition(of: message),
                 onlyGroup: options.onlyGroup, message: message)
@@ -77,7 +82,7 @@ final class TopicLog {
     func append(_ message: StoredMessage, at now: UnixTime) {
         var message = message
         // Times ascend even if the clock does not: retention and replay search by them.
-        (message.offset, message.time) = (state.nextOffset, max(now, state.lastTime))
+        (message.offset, message.time) = (state.nextOffset, max(now - clockLead, state.lastTime))
         record(.published(message), synced: false)
     }
 
