@@ -484,7 +484,7 @@ house.tests(
     on: [
         "apus", "Primitives", "Resilience", "KV", "CRDT", "SiteHealth", "SQL", "Coordination", "RPC", "Consistency",
         "Config",
-        "Sites", "Etcd",
+        "Sites", "Etcd", "PSK",
     ], support: ["TestSupport"], using: [.lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix])
 house.tests("CRDT", on: ["Primitives", "CRDT"], support: ["TestSupport"])
 house.tests(

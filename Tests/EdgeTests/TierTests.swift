@@ -139,6 +139,18 @@ struct TierTests {
         }
     }
 
+    @Test func `a silent connection does not take a slot`() async throws {
+        try await TestFleet.with { fleet in
+            let center = try await fleet.center { $0.maxNodes = 1 }
+            let port = try #require(center.split(separator: ":").last.flatMap { Int($0) })
+            let silent = try await RawConnection.connect(port: port)
+            let node = try fleet.node(at: center)
+            try await eventually { node.status.isConnected }
+            #expect(!silent.isClosed)
+            await silent.close()
+        }
+    }
+
     @Test func `a center takes no more than its number of connections`() async throws {
         try await TestFleet.with { fleet in
             let center = try await fleet.center { ($0.maxNodes, $0.syncInterval) = (1, .seconds(60)) }

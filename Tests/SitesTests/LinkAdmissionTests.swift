@@ -1,15 +1,14 @@
+import ApusPSK
 import Testing
 
-@testable import ApusSites
-
 struct LinkAdmissionTests {
-    private typealias Admission = LinkAdmission<String>
+    private let empty = LinkAdmission<String>(maxAuthenticated: 32, maxUnauthenticated: 16)
 
     @Test func `a flood evicts its own connections, and neither a site's handshake nor its slot`() {
-        var admission = Admission()
+        var admission = empty
         let (known, slow) = (admission.admit("known", from: "flood").id, admission.admit("slow", from: "site").id)
         let isKnown = admission.authenticate(known, from: "flood")
-        let evicted = (0..<Admission.maxUnauthenticated + 9).compactMap {
+        let evicted = (0..<empty.maxUnauthenticated + 9).compactMap {
             admission.admit("\($0)", from: "flood").evicted
         }
         #expect(evicted == (0..<10).map { "\($0)" })
@@ -18,15 +17,15 @@ struct LinkAdmissionTests {
     }
 
     @Test func `authenticated connections are bounded, and one that ends frees its slot`() {
-        var admission = Admission()
-        let ids = (0...Admission.maxAuthenticated).map { _ in
+        var admission = empty
+        let ids = (0...empty.maxAuthenticated).map { _ in
             let id = admission.admit("", from: "site").id
             _ = admission.authenticate(id, from: "site")
             return id
         }
-        #expect(ids.count(where: admission.isAuthenticated) == Admission.maxAuthenticated)
+        #expect(ids.count(where: admission.isAuthenticated) == empty.maxAuthenticated)
         admission.remove(ids[0], from: "site")
-        let isAdmitted = admission.authenticate(ids[Admission.maxAuthenticated], from: "site")
+        let isAdmitted = admission.authenticate(ids[empty.maxAuthenticated], from: "site")
         #expect(isAdmitted)
     }
 }

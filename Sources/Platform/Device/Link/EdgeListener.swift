@@ -1,22 +1,25 @@
 import ApusFleet
+import ApusPSK
 import ApusPrimitives
 import ApusResilience
 import NIOCore
 import NIOPosix
 import NIOSSL
 
-/// Lets the tier below in, at a pace and up to a number.
+/// Lets the tier below in, at a pace and up to a number. Connections count only once they have authenticated.
 package final class EdgeListener: Sendable {
     private struct State {
         var pacer: AdmissionPacer
-        var sessions: [ObjectIdentifier: (order: Int, session: EdgeSession)] = [:]
-        var admitted = 0
+        var sessions: LinkAdmission<EdgeSession>
         var isClosed = false
     }
 
+    /// Unauthenticated connections have room for this many seconds of admissions: the wait for a turn, and a slow handshake.
+    private static let handshakeSeconds = 20
+    private static let minUnauthenticated = 512
+
     private let credential: EdgeCredential
     private let address: EdgeAddress
-    private let maxConnections: Int
     private let tls: NIOSSLContext
     private let state: Locked<State>
     private let bound = Signal<Int>()
@@ -25,18 +28,21 @@ package final class EdgeListener: Sendable {
         guard maxConnections > 0, perSecond > 0 else {
             throw EdgeError(.invalid, "the limits on connections must be 1 or more")
         }
-        (self.credential, self.address, self.maxConnections) = (credential, try EdgeAddress(address), maxConnections)
+        (self.credential, self.address) = (credential, try EdgeAddress(address))
         tls = try EdgeWire.tls(credential, isServer: true)
-        state = Locked(State(pacer: AdmissionPacer(perSecond: perSecond)))
+        let handshakes = min(perSecond, maxConnections / Self.handshakeSeconds) * Self.handshakeSeconds
+        let sessions = LinkAdmission<EdgeSession>(
+            maxAuthenticated: maxConnections, maxUnauthenticated: max(Self.minUnauthenticated, handshakes))
+        state = Locked(State(pacer: AdmissionPacer(perSecond: perSecond), sessions: sessions))
     }
 
     package var port: Int { get async throws { try await bound.value } }
 
-    package var count: Int { state.withLock { $0.sessions.count } }
+    package var count: Int { state.withLock { $0.sessions.authenticated.count } }
 
     /// By name. Of two connections of one peer, the older is one whose end has not been noticed yet.
     package var health: [String: NodeHealth] {
-        let sessions = state.withLock { Array($0.sessions.values) }
+        let sessions = state.withLock { Array($0.sessions.authenticated) }
         var found: [String: (order: Int, health: NodeHealth)] = [:]
         for (order, session) in sessions {
             guard let (name, health) = session.report, order > found[name]?.order ?? 0 else { continue }
@@ -66,28 +72,32 @@ package final class EdgeListener: Sendable {
         try? await server.close()
         let sessions = state.withLock { state in
             state.isClosed = true
-            return Array(state.sessions.values)
+            return state.sessions.connections
         }
-        for entry in sessions { entry.session.channel.close(promise: nil) }
+        for session in sessions { session.channel.close(promise: nil) }
     }
 
     /// Nothing is read before a connection's turn, so the handshakes, which are what costs, are paced.
     private func admit(_ channel: any Channel, _ handle: @escaping EdgeSession.Handler) throws {
         let session = EdgeSession(channel)
-        let wait: Duration? = state.withLock { state in
-            guard !state.isClosed, state.sessions.count < maxConnections,
+        let source = channel.remoteAddress?.ipAddress ?? ""
+        let turn: (wait: Duration, id: Int, evicted: EdgeSession?)? = state.withLock { state in
+            guard !state.isClosed, state.sessions.authenticated.count < state.sessions.maxAuthenticated,
                 let wait = state.pacer.admit(at: TimeSource.continuous.now())
             else { return nil }
-            state.admitted += 1
-            state.sessions[ObjectIdentifier(session)] = (state.admitted, session)
-            return wait
+            let (id, evicted) = state.sessions.admit(session, from: source)
+            return (wait, id, evicted)
         }
-        guard let wait else { return channel.close(promise: nil) }
-        channel.closeFuture.whenComplete { _ in self.state.withLock { $0.sessions[ObjectIdentifier(session)] = nil } }
+        guard let (wait, id, evicted) = turn else { return channel.close(promise: nil) }
+        evicted?.channel.close(promise: nil)
+        channel.closeFuture.whenComplete { _ in self.state.withLock { $0.sessions.remove(id, from: source) } }
+        let takeSlot: @Sendable () -> Bool = { self.state.withLock { $0.sessions.authenticate(id, from: source) } }
         session.expect(within: EdgeLink.patience * 2)
         try channel.pipeline.syncOperations.addHandlers(
             NIOSSLServerHandler(context: tls),
-            EdgeWire(received: { session.receive($0, $1, as: self.credential, handle) }, failed: { _ in }))
+            EdgeWire(
+                received: { session.receive($0, $1, as: self.credential, takeSlot: takeSlot, handle) }, failed: { _ in }
+            ))
         channel.eventLoop.scheduleTask(in: TimeAmount(wait)) {
             try channel.syncOptions?.setOption(.autoRead, value: true)
         }

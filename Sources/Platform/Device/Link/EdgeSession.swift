@@ -56,13 +56,16 @@ package final class EdgeSession: Sendable {
         }
     }
 
-    func receive(_ id: UInt32, _ payload: [UInt8], as own: EdgeCredential, _ handle: @escaping Handler) {
+    /// - Parameter takeSlot: called once the peer has authenticated; false if the listener is full.
+    func receive(
+        _ id: UInt32, _ payload: [UInt8], as own: EdgeCredential, takeSlot: () -> Bool, _ handle: @escaping Handler
+    ) {
         let (peer, calls) = state.withLock { state in
             state.calls += 1
             return (state.peer, state.calls)
         }
         guard calls <= 2 * EdgeLink.maxCalls else { return channel.close(promise: nil) }
-        guard let peer else { return answer(id, Result { try greet(payload, as: own) }) }
+        guard let peer else { return answer(id, Result { try greet(payload, as: own, takeSlot: takeSlot) }) }
         Task {
             do {
                 var request = ByteReader(payload)
@@ -74,13 +77,14 @@ package final class EdgeSession: Sendable {
         }
     }
 
-    private func greet(_ payload: [UInt8], as own: EdgeCredential) throws -> [UInt8] {
+    private func greet(_ payload: [UInt8], as own: EdgeCredential, takeSlot: () -> Bool) throws -> [UInt8] {
         var request = ByteReader(payload)
         guard try request.readCase() == EdgeCall.hello, try request.readCount() == EdgeWire.version else {
             throw EdgeError(.invalid, "expected the greeting of protocol version \(EdgeWire.version)")
         }
         let peer = try own.peer(request.readString())
         guard peer.isProof(try request.readBlob()) else { throw EdgeError(.denied, "this is not \(peer)") }
+        guard takeSlot() else { throw EdgeError(.unavailable, "the limit on connections is reached") }
         state.withLock { $0.peer = peer }
         return []
     }

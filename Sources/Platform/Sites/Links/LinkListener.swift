@@ -15,6 +15,9 @@ struct LinkListener: Sendable {
 
     /// The time in which a connection must prove the key: two round trips of the slowest usable link, and a retransmission.
     static let authenticationTimeout = TimeAmount.seconds(5)
+    /// A process keeps three, and a few more while the link is slow.
+    private static let maxAuthenticated = 2048
+    private static let maxUnauthenticated = 512
     private static let backlog: Int32 = 4096
 
     let door: DoorID
@@ -28,7 +31,8 @@ struct LinkListener: Sendable {
     ///
     /// - Throws: `SiteError` `.cannotListen`.
     func run(at address: SiteAddress) async throws {
-        let open = Connections(LinkAdmission())
+        let open = Connections(
+            LinkAdmission(maxAuthenticated: Self.maxAuthenticated, maxUnauthenticated: Self.maxUnauthenticated))
         let server: any Channel
         do {
             let tls = try PreSharedKeyTLS.server(hint: door.site) { [key] _ in key.tlsKey }

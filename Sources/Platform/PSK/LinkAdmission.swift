@@ -1,23 +1,29 @@
 /// Bounds the connections of a listener. Those that have not proved the key have a bound of their own, and a newcomer always gets
-/// a slot among them, so strangers can neither take a site's slot nor keep a site from its handshake.
-struct LinkAdmission<Connection> {
-    /// A process keeps three, and a few more while the link is slow.
-    static var maxAuthenticated: Int { 2048 }
-    static var maxUnauthenticated: Int { 512 }
+/// a slot among them, so strangers can neither take a peer's slot nor keep a peer from its handshake.
+package struct LinkAdmission<Connection> {
+    package let maxAuthenticated: Int
+    package let maxUnauthenticated: Int
 
     /// By source address, the oldest first.
     private var unauthenticated: [String: [(id: Int, connection: Connection)]] = [:]
     private var unauthenticatedCount = 0
-    private var authenticated: [Int: Connection] = [:]
+    /// By ID, which grows with each connection.
+    package private(set) var authenticated: [Int: Connection] = [:]
     private var lastID = 0
 
+    package init(maxAuthenticated: Int, maxUnauthenticated: Int) {
+        (self.maxAuthenticated, self.maxUnauthenticated) = (maxAuthenticated, maxUnauthenticated)
+    }
+
     /// All connections, in no particular order.
-    var connections: [Connection] { unauthenticated.values.flatMap { $0.map(\.connection) } + authenticated.values }
+    package var connections: [Connection] {
+        unauthenticated.values.flatMap { $0.map(\.connection) } + authenticated.values
+    }
 
     /// Adds an unauthenticated connection. At the bound it evicts the oldest one of the source that has the most.
-    mutating func admit(_ connection: Connection, from source: String) -> (id: Int, evicted: Connection?) {
+    package mutating func admit(_ connection: Connection, from source: String) -> (id: Int, evicted: Connection?) {
         var evicted: Connection?
-        if unauthenticatedCount >= Self.maxUnauthenticated,
+        if unauthenticatedCount >= maxUnauthenticated,
             let busiest = unauthenticated.max(by: {
                 ($0.value.count, $1.value[0].id) < ($1.value.count, $0.value[0].id)
             })
@@ -31,16 +37,16 @@ struct LinkAdmission<Connection> {
     }
 
     /// Returns false if the connection was evicted, or if there is no slot for it.
-    mutating func authenticate(_ id: Int, from source: String) -> Bool {
-        if authenticated[id] == nil, authenticated.count < Self.maxAuthenticated {
+    package mutating func authenticate(_ id: Int, from source: String) -> Bool {
+        if authenticated[id] == nil, authenticated.count < maxAuthenticated {
             authenticated[id] = takeUnauthenticated(id, from: source)
         }
         return isAuthenticated(id)
     }
 
-    func isAuthenticated(_ id: Int) -> Bool { authenticated[id] != nil }
+    package func isAuthenticated(_ id: Int) -> Bool { authenticated[id] != nil }
 
-    mutating func remove(_ id: Int, from source: String) {
+    package mutating func remove(_ id: Int, from source: String) {
         if authenticated.removeValue(forKey: id) == nil { _ = takeUnauthenticated(id, from: source) }
     }
 
@@ -52,3 +58,5 @@ struct LinkAdmission<Connection> {
         return taken?.connection
     }
 }
+
+extension LinkAdmission: Sendable where Connection: Sendable {}
