@@ -76,5 +76,6 @@ struct BuyerTrustTests {
     func `a buyer does not read what one service tells another`(slug: String) throws {
         let refusal = try #require(Problem(slug, status: 409, detail: "internal").asStepError as? OrderRefusal)
         #expect(refusal.reason.hasSuffix("order again."))
+        #expect(Problem(slug, status: 409, detail: "internal").isUnexpectedRejection == (slug == "charge-differs"))
     }
 }

@@ -12,7 +12,8 @@ import ServiceLifecycle
 /// Builds an instance of the order service.
 enum OrderHost {
     static func make(_ platform: ShopPlatform) throws -> ServiceHost {
-        let (config, peers, shards) = (platform.config(), OrderPeers(calling: platform.client), platform.data.shards)
+        let (config, shards) = (platform.config(), platform.data.shards)
+        let peers = OrderPeers(calling: platform.client, logger: platform.logger)
         let databases = try shards?.databases ?? [platform.data.database]
         let desk = OrderDesk(
             services: databases.map { service(on: $0, of: databases.count, platform, peers, config) }, shards: shards)

@@ -1,9 +1,11 @@
 import ApusRPC
 import ApusTransactions
+import Logging
 
 extension OrderPeers {
     /// The services of the shop. Each knows a repeated step by its order's ID.
-    init(calling client: PeerClient) {
+    init(calling client: PeerClient, logger: Logger) {
+        let steps = StepCaller(client: client, logger: logger)
         self.init(
             cart: { CartSnapshot(try await client.call(CartRPC.get, $0, of: .cart)) },
             tokenize: {
@@ -11,27 +13,27 @@ extension OrderPeers {
             },
             checkOut: { state, _ in
                 let request = CartAPI.CheckoutRequest(orderID: state.orderID, version: state.cartVersion)
-                try await client.step(CartRPC.checkOut, .init(userID: state.userID, request: request), of: .cart)
+                try await steps.call(CartRPC.checkOut, .init(userID: state.userID, request: request), of: .cart)
             },
             restoreCart: { state, _ in
                 let request = CartAPI.RestoreRequest(orderID: state.orderID)
-                try await client.step(CartRPC.restore, .init(userID: state.userID, request: request), of: .cart)
+                try await steps.call(CartRPC.restore, .init(userID: state.userID, request: request), of: .cart)
             },
             reserve: { state, call in
                 let lines = state.lines.map { Reservation.Line(productID: $0.productID, quantity: $0.quantity) }
                 let request = InventoryAPI.ReserveRequest(orderID: state.orderID, lines: lines)
                 let method = call.operation == .try ? InventoryRPC.hold : InventoryRPC.reserve
-                try await client.step(method, call.fenced(request), of: .inventory)
+                try await steps.call(method, call.fenced(request), of: .inventory)
             },
-            release: { try await client.step(InventoryRPC.release, $1.fenced($0.orderID), of: .inventory) },
+            release: { try await steps.call(InventoryRPC.release, $1.fenced($0.orderID), of: .inventory) },
             charge: { state, call in
                 let request = PaymentAPI.ChargeRequest(
                     orderID: state.orderID, amount: Money(state.total), currency: state.currency,
                     cardToken: state.cardToken)
-                try await client.step(PaymentRPC.charge, call.fenced(request), of: .payment)
+                try await steps.call(PaymentRPC.charge, call.fenced(request), of: .payment)
             },
-            refund: { try await client.step(PaymentRPC.refund, $1.fenced($0.orderID), of: .payment) },
-            commit: { try await client.step(InventoryRPC.commit, $1.fenced($0.orderID), of: .inventory) })
+            refund: { try await steps.call(PaymentRPC.refund, $1.fenced($0.orderID), of: .payment) },
+            commit: { try await steps.call(InventoryRPC.commit, $1.fenced($0.orderID), of: .inventory) })
     }
 }
 
@@ -52,16 +54,27 @@ extension CartSnapshot {
     }
 }
 
-extension PeerClient {
+private struct StepCaller {
+    let client: PeerClient
+    let logger: Logger
+
     /// One call of a saga's step.
     ///
     /// - Throws: `OrderRefusal` for a no, `OrderClaimLost`, `SagaWait`, or whatever leaves open what has happened.
-    fileprivate func step<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, of part: ShopPart)
+    func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, of part: ShopPart)
         async throws
     {
         do {
-            _ = try await call(method, input, of: part)
+            _ = try await client.call(method, input, of: part)
         } catch let problem as Problem {
+            if problem.isUnexpectedRejection {
+                logger.warning(
+                    "a service rejected a step of an order",
+                    metadata: [
+                        "service": "\(part.rawValue)", "status": "\(problem.status)", "title": "\(problem.title)",
+                        "detail": "\(problem.detail ?? "")",
+                    ])
+            }
             throw problem.asStepError
         }
     }
@@ -79,18 +92,21 @@ extension Problem {
         // Of the client's errors, these say that the request came at a bad moment, not that it is refused.
         let passing: Set = [401, 403, 408, 421, 425, 429]
         guard (400..<500).contains(status), !passing.contains(status) else { return self }
-        return OrderRefusal(reason: reasonForBuyer)
+        return OrderRefusal(reason: reasonForBuyer ?? "We could not complete your order. Please order again.")
     }
 
+    /// Whether it cancels the order for a reason that the buyer is not told, so that only the log can explain it.
+    var isUnexpectedRejection: Bool { reasonForBuyer == nil && asStepError is OrderRefusal }
+
     /// The details of most rejections are written for the calling service.
-    private var reasonForBuyer: String {
+    private var reasonForBuyer: String? {
         switch slug {
         case "card-declined", "out-of-stock", "unknown-product": String((detail ?? title).prefix(200))
         case "cart-changed", "cart-empty":
             "Your cart has changed since you placed the order. Please check it and order again."
         case "unknown-card-token":
             "We could not process your order in time, and we keep card details only briefly. The items are back in your cart. Please order again."
-        default: "We could not complete your order. Please order again."
+        default: nil
         }
     }
 }
