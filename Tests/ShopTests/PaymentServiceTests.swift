@@ -181,6 +181,15 @@ import Testing
         #expect(try await service.store.balance() == request.amount)
     }
 
+    @Test func `a card is not kept longer when the clock is set back`() async throws {
+        let service = try await service()
+        _ = try await Self.request(service, .approves)
+        clock.advance(seconds: -7_200)
+        #expect(try await service.sweep() == 0)
+        clock.advance(seconds: 3600)
+        #expect(try await service.sweep() == 1)
+    }
+
     @Test func `a card token ends`() async throws {
         let service = try await service()
         let request = try await Self.request(service, .approves)

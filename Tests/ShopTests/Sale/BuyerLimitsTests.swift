@@ -33,6 +33,15 @@ struct BuyerLimitsTests {
         #expect(try await place("D", limits, mugs: 3) == nil)
     }
 
+    @Test func `limits in time are not prolonged when the clock is set back`() async throws {
+        let limits = BuyerLimits(maxPerMinute: 1, maxUnpaidPerHour: 1)
+        #expect(try await [place("Z", limits, second: 7_200), place("A", limits)] == [nil, nil])
+        #expect(try await place("B", limits, second: 20)?.retryAfter == .seconds(40))
+        try await store.noteUnpaid("Z", of: "ada", at: 7_200_000)
+        #expect(try await place("C", limits, second: 100)?.retryAfter == .seconds(3_600))
+        #expect(try await place("D", limits, second: 3_700) == nil)
+    }
+
     @Test func `limits in time say when they end`() async throws {
         let limits = BuyerLimits(maxPerMinute: 2, maxUnpaidPerHour: 1)
         #expect(try await [place("A", limits), place("B", limits, second: 10)] == [nil, nil])

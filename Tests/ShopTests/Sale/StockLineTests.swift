@@ -54,6 +54,16 @@ struct StockLineTests {
         #expect(try await ask(inventory, "C") == .soldOut)
     }
 
+    @Test func `a lease and a place in line are not prolonged when the clock is set back`() async throws {
+        let inventory = try await inventory(pieces: 1)
+        #expect(try await [ask(inventory, "A"), ask(inventory, "B")] == [.held, .waits(1)])
+        clock.advance(seconds: -7_200)
+        #expect(try await inventory.sweep() == 0)
+        clock.advance(seconds: 91)
+        #expect(try await inventory.sweep() == 1)
+        #expect(try await ask(inventory, "C") == .held)
+    }
+
     @Test func `the line is bounded in length and in time, and only for callers that wait`() async throws {
         let inventory = try await inventory(pieces: 1, lineLength: 1)
         #expect(try await [ask(inventory, "A"), ask(inventory, "B", waits: false)] == [.held, .soldOut])

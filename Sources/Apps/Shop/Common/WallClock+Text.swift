@@ -3,6 +3,9 @@ import ApusSecurity
 import Foundation
 
 extension WallClock {
+    /// A stored time that is further ahead than this means that the clock was set back. Less is the disagreement of instances.
+    static let toleranceMilliseconds: Int64 = 10_000
+
     /// `milliseconds` since 1970 as RFC 3339 writes it, in UTC, to the millisecond.
     static func text(milliseconds: Int64) -> String {
         Timestamp.text(unixMilliseconds: max(0, milliseconds))

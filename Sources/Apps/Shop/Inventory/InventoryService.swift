@@ -128,6 +128,9 @@ struct InventoryService: Sendable {
     /// - Returns: how many.
     @discardableResult
     func sweep() async throws -> Int {
+        try await store.boundWaits(
+            now: clock.milliseconds, lease: tunables[InventoryTunable.reservationSeconds] * 1000,
+            lineTimeout: tunables[InventoryTunable.lineSeconds] * 1000)
         var total = 0
         while true {
             let count = try await store.expireReservations(now: clock.milliseconds, limit: Self.sweepBatch)

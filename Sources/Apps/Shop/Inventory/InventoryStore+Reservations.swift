@@ -1,4 +1,5 @@
 import ApusSQL
+import ApusSecurity
 
 /// How a step on a reservation ended. Whatever is not `done` has moved no stock.
 enum ReservationOutcome: Hashable, Sendable {
@@ -99,6 +100,20 @@ extension InventoryStore {
                 orderID: orderID, state: .released, lines: found?.lines ?? [], expiresAt: nil)
             try book.save(reservation, token: token, isNew: found == nil)
             return .done(reservation)
+        }
+    }
+
+    /// Starts the leases and the waits in line again that began before the clock was set back. All times are in milliseconds.
+    func boundWaits(now: Int64, lease: Int64, lineTimeout: Int64) async throws {
+        let future = now + WallClock.toleranceMilliseconds
+        _ = try await database.transaction { connection in
+            try connection.execute(
+                """
+                UPDATE reservations SET expires_at = \(now + lease), updated_at = \(now)
+                WHERE state = 'held' AND expires_at > \(future + lease) AND updated_at > \(future)
+                """)
+            return try connection.execute(
+                "UPDATE stock_line SET expires_at = \(now + lineTimeout) WHERE expires_at > \(future + lineTimeout)")
         }
     }
 

@@ -48,13 +48,14 @@ struct BuyerLimits: Sendable, Equatable {
                     "product_id": .string(line.productID), "limit": .integer(limit), "ordered": .integer(bought),
                 ])
         }
-        if maxUnpaidPerHour > 0, let time = try OrderStore.timeOfUnpaid(maxUnpaidPerHour, of: user, in: connection),
+        if maxUnpaidPerHour > 0,
+            let time = try OrderStore.timeOfUnpaid(maxUnpaidPerHour, of: user, now: now, in: connection),
             now - time < 3_600_000
         {
             return Self.refusal(
                 "max_unpaid_per_hour", "\(maxUnpaidPerHour) unpaid orders an hour", wait: time + 3_600_000 - now)
         }
-        if maxPerMinute > 0, let time = try OrderStore.timeOfOrder(maxPerMinute, of: user, in: connection),
+        if maxPerMinute > 0, let time = try OrderStore.timeOfOrder(maxPerMinute, of: user, now: now, in: connection),
             now - time < 60_000
         {
             return Self.refusal("max_orders_per_minute", "\(maxPerMinute) orders a minute", wait: time + 60_000 - now)

@@ -1,4 +1,5 @@
 import ApusSQL
+import ApusSecurity
 
 /// The statements of the queue, the buyers' limits and the auditor.
 extension OrderStore {
@@ -43,17 +44,28 @@ extension OrderStore {
             """)
     }
 
-    /// When the user's last but `count - 1` unpaid order was noted.
-    static func timeOfUnpaid(_ count: Int, of user: String, in connection: any SQLConnection) throws -> Int64? {
-        try connection.queryValue(
+    /// When the user's last but `count - 1` unpaid order was noted. Times from before the clock was set back become `now`.
+    static func timeOfUnpaid(_ count: Int, of user: String, now: Int64, in connection: any SQLConnection) throws
+        -> Int64?
+    {
+        let time: Int64? = try connection.queryValue(
             "SELECT noted_at FROM unpaid_orders WHERE user_id = \(user) ORDER BY noted_at DESC LIMIT 1 OFFSET \(count - 1)"
         )
+        guard let time, time > now + WallClock.toleranceMilliseconds else { return time }
+        try connection.execute(
+            "UPDATE unpaid_orders SET noted_at = \(now) WHERE user_id = \(user) AND noted_at > \(now)")
+        return now
     }
 
-    /// When the user's last but `count - 1` order was accepted.
-    static func timeOfOrder(_ count: Int, of user: String, in connection: any SQLConnection) throws -> Int64? {
+    /// When the user's last but `count - 1` order was accepted. Orders from before the clock was set back do not count.
+    static func timeOfOrder(_ count: Int, of user: String, now: Int64, in connection: any SQLConnection) throws
+        -> Int64?
+    {
         try connection.queryValue(
-            "SELECT created_at FROM orders WHERE user_id = \(user) ORDER BY id DESC LIMIT 1 OFFSET \(count - 1)")
+            """
+            SELECT created_at FROM orders WHERE user_id = \(user) AND created_at <= \(now + WallClock.toleranceMilliseconds)
+            ORDER BY id DESC LIMIT 1 OFFSET \(count - 1)
+            """)
     }
 
     static func openCount(of user: String, in connection: any SQLConnection) throws -> Int {

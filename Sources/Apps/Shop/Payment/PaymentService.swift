@@ -94,6 +94,7 @@ struct PaymentService: Sendable {
     /// - Returns: how many.
     @discardableResult
     func sweep() async throws -> Int {
+        try await store.boundCards(to: clock.milliseconds + tunables[PaymentTunable.cardTokenSeconds] * 1000)
         var total = 0
         while true {
             let count = try await store.forgetExpiredCards(now: clock.milliseconds, limit: Self.sweepBatch)

@@ -1,4 +1,5 @@
 import ApusSQL
+import ApusSecurity
 
 /// The rows of the payment service: cards for a short while, charges, and the bank's ledger.
 ///
@@ -72,6 +73,12 @@ extension PaymentStore {
             VALUES (\(card.tokenDigest), \(card.sealedNumber), \(card.lastFour), \(card.fingerprint),
                 \(card.expiresAt))
             """)
+    }
+
+    /// Makes the cards that would be kept beyond `latest`, as after the clock was set back, expire then.
+    func boundCards(to latest: Int64) async throws {
+        try await database.execute(
+            "UPDATE cards SET expires_at = \(latest) WHERE expires_at > \(latest + WallClock.toleranceMilliseconds)")
     }
 
     /// Forgets at most `limit` cards whose time has come.
