@@ -23,6 +23,14 @@ struct SeriesTests {
         #expect(before.map(\.time) == after.map(\.time))
     }
 
+    @Test func `a sample of up that cannot be stored is counted`() async throws {
+        let bench = try StoreBench()
+        try await bench.push(bench.metric("calm", [:], .gauge(1)))
+        bench.advance(seconds: -2)
+        await bench.store.upkeep()
+        #expect(bench.dropped == ["samples out_of_order": 1])
+    }
+
     @Test func `a histogram is buckets, count and sum, with job, instance and exemplars`() async throws {
         let bench = try StoreBench()
         var record = bench.metric("took", ["job": "own"], .histogram(bounds: [0.25, 1], counts: [1, 2, 4], sum: 9.5))

@@ -67,7 +67,7 @@ extension TelemetryStore {
     /// What `run` does every five seconds.
     package func upkeep() async {
         let now = nowUnixNanoseconds
-        metrics.withLock { $0.tick(now: now / 1_000_000) }
+        count(metrics.withLock { $0.tick(now: now / 1_000_000) }, of: "samples")
         append(
             statistics.dropped.map { drop in
                 let labels = ["job": "apus-console", "signal": drop.signal, "reason": drop.reason]

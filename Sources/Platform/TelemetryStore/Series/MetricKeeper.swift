@@ -80,7 +80,10 @@ struct MetricKeeper: Sendable {
     }
 
     /// Writes `up` for each process that pushes.
-    mutating func tick(now: Int64) {
+    ///
+    /// - Returns: a reason for each sample that was dropped.
+    mutating func tick(now: Int64) -> [DropReason] {
+        var drops: [DropReason] = []
         for (origin, process) in processes.sorted(by: { $0.value.lastHeard < $1.value.lastHeard }) {
             let isSilent = now - max(process.lastHeard, openedAt) > process.patience
             if isSilent {
@@ -93,11 +96,14 @@ struct MetricKeeper: Sendable {
             if isGone {
                 processes[origin] = nil
                 table.end(origin, at: now)
+                // Only a marker: without it, the series goes stale by its age.
                 try? table.append(SampleRow(time: now), to: up)
             } else if !process.isScraped {
-                try? table.append(SampleRow(time: now, values: [process.isUp && !isSilent ? 1 : 0]), to: up)
+                let row = SampleRow(time: now, values: [process.isUp && !isSilent ? 1 : 0])
+                do throws(DropReason) { try table.append(row, to: up) } catch { drops.append(error) }
             }
         }
+        return drops
     }
 
     /// A process that restarts under a new instance ID is not down.
