@@ -54,6 +54,14 @@ import Testing
         }
     }
 
+    @Test func `a response goes on ageing when the clock is set back`() {
+        var response = StoredResponse(
+            status: 200, fields: [("cache-control", "max-age=600")], asked: 10_000, now: 10_000)
+        #expect(response.isFresh(for: CacheControl(nil), now: 2_800))
+        response.arrival -= .seconds(600)
+        #expect(!response.isFresh(for: CacheControl(nil), now: 3_400))
+    }
+
     @Test func `a response ages, is validated, and answers the conditions of clients`() async throws {
         try await run({ request in
             request.header("if-none-match") == "\"1\""

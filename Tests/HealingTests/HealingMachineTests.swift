@@ -14,6 +14,16 @@ struct HealingMachineTests {
         #expect(ward.steps == [.rollBack("payment")])
     }
 
+    @Test func `a healer that starts after the clock was set back takes over, and undoes in time`() {
+        var ward = Ward()
+        ward.system.faults = [.slow(cart1)]
+        while ward.steps.isEmpty { ward.run(seconds: 1) }
+        ward.system.faults = []
+        ward.machine = HealingMachine(name: "b", level: .act, playbooks: Playbook.standard, ledger: ward.machine.ledger)
+        ward.run(seconds: 600) { $0.time -= 7_200_000 }
+        #expect(ward.steps.contains(.route(cart1, isOn: true)))
+    }
+
     @Test func `a setting whose rollback does not help is put in force again`() {
         var ward = Ward()
         ward.system.settings["payment"] = ward.system.time

@@ -66,6 +66,13 @@ extension StoreCheck {
             let busy = try await brief.begin(1)
             try await eventually { try await brief.session(busy) == nil }
         },
+        StoreCheck("a session never has more than its lifetime left") { stage in
+            let store = try stage.store()
+            // As if it had begun before the clock was set back by two hours.
+            let id = try await SessionStore<Int>(stage.name, store: store, lifetime: .seconds(7_200)).begin(1)
+            let brief = SessionStore<Int>(stage.name, store: store, lifetime: .milliseconds(30))
+            try await eventually { try await brief.session(id) == nil }
+        },
         StoreCheck("a revoked token is known everywhere for its lifetime") { stage in
             let (here, there) = (
                 RevokedTokens(stage.name, store: try stage.store()), RevokedTokens(stage.name, store: try stage.store())

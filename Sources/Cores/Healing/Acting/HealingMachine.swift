@@ -39,6 +39,7 @@ public struct HealingMachine: Sendable {
     private var calmSince: Int64?
     private var firstLook: Int64?
     private var lastLook: Int64?
+    private var hasSeenLedger = false
 
     /// - Parameter name: differs from that of every other healer that runs.
     public init(name: String, level: HealingLevel, playbooks: [Playbook], ledger: HealingLedger = HealingLedger()) {
@@ -48,7 +49,9 @@ public struct HealingMachine: Sendable {
     public mutating func step(_ symptoms: [Symptom], in view: SystemView) -> Order? {
         let now = view.time
         if let lastLook, now < lastLook { restartWaits(at: now) }
-        lastLook = now
+        // The clock may have been set back before this healer started.
+        if !hasSeenLedger { boundLedger(at: now) }
+        (lastLook, hasSeenLedger) = (now, hasSeenLedger || ledger.lastIncident > 0)
         firstLook = firstLook ?? now
         let blindness = view.blindness ?? Self.silence(in: view)
         guard !symptoms.isEmpty || blindness != nil || ledger.open != nil || !ledger.attempts.isEmpty,
@@ -132,6 +135,10 @@ public struct HealingMachine: Sendable {
         (suspected, recovery, calmSince) = ([:], nil, nil)
         firstLook = firstLook.map { min($0, now) }
         restingUntil = min(restingUntil, now + Self.rest)
+        boundLedger(at: now)
+    }
+
+    private mutating func boundLedger(at now: Int64) {
         ledger.ownedUntil = min(ledger.ownedUntil, now + Self.ownership)
         for attempt in ledger.attempts {
             switch attempt.phase {

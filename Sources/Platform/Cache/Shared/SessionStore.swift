@@ -14,8 +14,11 @@ public struct SessionStore<Session: Codable & Sendable>: Sendable {
     private struct Record: Codable {
         var session: Session
         /// Seconds since 1970.
-        let ends: Double
+        var ends: Double
     }
+
+    /// Smaller differences are the usual disagreement of the instances' clocks.
+    private static var clockToleranceSeconds: Double { 60 }
 
     private let name: String
     private let store: any CacheStore
@@ -66,7 +69,13 @@ public struct SessionStore<Session: Codable & Sendable>: Sendable {
 
     private func record(_ id: String) async throws -> Record? {
         guard Self.isIdentifier(id), let json = try await store.get(key(id)) else { return nil }
-        let record = try JSONDecoder().decode(Record.self, from: Data(json.array))
+        var record = try JSONDecoder().decode(Record.self, from: Data(json.array))
+        let latest = Date.now.timeIntervalSince1970 + lifetime.seconds
+        if record.ends > latest + Self.clockToleranceSeconds {
+            // The clock was set back, or the lifetime shortened. This counts as an update.
+            record.ends = latest
+            guard try await write(record, as: id, onlyIfPresent: true) else { return nil }
+        }
         return ttl(of: record) > .zero ? record : nil
     }
 

@@ -11,6 +11,9 @@ struct StoredResponse: Sendable {
     /// What a 304 repeats (RFC 9110, section 15.4.5).
     private static let repeated: Set = ["cache-control", "content-location", "date", "etag", "expires", "vary"]
 
+    /// A smaller difference between the wall clock and the monotonic clock is not taken for a step.
+    private static let clockToleranceSeconds: Int64 = 30
+
     let status: Int
     /// With names in lower case.
     private(set) var fields: Fields
@@ -23,6 +26,8 @@ struct StoredResponse: Sendable {
     private var lifetime: Int64?
     /// When its age was zero.
     private var born: Int64 = 0
+    private var ageAtArrival: Int64 = 0
+    var arrival = ContinuousClock.now
 
     /// - Parameter asked: when its request was sent.
     init(status: Int, fields: Fields, asked: Int64, now: Int64) {
@@ -36,6 +41,7 @@ struct StoredResponse: Sendable {
         lifetime = control.has("no-cache") ? 0 : control.seconds("s-maxage") ?? control.seconds("max-age") ?? expires
         let age = CacheControl.elements(of: self["age"]).first.map(CacheControl.seconds(in:)) ?? 0
         born = min(date, asked - age)
+        ageAtArrival = max(0, now - born)
         self.fields.removeAll { $0.name == "age" }
     }
 
@@ -66,7 +72,7 @@ struct StoredResponse: Sendable {
     var isPublic: Bool { control.has("public") || control.has("s-maxage") }
 
     func isFresh(for request: CacheControl, now: Int64) -> Bool {
-        let age = max(0, now - born)
+        let age = age(at: now)
         return !request.has("no-cache") && age < request.seconds("max-age") ?? .max
             && age + (request.seconds("min-fresh") ?? 0) < lifetime ?? 0
     }
@@ -102,7 +108,13 @@ struct StoredResponse: Sendable {
 
     /// The fields for a client, of the whole response or of a 304.
     func fields(isKnown: Bool, now: Int64) -> Fields {
-        fields.filter { !isKnown || Self.repeated.contains($0.name) } + [("age", String(max(0, now - born)))]
+        fields.filter { !isKnown || Self.repeated.contains($0.name) } + [("age", String(age(at: now)))]
+    }
+
+    /// In seconds. After the wall clock was set back, the monotonic clock measures it.
+    private func age(at now: Int64) -> Int64 {
+        let measured = ageAtArrival + (ContinuousClock.now - arrival).components.seconds
+        return now - born < measured - Self.clockToleranceSeconds ? measured : max(0, now - born)
     }
 
     private func time(_ name: String, now: Int64) -> Int64? {
