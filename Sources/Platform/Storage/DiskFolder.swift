@@ -11,7 +11,7 @@ import Foundation
 /// A folder that belongs to one open store at a time.
 package struct DiskFolder: Sendable {
     package let path: String
-    let disk: Disk
+    package let disk: Disk
 
     package init(path: String, disk: Disk = .posix) {
         self.path = path

@@ -37,13 +37,13 @@ package final class SegmentedLog {
 
     /// Opens the log, and shows `replay` each frame of the last segment. What a crash left incomplete is removed.
     ///
-    /// - Parameters:
-    ///   - installation: records each new segment. The owner checks it before, and records `parts` afterwards.
-    ///   - checkpoint: what a log begins with if there is none with this prefix.
+    /// Each new segment is recorded in the directory's `Installation`. The owner checks that before, and records `parts` afterwards.
+    ///
+    /// - Parameter checkpoint: what a log begins with if there is none with this prefix.
     /// - Throws: `DiskError`, `Damage`.
-    package init(in installation: Installation, prefix: String, checkpoint: [UInt8], replay: Visitor) throws {
-        self.installation = installation
-        (folder, self.prefix, disk) = (installation.folder, prefix, installation.folder.disk)
+    package init(in path: String, prefix: String, disk: Disk, checkpoint: [UInt8], replay: Visitor) throws {
+        installation = Installation(directory: path, advice: "restore the directory from a backup", disk: disk)
+        (folder, self.prefix, self.disk) = (installation.folder, prefix, disk)
         let last = try folder.numbers(prefix).last
         let name = DiskFolder.name(prefix, last ?? 0)
         if last == nil {

@@ -95,10 +95,10 @@ package struct QueryScanner {
         throw error("the string has no end", at: before)
     }
 
-    /// The string literal that `text` begins with, which Go writes as PromQL does.
-    package static func literal(startOf text: String) throws(QueryError) -> String? {
+    /// The string literal that `text` begins with, which Go writes as PromQL does, and its length in bytes.
+    package static func literal(startOf text: String) throws(QueryError) -> (value: String, length: Int)? {
         var scanner = QueryScanner(text)
-        return try scanner.string()
+        return try scanner.string().map { ($0, scanner.index) }
     }
 
     private mutating func escape(in quote: UInt8) throws(QueryError) -> [UInt8] {

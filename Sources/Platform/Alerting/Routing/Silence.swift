@@ -70,7 +70,7 @@ public struct AlertMatchers: Hashable, Sendable, Codable, CustomStringConvertibl
             length = inside.count + 2
             guard length <= rest.count else { throw wrong }
             // Alertmanager takes a backslash that escapes nothing as it is: "\d+".
-            value = (try? QueryScanner.literal(startOf: String(rest.prefix(length)))) ?? String(inside)
+            value = (try? QueryScanner.literal(startOf: String(rest.prefix(length))))?.value ?? String(inside)
         } else if value.unicodeScalars.contains(where: "\"“”„".unicodeScalars.contains) || value.first == "'" {
             throw wrong
         }

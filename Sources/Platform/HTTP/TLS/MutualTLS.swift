@@ -118,11 +118,17 @@ extension MutualTLS {
 
         /// - Parameter metadata: of the instance.
         /// - Returns: nil for an instance that is not in the mesh.
+        package init?(_ tls: MutualTLS?, to metadata: [String: String]) {
+            guard let tls, let identity = metadata[MutualTLS.metadataKey] else { return nil }
+            (self.tls, self.identity) = (tls, identity)
+        }
+
+        /// The same for a call of `service`, whose identity the instance must prove whatever it has registered.
         package init?(_ tls: MutualTLS?, to service: String, metadata: [String: String]) {
-            guard let tls, let identity = MutualTLS.expectedIdentity(service: service, metadata: metadata) else {
+            guard tls != nil, let identity = MutualTLS.expectedIdentity(service: service, metadata: metadata) else {
                 return nil
             }
-            (self.tls, self.identity) = (tls, identity)
+            self.init(tls, to: [MutualTLS.metadataKey: identity])
         }
 
         /// As `MutualTLS.connect`.

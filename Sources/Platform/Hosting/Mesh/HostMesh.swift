@@ -43,14 +43,12 @@ package struct HostMesh: Sendable {
     let check: @Sendable (Call) -> Verdict?
     let decide: @Sendable (Call) async -> Verdict
     /// Throws if the policy denies an allowed call by the paths of its method.
-    let checkPaths: @Sendable (Call, [CallPath]) async throws -> Void
+    package var checkPaths: @Sendable (Call, [CallPath]) async throws -> Void = { _, _ in }
 
     package init(
         tls: MutualTLS, member: any Service, waitUntilReady: @escaping @Sendable () async throws -> Void,
-        check: @escaping @Sendable (Call) -> Verdict?, decide: @escaping @Sendable (Call) async -> Verdict,
-        checkPaths: @escaping @Sendable (Call, [CallPath]) async throws -> Void
+        check: @escaping @Sendable (Call) -> Verdict?, decide: @escaping @Sendable (Call) async -> Verdict
     ) {
-        self.checkPaths = checkPaths
         (self.tls, self.member, self.waitUntilReady) = (tls, member, waitUntilReady)
         (self.check, self.decide) = (check, decide)
     }

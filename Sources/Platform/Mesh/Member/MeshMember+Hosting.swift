@@ -12,12 +12,12 @@ extension HostSettings {
         mesh = HostMesh(
             tls: member.tls, member: member, waitUntilReady: { try await member.waitUntilReady() },
             check: { HostMesh.Verdict(policy.check(MeshRequest($0))) },
-            decide: { HostMesh.Verdict(await policy.decide(MeshRequest($0))) ?? .refuse(.internalError()) },
-            checkPaths: {
-                if let denial = await policy.denial(of: MeshRequest($0), calling: $1) {
-                    throw Problem.denied(denial, policy: "mesh")
-                }
-            })
+            decide: { HostMesh.Verdict(await policy.decide(MeshRequest($0))) ?? .refuse(.internalError()) })
+        mesh?.checkPaths = {
+            if let denial = await policy.denial(of: MeshRequest($0), calling: $1) {
+                throw Problem.denied(denial, policy: "mesh")
+            }
+        }
         mesh?.allowsOtherAccount = member.allowsOtherAccount
     }
 }

@@ -11,10 +11,8 @@ extension MeshSurvey {
         case expiry
         /// Rules that never matched, and policies that apply to nobody.
         case rules
-        /// Policies that are wrong.
+        /// Policies that are wrong, and instances that evade them with the identity of another service.
         case policies
-        /// Instances that are registered with the identity of another service.
-        case identities
     }
 
     /// A sentence for each, which says what to do.
@@ -24,10 +22,9 @@ extension MeshSurvey {
         switch topic {
         case .clear: clearCalls(within: window) { _, _ in true }.map { $0 + "; give it a sidecar" } + outsiders
         case .expiry: expiring
-        case .identities: misregistered
         case .rules: unmatchedRules + unusedPolicies + stored.shadowed
         case .policies:
-            stored.problems
+            misregistered + stored.problems
                 + Set(
                     running.filter { !$0.followsStore }.compactMap { report in
                         report.problem.map { "\(report.title) refuses its files and keeps the last good ones: \($0)" }
