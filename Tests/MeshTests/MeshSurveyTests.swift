@@ -36,6 +36,18 @@ struct MeshSurveyTests {
         return try #require(last)
     }
 
+    @Test func `an instance with the identity of another service is found, unless it says so`() async throws {
+        let identity = "spiffe://cluster.local/ns/shop/sa/cart"
+        for (id, more) in [("1", [:]), ("2", ["mesh.other-account": "true"])] as [(String, [String: String])] {
+            let metadata = more.merging(["mesh.id": identity]) { $1 }
+            let instance = ServiceInstance(
+                service: "payment", id: id, host: "10.0.0.\(id)", port: 9, metadata: metadata)
+            try await store.put(instance.key, Bytes(try JSONEncoder().encode(instance)))
+        }
+        let findings = try await survey(of: 0).findings(.policies, within: minutes)
+        #expect(findings.count == 1 && findings[0].hasPrefix("payment is registered at 10.0.0.1:9"), "\(findings)")
+    }
+
     @Test func `strict names who would be left out, and nobody whom it would not touch`() async throws {
         let exception = "{selector: {matchLabels: {app: httpbin}}, portLevelMtls: {81: {mode: PERMISSIVE}}}"
         try await StoredPolicies(store: store).apply(documents(object("PeerAuthentication foo/default", exception)))
