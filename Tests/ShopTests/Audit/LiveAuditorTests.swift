@@ -13,7 +13,10 @@ struct LiveAuditorTests {
     private let auditor: LiveAuditor
 
     init() async throws {
-        let database = try await Fixtures.database([ShopPart.order, .inventory, .payment].flatMap(\.migrations))
+        let database = try await Fixtures.database(
+            [ShopPart.order, .inventory, .payment].flatMap(\.migrations).filter {
+                $0.group != DatabaseMark.migration.group
+            })
         let stock = StockAuditor(database: database)
         self.database = database
         auditor = LiveAuditor(
