@@ -18,13 +18,25 @@ extension LiveTests {
 
         @Test(.timeLimit(.minutes(5)))
         func `every call has an identity, and the policy's file says who may call the payment service`() async throws {
-            let shop = try await LiveShop(arguments: ["--mesh"])
+            let shop = try await LiveShop(arguments: ["--mesh", "--console", "0"])
             try await shop.start()
             let ada = try await buy(as: "ada", at: shop.url)
             for (id, port) in shop.instances where !id.hasPrefix("dashboard") {
                 let answer = try await Customer.call(.shared, .GET, "http://127.0.0.1:\(port)/openapi.json")
                 #expect(answer.status == 403 && answer.text.contains("requires mutual TLS"), "\(id)")
             }
+            let broker = try #require(shop.output.firstMatch(of: /--broker (\S+)/)).1
+            let list = [try BuiltProgram.url("apus").path, "ctl", "topic", "list", "--broker", String(broker)]
+            #expect(try await ForeignProgram(list).outcome().status == 1)
+            #expect(
+                try await ForeignProgram(list + ["--broker-cert", "\(shop.data)/mesh/cluster.pem"]).run().contains(
+                    "orders"))
+            let query = try #require(shop.output.firstMatch(of: /console is at (\S+):\s/)).1 + "/api/v1/query?query=up"
+            let token = try String(contentsOfFile: "\(shop.data)/mesh/operator.token", encoding: .utf8)
+            #expect(try await Customer.call(.shared, .GET, String(query)).status == 401)
+            #expect(
+                try await Customer.call(.shared, .GET, String(query), token: token.trimmingCharacters(in: .newlines))
+                    .status == 200)
 
             try await shop.kill()
             let file = "\(shop.data)/mesh/policy.yaml"
