@@ -52,7 +52,7 @@ def post_from_another_site(browser):
     target = f"{URL}/settings/rollback?namespace=default&application=order&environment=prod&name=application.yml"
     browser.open(f"data:text/html,<form method=post action='{target}&version=3&to=2'><button>Win</button></form>")
     browser.click("Win")
-    browser.sees("only from its own pages")
+    browser.sees("pages of other origins are rejected")
 
 
 with chromium(int(PORT)) as window:
