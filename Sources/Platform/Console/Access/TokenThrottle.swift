@@ -6,9 +6,15 @@ import Crypto
 final class TokenThrottle: Sendable {
     /// The length of a generated token. A shorter one may have been chosen by a person.
     private static let minUnguessableBytes = 32
+    private static let maxKnownWrong = 1_024
+
+    private struct State {
+        var throttle = LoginThrottle()
+        var knownWrong: Set<SHA256.Digest> = []
+    }
 
     private let digests: Set<SHA256.Digest>
-    private let throttle = Locked(LoginThrottle())
+    private let state = Locked(State())
 
     /// Returns nil if all tokens are too long to guess: a lockout would then only do harm.
     init?(tokens: [String]) {
@@ -18,11 +24,19 @@ final class TokenThrottle: Sendable {
 
     /// Counts a wrong token, and returns how long the address has to wait, if at all.
     ///
-    /// The right token does not reset the count, because exporters send it all the time.
+    /// The right token does not reset the count, because exporters send it all the time. A wrong one counts only once, so
+    /// that one exporter with an outdated token does not lock out the others on its machine.
     func backoff(after token: String, from address: String) -> Duration? {
-        let (isRight, now) = (digests.contains(Gate.digest(token)), TimeSource.continuous.now())
-        return throttle.withLock {
-            isRight ? $0.backoff(of: address, at: now) : $0.begin(address, limits: .init(), at: now)
+        let digest = Gate.digest(token)
+        let now = TimeSource.continuous.now()
+        return state.withLock { state in
+            if digests.contains(digest) || state.knownWrong.contains(digest) {
+                return state.throttle.backoff(of: address, at: now)
+            }
+            if let backoff = state.throttle.begin(address, limits: .init(), at: now) { return backoff }
+            if state.knownWrong.count == Self.maxKnownWrong { state.knownWrong.removeAll() }
+            state.knownWrong.insert(digest)
+            return nil
         }
     }
 }
