@@ -221,7 +221,10 @@ house.platform(
     ])
 house.platform(
     "RPC",
-    on: ["Primitives", "Channels", "Resilience", "Placement", "Text", "Observability", "GRPC", "Coordination", "HTTP", "Patterns"],
+    on: [
+        "Primitives", "Channels", "Resilience", "Placement", "Text", "Observability", "GRPC", "Coordination", "HTTP",
+        "Patterns",
+    ],
     using: [.asyncHTTPClient, .deque, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .protobuf])
 house.platform(
     "OTLP", on: ["Primitives", "Resilience", "Text", "Observability", "GRPC", "RPC"],
