@@ -1,8 +1,9 @@
-import ApusObservability
+public import ApusObservability
 
 extension Message {
-    /// With the header `traceparent`, if spans are recorded, the message has none, and there is room.
-    func carrying(_ span: TraceContext?) -> Message {
+    /// Returns the message with `span` in its header `traceparent`, if spans are recorded, it has no such header, and there is
+    /// room. Brokers and the `Outbox` do this with the active span.
+    public func carrying(_ span: TraceContext?) -> Message {
         guard TelemetryRecorder.isOn, let span, headers[TraceContext.parentHeader] == nil,
             headerBytes + Self.traceBytes <= MessageLimits.maxHeaderBytes
         else { return self }

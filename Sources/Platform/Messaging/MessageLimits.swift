@@ -24,27 +24,35 @@ public enum MessageLimits {
     package static func check(_ messages: [Message]) throws(MessagingError) -> Int {
         var bytes = 0
         for message in messages {
-            try check("the body", message.body.count, "maxBodyBytes", maxBodyBytes)
-            try check("the key", message.key?.utf8.count ?? 0, "maxKeyBytes", maxKeyBytes)
-            try check("the ID", message.id.utf8.count, "maxKeyBytes", maxKeyBytes)
-            try check("the header section", message.headerBytes, "maxHeaderBytes", maxHeaderBytes)
-            for name in message.headers.keys {
-                try check("a header's name", name.utf8.count, "maxKeyBytes", maxKeyBytes)
-                if isReserved(header: name) { throw MessagingError(.invalid, "the header '\(name)' is reserved") }
-            }
-            if let time = message.notBefore, !(time.timeIntervalSinceNow <= maxDelay / .seconds(1)) {
-                throw MessagingError(.invalid, "notBefore is more than maxDelay (366 days) ahead")
-            }
+            try check(message)
             bytes += message.byteCount
         }
         try check("the batch", bytes, "maxBatchBytes", maxBatchBytes)
         return bytes
     }
 
+    static func check(_ message: Message) throws(MessagingError) {
+        try check("the body", message.body.count, "maxBodyBytes", maxBodyBytes)
+        try check("the key", message.key?.utf8.count ?? 0, "maxKeyBytes", maxKeyBytes)
+        try check("the ID", message.id.utf8.count, "maxKeyBytes", maxKeyBytes)
+        try check("the header section", message.headerBytes, "maxHeaderBytes", maxHeaderBytes)
+        for name in message.headers.keys {
+            try check("a header's name", name.utf8.count, "maxKeyBytes", maxKeyBytes)
+            if isReserved(header: name) { throw MessagingError(.invalid, "the header '\(name)' is reserved") }
+        }
+        if let time = message.notBefore, !(time.timeIntervalSinceNow <= maxDelay / .seconds(1)) {
+            throw MessagingError(.invalid, "notBefore is more than maxDelay (366 days) ahead")
+        }
+    }
+
     /// Ours, and those that RabbitMQ writes or routes by.
     package static func isReserved(header: String) -> Bool {
-        ["apus-", "x-death", "x-first-death-", "x-last-death-", "x-delivery-count"].contains(where: header.hasPrefix)
-            || header == "CC" || header == "BCC"
+        switch header.utf8.first {
+        case UInt8(ascii: "a"): header.hasPrefix("apus-")
+        case UInt8(ascii: "x"):
+            ["x-death", "x-first-death-", "x-last-death-", "x-delivery-count"].contains(where: header.hasPrefix)
+        default: header == "CC" || header == "BCC"
+        }
     }
 
     package static func check(credit: Int) throws(MessagingError) {

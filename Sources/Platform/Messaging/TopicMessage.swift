@@ -17,7 +17,7 @@ public struct Message: Hashable, Sendable {
     public init(
         id: String? = nil, key: String? = nil, body: [UInt8], headers: [String: String] = [:], notBefore: Date? = nil
     ) {
-        self.id = id ?? Self.idPrefix + String(Self.count.add(1, ordering: .relaxed).newValue, radix: 36)
+        self.id = id ?? Self.uniqueID()
         (self.key, self.body, self.headers, self.notBefore) = (key, body, headers, notBefore)
     }
 
@@ -51,6 +51,8 @@ public struct Message: Hashable, Sendable {
         letter.headers[Self.reasonHeader] = MessageLimits.shortened(reason)
         return letter
     }
+
+    static func uniqueID() -> String { idPrefix + String(count.add(1, ordering: .relaxed).newValue, radix: 36) }
 
     private static let count = Atomic(0)
     private static let idPrefix = String(UInt128.random(in: 0..<1 << 92), radix: 36) + "-"

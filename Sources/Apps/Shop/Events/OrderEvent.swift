@@ -1,4 +1,5 @@
 import ApusMessaging
+import ApusObservability
 import ApusRPC
 import ApusResilience
 import ApusSQL
@@ -29,6 +30,8 @@ struct OrderEvent: Codable, Sendable, Equatable {
     var lines: [OrderLine]?
     /// Only when it is cancelled.
     var reason: String?
+    /// The span that its mail continues; nil for the active one. It travels in a header, not in the JSON.
+    var trace: TraceContext?
 
     enum CodingKeys: String, CodingKey {
         case total, currency, lines, reason
@@ -41,10 +44,15 @@ struct OrderEvent: Codable, Sendable, Equatable {
     /// The same for every repetition.
     var id: String { "\(orderID).\(kind.rawValue)" }
 
-    func addToOutbox(in connection: any SQLConnection) throws {
-        let body = try JSONCoding.encodeQuickly(self)
-        let message = Message(id: id, key: orderID, body: body, headers: ["content-type": "application/json"])
-        try Outbox.add(message, to: Self.topic.name, in: connection)
+    func addToOutbox(in connection: any SQLConnection) throws { try Self.addToOutbox([self], in: connection) }
+
+    static func addToOutbox(_ events: [OrderEvent], in connection: any SQLConnection) throws {
+        let headers = ["content-type": "application/json"]
+        let messages = try events.map {
+            Message(id: $0.id, key: $0.orderID, body: try JSONCoding.encodeQuickly($0), headers: headers)
+                .carrying($0.trace)
+        }
+        try Outbox.add(each: messages, to: topic.name, in: connection)
     }
 
     /// With the group, also for a publisher: RabbitMQ keeps no messages for a group that comes later.

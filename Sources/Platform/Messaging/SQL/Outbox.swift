@@ -18,27 +18,78 @@ public enum Outbox {
             ])
     ]
 
+    /// An optional migration, after `migrations`, by which each call of `add` writes one row for all its messages.
+    ///
+    /// Apply it once every program that uses the database has it: the others can neither migrate the database nor relay such
+    /// rows. Transactions that add to the same topic then conflict on PostgreSQL, unless its `writesTakeTurns`.
+    public static let batchMigration = SQLMigration("batches", group: "apus-outbox", statements: [])
+
     /// Adds a message to the transaction. Those of one key leave in the order of their commits.
     ///
     /// - Throws: `SQLError`; `MessagingError` for a message that no broker would take.
     public static func add(_ message: Message, to topic: String, in connection: any SQLConnection) throws {
+        try add(each: [message], to: topic, in: connection)
+    }
+
+    /// Adds any number of messages to the transaction, in their order.
+    ///
+    /// The body of an `SQLBatch` has no active trace: give each message its own with `Message.carrying`.
+    ///
+    /// - Throws: `SQLError`; `MessagingError` for a message that no broker would take, and then adds none.
+    public static func add(each messages: [Message], to topic: String, in connection: any SQLConnection) throws {
+        guard !messages.isEmpty else { return }
         try MessageLimits.check(name: topic, of: "topic")
-        let message = message.carrying(TraceContext.active)
-        let bytes = try MessageLimits.check([message])
-        guard !message.id.isEmpty else { throw MessagingError(.invalid, "a message in the outbox needs an ID") }
-        // Counted for each key, so that other keys' transactions do not conflict; the clock only makes the relay fair.
-        let (lane, now) = (Array((message.key ?? message.id).normalizedName.utf8), Date().unixTime * 1000)
-        try connection.execute(
-            """
-            INSERT INTO apus_outbox (lane, position, topic, id, bytes, message) VALUES (
-                \(lane),
-                COALESCE((SELECT MAX(position) + 1 FROM apus_outbox WHERE lane = \(lane) AND position >= \(now)), \(now)),
-                \(topic), \(Array(message.id.utf8)), \(bytes), \(message.packed))
-            """)
+        let span = TraceContext.active
+        let messages = span == nil ? messages : messages.map { $0.carrying(span) }
+        for message in messages {
+            try MessageLimits.check(message)
+            guard !message.id.isEmpty else { throw MessagingError(.invalid, "a message in the outbox needs an ID") }
+        }
+        // The clock only makes the relay fair; the order comes from the positions that are in the table.
+        let now = Date().unixTime * 1000
+        let insertions =
+            try hasBatches(connection)
+            ? rows(of: messages).map { $0.insertion(into: topic, at: now) }
+            : messages.map { insertion(of: $0, into: topic, at: now) }
+        for insertion in insertions { try connection.execute(insertion) }
     }
 
     /// How many messages wait for the relay.
     public static func count(in database: any SQLDatabase) async throws -> Int {
-        try await database.query("SELECT COUNT(*) FROM apus_outbox")[0].decode(at: 0)
+        try await database.read { connection in
+            let prefix = OutboxRow.lanePrefix
+            let singles: Int? = try connection.queryValue("SELECT COUNT(*) FROM apus_outbox WHERE lane < \(prefix)")
+            let lanes = try connection.query(
+                "SELECT lane, COUNT(*) FROM apus_outbox WHERE lane >= \(prefix) GROUP BY lane")
+            return try lanes.reduce(singles ?? 0) {
+                try $0 + OutboxRow.count(inLane: $1.decode(at: 0)) * $1.decode(at: 1, as: Int.self)
+            }
+        }
+    }
+
+    /// Read in each transaction, so that all processes change the format at the same point in the order of commits.
+    private static func hasBatches(_ connection: any SQLConnection) throws -> Bool {
+        try !connection.query(
+            #"SELECT 1 FROM apus_migrations WHERE "group" = \#(batchMigration.group) AND name = \#(batchMigration.name)"#
+        ).isEmpty
+    }
+
+    private static func rows(of messages: [Message]) -> [OutboxRow] {
+        var rows = [OutboxRow()]
+        for message in messages {
+            while !rows[rows.count - 1].append(message) { rows.append(OutboxRow()) }
+        }
+        return rows
+    }
+
+    /// Positions are counted for each key here, so that other keys' transactions do not conflict.
+    private static func insertion(of message: Message, into topic: String, at now: Int) -> SQLQuery {
+        let lane = Array((message.key ?? message.id).normalizedName.utf8)
+        return """
+            INSERT INTO apus_outbox (lane, position, topic, id, bytes, message) VALUES (
+                \(lane),
+                COALESCE((SELECT MAX(position) + 1 FROM apus_outbox WHERE lane = \(lane) AND position >= \(now)), \(now)),
+                \(topic), \(Array(message.id.utf8)), \(message.byteCount), \(message.packed))
+            """
     }
 }

@@ -9,7 +9,7 @@ public struct OutboxRelay: Service {
     /// Returns when the messages are safe in the topic.
     public typealias Publish = @Sendable (_ messages: [Message], _ topic: String) async throws -> Void
 
-    private static let batchMessages = 500
+    private static let maxBatchRows = 500
     /// After a batch that one full group refused: the other groups get it again with each try.
     private static let doublingPause = Duration.seconds(30)
 
@@ -59,9 +59,9 @@ public struct OutboxRelay: Service {
             guard paused[topic] == nil else { continue }
             do {
                 try await publish(batch.messages, topic)
-                let ids = batch.messages.map { Array($0.id.utf8) }
+                // By ID too: another relay may have deleted these rows, and a later commit may have a lower position.
                 try await database.execute(
-                    "DELETE FROM apus_outbox WHERE topic = \(topic) AND position <= \(batch.last) AND id IN (\(list: ids))"
+                    "DELETE FROM apus_outbox WHERE topic = \(topic) AND position <= \(batch.last) AND id IN (\(list: batch.ids))"
                 )
                 hasMore = hasMore || batch.isFull
             } catch {
@@ -76,7 +76,8 @@ public struct OutboxRelay: Service {
 
     private struct Batch {
         let topic: String
-        let messages: [Message]
+        var messages: [Message] = []
+        let ids: [[UInt8]]
         let last: Int
         let isFull: Bool
 
@@ -84,16 +85,17 @@ public struct OutboxRelay: Service {
             let next: SQLQuery = "SELECT topic FROM apus_outbox WHERE topic > \(previous) ORDER BY topic LIMIT 1"
             guard let topic = try connection.queryValue(next, as: String.self) else { return nil }
             let oldest: SQLQuery = "FROM apus_outbox WHERE topic = \(topic) ORDER BY position, lane LIMIT"
-            let sizes = try connection.query("SELECT bytes \(oldest) \(OutboxRelay.batchMessages)")
+            let sizes = try connection.query("SELECT bytes \(oldest) \(OutboxRelay.maxBatchRows)")
             var room = MessageLimits.maxBatchBytes
             let count = try sizes.prefix { row in
                 room -= try row.decode(at: 0, as: Int.self)
                 return room >= 0
             }.count
-            let rows = try connection.query("SELECT message, position \(oldest) \(count)")
-            (self.topic, isFull) = (topic, room < 0 || count == OutboxRelay.batchMessages)
-            messages = try rows.map { try Message(packed: $0.decode(at: 0)) }
+            let rows = try connection.query("SELECT message, position, id \(oldest) \(count)")
+            (self.topic, isFull) = (topic, room < 0 || count == OutboxRelay.maxBatchRows)
+            ids = try rows.map { try $0.decode(at: 2) }
             last = try rows.last?.decode(at: 1, as: Int.self) ?? 0
+            for row in rows { try OutboxRow.unpack(row.decode(at: 0), into: &messages) }
         }
     }
 }

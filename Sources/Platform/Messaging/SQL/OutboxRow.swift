@@ -1,0 +1,59 @@
+import ApusPrimitives
+import ApusSQL
+
+/// A row of `apus_outbox` that holds several messages of one topic.
+///
+/// It shares the table and the positions with rows of one message, so the relay takes both kinds in one order.
+struct OutboxRow {
+    /// A lane that begins with this byte belongs to no key, because UTF-8 lacks it.
+    static let lanePrefix: [UInt8] = [0xFF]
+    /// Bounds the number of different lanes, by which `Outbox.count` groups.
+    static let maxMessages = 1000
+    /// In the place of the length of a message's ID, so that a relay of an earlier release fails instead of misreading.
+    private static let marker = -1
+
+    private(set) var count = 0
+    /// The messages' size as `MessageLimits.maxBatchBytes` counts it.
+    private(set) var bytes = 0
+    private var writer = ByteWriter()
+
+    init() { writer.pack(Self.marker) }
+
+    /// Returns false, and changes nothing, if the row is full.
+    mutating func append(_ message: Message) -> Bool {
+        let total = bytes + message.byteCount
+        guard count < Self.maxMessages, total <= MessageLimits.maxBatchBytes else { return false }
+        writer.pack(message)
+        count += 1
+        bytes = total
+        return true
+    }
+
+    /// Returns the statement that puts the row behind all others of its topic.
+    ///
+    /// Its subquery makes concurrent writers of the topic conflict, which orders them.
+    func insertion(into topic: String, at now: Int) -> SQLQuery {
+        var lane = ByteWriter()
+        lane.write(raw: Self.lanePrefix)
+        lane.pack(count, topic)
+        return """
+            INSERT INTO apus_outbox (lane, position, topic, id, bytes, message) VALUES (
+                \(lane.bytes),
+                COALESCE((SELECT MAX(position) + 1 FROM apus_outbox WHERE topic = \(topic) AND position >= \(now)), \(now)),
+                \(topic), \(Array(Message.uniqueID().utf8)), \(bytes), \(writer.bytes))
+            """
+    }
+
+    /// Returns the number of messages in each row of a lane with the `lanePrefix`.
+    static func count(inLane lane: [UInt8]) throws -> Int {
+        var reader = ByteReader(lane.dropFirst(lanePrefix.count))
+        return try reader.unpack()
+    }
+
+    /// Reads the column `message` of either kind of row.
+    static func unpack(_ column: [UInt8], into messages: inout [Message]) throws {
+        var reader = ByteReader(column)
+        guard try reader.unpack() as Int == marker else { return messages.append(try Message(packed: column)) }
+        while reader.remaining > 0 { messages.append(try reader.unpack()) }
+    }
+}
