@@ -38,7 +38,7 @@ struct EndpointChoice: Sendable {
     /// - Returns: nil when none is left.
     mutating func position(
         in entries: [Entry], _ detector: OutlierDetector<Int>, for key: Bytes?, besides tried: [EndpointTable.ID],
-        at now: MonotonicTime
+        preferring preferred: [Int], at now: MonotonicTime
     ) -> Int? {
         candidates.removeAll(keepingCapacity: true)
         // By position: a copy of an entry would count references.
@@ -53,6 +53,7 @@ struct EndpointChoice: Sendable {
         let key = balancing == .consistentHash ? key : nil
         if !detector.isQuiet { preferTrusted(detector, for: key, at: now) }
         if let zone, key == nil { preferNear(zone, entries, detector, at: now) }
+        if !preferred.isEmpty, key == nil { _ = keep(preferred.contains) }
         switch balancing {
         case .leastRequest: return leastRequest.pick(from: candidates, using: &random)
         case .roundRobin: return roundRobin.pick(from: candidates, using: &random)

@@ -87,9 +87,16 @@ public struct EndpointTable: Sendable {
     public mutating func choose(
         for key: Bytes? = nil, besides tried: [ID] = [], at now: MonotonicTime
     ) throws(ResilienceError) -> Lease? {
-        if let position = choice.position(in: entries, detector, for: key, besides: tried, at: now) {
-            return try begin(position, at: now)
-        }
+        try choose(for: key, besides: tried, preferring: [], at: now)
+    }
+
+    /// Chooses as `choose(for:besides:at:)` does. Of the endpoints that health and zone leave, those at the `preferred`
+    /// positions come first, unless a key decides.
+    package mutating func choose(
+        for key: Bytes?, besides tried: [ID], preferring preferred: [Int], at now: MonotonicTime
+    ) throws(ResilienceError) -> Lease? {
+        let position = choice.position(in: entries, detector, for: key, besides: tried, preferring: preferred, at: now)
+        if let position { return try begin(position, at: now) }
         if let refusal = refusal(besides: tried, at: now) { throw refusal }
         return nil
     }

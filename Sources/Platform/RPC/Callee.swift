@@ -41,10 +41,22 @@ final class Callee: Sendable {
         policy.update(configuration.withoutDeadline)
     }
 
-    /// - Parameter status: the HTTP status, "deadline" or "error".
-    func record(status: String, hasFailed: Bool, took: Duration) {
-        (status == "200" ? answered : Self.timer(service, status)).recordNanoseconds(took.nanoseconds)
-        edge(from: TraceContext.activeOrigin?.value.service, hasFailed: hasFailed).recordNanoseconds(took.nanoseconds)
+    /// Records a call that got a response with this HTTP status.
+    func record(status: Int, took: Duration) {
+        record(in: status == 200 ? answered : Self.timer(service, String(status)), hasFailed: status >= 500, took)
+    }
+
+    /// Records a call that got no response.
+    ///
+    /// - Parameter reason: "deadline" or "error".
+    func record(reason: String, hasFailed: Bool, took: Duration) {
+        record(in: Self.timer(service, reason), hasFailed: hasFailed, took)
+    }
+
+    private func record(in timer: Timer, hasFailed: Bool, _ took: Duration) {
+        let nanoseconds = took.nanoseconds
+        timer.recordNanoseconds(nanoseconds)
+        edge(from: TraceContext.activeOrigin?.value.service, hasFailed: hasFailed).recordNanoseconds(nanoseconds)
     }
 
     private func edge(from caller: String?, hasFailed: Bool) -> Timer {

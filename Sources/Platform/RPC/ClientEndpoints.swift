@@ -9,8 +9,13 @@ struct ClientEndpoints {
     final class Target: Sendable {
         let instance: ServiceInstance
         let local: LocalEndpoint?
+        fileprivate let balancer: Balancer
 
-        init(_ instance: ServiceInstance) { (self.instance, local) = (instance, .of(instance)) }
+        fileprivate init(_ instance: ServiceInstance, of balancer: Balancer) {
+            self.instance = instance
+            self.balancer = balancer
+            local = .of(instance)
+        }
     }
 
     /// Leave for one call to one instance; to be given back with `finish`.
@@ -22,13 +27,23 @@ struct ClientEndpoints {
         var local: LocalEndpoint? { target.local }
     }
 
-    private final class Service {
+    /// The table of a service. A lease refers to it, so that finishing a call needs no lookup.
+    // Safe: only `ClientEndpoints` uses the table, under the client's lock.
+    fileprivate final class Balancer: @unchecked Sendable {
         var table: EndpointTable
+
+        init(_ table: EndpointTable) { self.table = table }
+    }
+
+    private final class Service {
+        let balancer: Balancer
         /// What was listed last; only a change is looked at.
         var instances: [ServiceInstance] = []
         var targets: [Target] = []
+        /// The positions of the instances in this process, if they are to be preferred to the others.
+        var preferred: [Int] = []
 
-        init(table: EndpointTable) { self.table = table }
+        init(table: EndpointTable) { balancer = Balancer(table) }
     }
 
     private let configuration: EndpointTable.Configuration
@@ -43,31 +58,32 @@ struct ClientEndpoints {
 
     /// An instance for the next call that was not tried for this request.
     ///
-    /// - Parameters:
-    ///   - instances: all of the service.
-    ///   - key: requests with the same one go to the same instance, with `Balancing.consistentHash`.
+    /// - Parameter instances: all of the service.
     /// - Returns: nil when there is none.
     /// - Throws: the `ResilienceError` of a breaker, when breakers refuse all that are left.
     mutating func pick(
-        from instances: [ServiceInstance], for key: String?, besides tried: [EndpointTable.ID], at now: MonotonicTime
+        from instances: [ServiceInstance], _ routing: ClientCall.Routing, besides tried: [EndpointTable.ID],
+        at now: MonotonicTime
     ) throws(ResilienceError) -> Lease? {
+        if routing.isForOwner, let key = routing.key { return try pickOwner(of: key, from: instances, at: now) }
         guard let service = update(instances) else { return nil }
-        let key = configuration.balancing == .consistentHash ? key.map { Bytes($0) } : nil
-        let lease = try service.table.choose(for: key, besides: tried, at: now)
+        let key = configuration.balancing == .consistentHash ? routing.key.map { Bytes($0) } : nil
+        let lease = try service.balancer.table.choose(
+            for: key, besides: tried, preferring: routing.prefersLocal ? service.preferred : [], at: now)
         return lease.map { Lease(target: service.targets[$0.position], endpoint: $0) }
     }
 
     /// The instance that `key` belongs to, whether it works or not.
     mutating func owner(of key: String, in instances: [ServiceInstance]) -> ServiceInstance? {
-        update(instances).flatMap { $0.table.owner(of: Bytes(key)) }.map { instances[$0.position] }
+        update(instances).flatMap { $0.balancer.table.owner(of: Bytes(key)) }.map { instances[$0.position] }
     }
 
     /// - Throws: the refusal of the owner's breaker.
-    mutating func pickOwner(
+    private mutating func pickOwner(
         of key: String, from instances: [ServiceInstance], at now: MonotonicTime
     ) throws(ResilienceError) -> Lease? {
-        guard let service = update(instances), let owner = service.table.owner(of: Bytes(key)),
-            let lease = try service.table.lease(owner.id, at: now)
+        guard let service = update(instances), let owner = service.balancer.table.owner(of: Bytes(key)),
+            let lease = try service.balancer.table.lease(owner.id, at: now)
         else { return nil }
         return Lease(target: service.targets[lease.position], endpoint: lease)
     }
@@ -76,18 +92,18 @@ struct ClientEndpoints {
     mutating func hasOther(
         than tried: [EndpointTable.ID], in instances: [ServiceInstance], at now: MonotonicTime
     ) -> Bool {
-        update(instances).flatMap { $0.table.alternative(to: tried, at: now) } != nil
+        update(instances).flatMap { $0.balancer.table.alternative(to: tried, at: now) } != nil
     }
 
     /// For a call that goes on; `finish` follows.
     mutating func record(_ lease: Lease, _ outcome: EndpointTable.Outcome, at now: MonotonicTime) {
-        services[lease.instance.service]?.table.record(lease.endpoint, outcome, at: now)
+        lease.target.balancer.table.record(lease.endpoint, outcome, at: now)
     }
 
     mutating func finish(
         _ lease: Lease, _ outcome: EndpointTable.Outcome, at now: MonotonicTime
     ) -> EndpointTable.Change {
-        services[lease.instance.service]?.table.finish(lease.endpoint, outcome, at: now) ?? EndpointTable.Change()
+        lease.target.balancer.table.finish(lease.endpoint, outcome, at: now)
     }
 
     /// - Returns: their service; nil without an instance.
@@ -98,11 +114,22 @@ struct ClientEndpoints {
             return update(instances)
         }
         if service.instances != instances {
-            service.targets = instances.map(Target.init)
-            service.table.update(instances.map { EndpointTable.Endpoint($0) })
+            service.targets = instances.map { Target($0, of: service.balancer) }
+            service.preferred = preferred(among: service.targets)
+            service.balancer.table.update(instances.map { EndpointTable.Endpoint($0) })
         }
         // Also when they are equal: the same storage is compared at once.
         service.instances = instances
         return service
+    }
+
+    /// Another balancer, or different weights as in a canary rollout, ask for a distribution that must be kept.
+    private func preferred(among targets: [Target]) -> [Int] {
+        let weight = targets[0].instance.weight
+        guard configuration.balancing == .leastRequest, targets.allSatisfy({ $0.instance.weight == weight }) else {
+            return []
+        }
+        let local = targets.indices.filter { targets[$0].local != nil }
+        return local.count < targets.count ? local : []
     }
 }

@@ -33,17 +33,23 @@ enum Attempt {
         }
     }
 
-    case answer(ServiceResponse)
+    case answer(ClientCall.Reply)
     /// A fault of the instance, or no answer.
     indirect case failure(Failure)
 }
 
 extension ServiceClient {
-    func attempt(_ request: ServiceRequest, on lease: ClientEndpoints.Lease) async throws -> Attempt {
-        let service = lease.instance.service
-        let start = time.now()
+    func attempt(
+        _ call: ClientCall, on lease: ClientEndpoints.Lease, _ exchange: ClientCall.Exchange
+    ) async throws -> Attempt {
+        let service = call.service
+        let start = lease.endpoint.started
         do {
-            let response = try await exchange(request, on: lease)
+            let reply = try await exchange(lease)
+            guard case .response(let response) = reply else {
+                finish(lease, .success)
+                return .answer(reply)
+            }
             let gaveUp = response.status == 504 && Deadline.current != nil
             let isHurried = gaveUp && time.now() - start < settings.blameAfter
             let passesOn = response.header(ServiceResponse.failedServiceHeader).map { $0 != service } ?? false
@@ -53,7 +59,7 @@ extension ServiceClient {
             // A 502 or 504 says that the service could not reach another one, and one that passes on the failure of another
             // says so, too: the next instance may not either, and repeating at every level multiplies the load.
             let mayRetry = response.status == 503 && !passesOn
-            guard mayRetry || isFault && !isHurried, let problem = response.problem else { return .answer(response) }
+            guard mayRetry || isFault && !isHurried, let problem = response.problem else { return .answer(reply) }
             return .failure(
                 Attempt.Failure(
                     response: response, problem: problem, reason: "status \(response.status)",
@@ -92,8 +98,7 @@ extension ServiceClient {
     /// Of a call without any deadline.
     private static let longestExchange = Duration.seconds(86_400)
 
-    private func exchange(_ request: ServiceRequest, on lease: ClientEndpoints.Lease) async throws -> ServiceResponse {
-        if let exchange = request.exchange { return try await exchange(lease) }
+    func exchange(_ request: ServiceRequest, on lease: ClientEndpoints.Lease) async throws -> ServiceResponse {
         let instance = lease.instance
         let address = ServiceClient.authority(instance.host, instance.port)
         let http =

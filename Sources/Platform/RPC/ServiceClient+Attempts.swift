@@ -4,72 +4,62 @@ import ApusPrimitives
 import ApusResilience
 
 extension ServiceClient {
-    /// What the attempts of one call have seen.
-    private struct Tries {
-        /// Also those whose answers are still waited for: another call of a hedge goes elsewhere.
-        var tried: [EndpointTable.ID] = []
-        var failure: Attempt.Failure?
-        var failures = 0
-        /// The breaker of the service has counted this call as failed.
-        var isCounted = false
-    }
-
     /// The attempts of a call, each on another instance, as the policy of the service allows.
     func attempts(
-        _ request: ServiceRequest, _ service: String, _ callee: Callee
-    ) async throws -> ServiceResponse {
-        let tries = Locked(Tries())
+        _ call: ClientCall, _ callee: Callee, _ exchange: ClientCall.Exchange
+    ) async throws -> ClientCall.Reply {
         do {
             return try await callee.policy.run(
-                request.isRepeatable ? .idempotentByKey : .never,
-                classify: { self.decision(after: $0, of: request, to: service, tries) },
-                outcome: { self.outcome(of: $0, of: request, to: service, callee, tries) }
+                call.isRepeatable ? .idempotentByKey : .never,
+                classify: { self.decision(after: $0, of: call) },
+                outcome: { self.outcome(of: $0, of: call, callee) }
             ) { _ in
-                let lease = try self.lease(of: service, for: request, tries)
-                tries.withLock { $0.tried.append(lease.endpoint.id) }
-                switch try await self.tracedAttempt(request, on: lease) {
-                case .answer(let response): return response
+                switch try await self.tracedAttempt(call, on: try self.lease(for: call), exchange) {
+                case .answer(let reply): return reply
                 case .failure(let failure):
-                    tries.withLock { ($0.failure, $0.failures) = (failure, $0.failures + 1) }
+                    self.withTries(of: call) { tries in
+                        tries.failure = failure
+                        tries.failures += 1
+                    }
                     throw failure
                 }
             }
         } catch let failure as Attempt.Failure {
-            return try failure.result()
+            return .response(try failure.result())
         } catch let error as ResilienceError where error.code != .deadlineExceeded {
             if Self.isTimeout(error) || error.cause.map(Self.isTimeout) ?? false {
-                throw Problem.timeout("\(service) did not respond in time: \(error.message).")
+                throw Problem.timeout("\(call.service) did not respond in time: \(error.message).")
             }
-            guard let failure = error.cause as? Attempt.Failure else { throw callee.refusal(error, of: service) }
-            return try failure.result(error.code == .retryBudgetExhausted ? error : nil)
+            guard let failure = error.cause as? Attempt.Failure else { throw callee.refusal(error, of: call.service) }
+            return .response(try failure.result(error.code == .retryBudgetExhausted ? error : nil))
         }
     }
 
-    private func decision(
-        after error: any Error, of request: ServiceRequest, to service: String, _ tries: Locked<Tries>
-    ) -> RetryDecision {
+    private func withTries<Value>(of call: ClientCall, _ body: (inout ClientCall.Tries) -> Value) -> Value {
+        endpoints.withLock { _ in body(&call.tries) }
+    }
+
+    private func decision(after error: any Error, of call: ClientCall) -> RetryDecision {
         let failure = error as? Attempt.Failure
         if failure?.isFinal == true { return .stop }
-        guard failure?.isSafe == true || request.isRepeatable && (failure != nil || Self.isTimeout(error)) else {
+        guard failure?.isSafe == true || call.isRepeatable && (failure != nil || Self.isTimeout(error)) else {
             return .stop
         }
-        let tried = tries.withLock { $0.tried }
-        let instances = directory.instances(of: service)
-        let hasOther = endpoints.withLock { $0.hasOther(than: tried, in: instances, at: time.now()) }
-        if hasOther, !request.isForOwner { return .retryElsewhere }
+        let instances = directory.instances(of: call.service)
+        let now = time.now()
+        let hasOther = endpoints.withLock { $0.hasOther(than: call.tries.tried, in: instances, at: now) }
+        if hasOther, !call.routing.isForOwner { return .retryElsewhere }
         return failure?.problem.retryAfter.map { .retryAfter($0) } ?? .retry
     }
 
     /// What an error says about the service as a whole: nothing when no instance was asked, the one that was let nobody in, what it
     /// answered is too long, or another will be asked. A call fails once, however many of its attempts do.
-    private func outcome(
-        of error: any Error, of request: ServiceRequest, to service: String, _ callee: Callee, _ tries: Locked<Tries>
-    ) -> CircuitBreaker.Outcome {
+    private func outcome(of error: any Error, of call: ClientCall, _ callee: Callee) -> CircuitBreaker.Outcome {
         guard let failure = error as? Attempt.Failure else { return Self.isTimeout(error) ? .failure : .ignored }
         if failure.problem.isBeforeWork { return .ignored }
-        let isLast = tries.withLock { $0.failures } >= callee.policy.configuration.retry?.maxAttempts ?? 1
-        if !isLast, case .retryElsewhere = decision(after: error, of: request, to: service, tries) { return .ignored }
-        return tries.withLock { Swift.exchange(&$0.isCounted, with: true) } ? .ignored : .failure
+        let isLast = withTries(of: call) { $0.failures } >= callee.policy.configuration.retry?.maxAttempts ?? 1
+        if !isLast, case .retryElsewhere = decision(after: error, of: call) { return .ignored }
+        return withTries(of: call) { Swift.exchange(&$0.isCounted, with: true) } ? .ignored : .failure
     }
 
     /// The policy gave up waiting for an attempt, which may have been carried out.
@@ -78,39 +68,32 @@ extension ServiceClient {
     }
 
     /// An instance that was not tried yet; when all were, any again.
-    private func lease(
-        of service: String, for request: ServiceRequest, _ tries: Locked<Tries>
-    ) throws -> ClientEndpoints.Lease {
-        let (tried, hasFailed) = tries.withLock { ($0.tried, $0.failure != nil) }
-        func pick(besides tried: [EndpointTable.ID]) throws -> ClientEndpoints.Lease? {
-            do {
-                return try self.pick(service, for: request.routingKey, isForOwner: request.isForOwner, besides: tried)
-            } catch  where hasFailed {
-                return nil
-            }
+    private func lease(for call: ClientCall) throws -> ClientEndpoints.Lease {
+        if let lease = try pick(for: call) { return lease }
+        let hasTried = withTries(of: call) { tries in
+            defer { tries.forgetTried() }
+            return !tries.tried.isEmpty
         }
-        if let lease = try pick(besides: tried) { return lease }
-        if !tried.isEmpty {
-            tries.withLock { $0.tried = [] }
-            if let lease = try pick(besides: []) { return lease }
-        }
-        throw tries.withLock { $0.failure?.problem } ?? noInstance(of: service)
+        if hasTried, let lease = try pick(for: call) { return lease }
+        throw withTries(of: call) { $0.failure?.problem } ?? noInstance(of: call.service)
     }
 
+    /// Returns an instance that the call has not tried, and marks it as tried.
+    ///
     /// - Throws: `Problem` 503 when breakers refuse the first attempt; later, what an instance did tells more.
-    func pick(
-        _ service: String, for key: String?, isForOwner: Bool = false, besides tried: [EndpointTable.ID]
-    ) throws -> ClientEndpoints.Lease? {
-        let (instances, now) = (directory.instances(of: service), time.now())
+    func pick(for call: ClientCall) throws -> ClientEndpoints.Lease? {
+        let instances = directory.instances(of: call.service)
+        let now = time.now()
         do {
             return try endpoints.withLock { endpoints throws(ResilienceError) in
-                if isForOwner, let key { return try endpoints.pickOwner(of: key, from: instances, at: now) }
-                return try endpoints.pick(from: instances, for: key, besides: tried, at: now)
+                let lease = try endpoints.pick(from: instances, call.routing, besides: call.tries.tried, at: now)
+                if let lease { call.tries.add(lease.endpoint.id) }
+                return lease
             }
         } catch {
-            guard tried.isEmpty else { return nil }
+            guard withTries(of: call, { $0.tried.isEmpty && $0.failure == nil }) else { return nil }
             throw Problem.notSent(
-                "The call to \(service) was rejected by the \(error.policy): \(error.message).",
+                "The call to \(call.service) was rejected by the \(error.policy): \(error.message).",
                 policy: "circuit-breaker", retryAfter: error.retryAfter)
         }
     }

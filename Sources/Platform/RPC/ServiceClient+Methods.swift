@@ -43,19 +43,20 @@ extension ServiceClient {
         _ service: String, _ request: ServiceRequest, unwrap: (ServiceResponse) throws -> ServiceResponse = { $0 }
     ) async throws -> Result {
         var request = request
-        if request.exchange == nil { request.headers.append(("accept", "application/json")) }
+        request.headers.append(("accept", "application/json"))
         if request.body != nil { request.headers.append(("content-type", "application/json")) }
         do {
-            let response = try unwrap(try await send(request, to: service))
-            guard var problem = response.problem else { return try response.decode() }
-            if problem.status >= 500 {
-                problem.headers[ServiceResponse.failedServiceHeader] = problem.failedService ?? service
-            }
-            throw problem
-        } catch var problem as Problem where problem.status >= 500 {
-            problem.failedService = problem.failedService ?? service
-            throw problem
+            return try unwrap(try await send(request, to: service)).value(from: service)
+        } catch {
+            throw Self.blaming(service, for: error)
         }
+    }
+
+    /// Sets `failedService` in a `Problem` of 500 or more that has none.
+    static func blaming(_ service: String, for error: any Error) -> any Error {
+        guard var problem = error as? Problem, problem.status >= 500 else { return error }
+        problem.failedService = problem.failedService ?? service
+        return problem
     }
 
     private static func list(_ headers: [String: String]) -> [(name: String, value: String)] {

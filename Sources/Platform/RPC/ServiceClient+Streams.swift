@@ -16,9 +16,10 @@ extension ServiceClient {
         key: String? = nil, sending: @escaping @Sendable (RPCSender<Input>) async throws -> Void,
         receiving: (RPCValues<Output>) async throws -> Result
     ) async throws -> Result {
-        var (tried, last): ([EndpointTable.ID], Problem?) = ([], nil)
-        while let lease = try pick(service, for: key, besides: tried) {
-            tried.append(lease.endpoint.id)
+        let call = ClientCall(
+            method.signature.name, of: service, isRepeatable: false, routing: ClientCall.Routing(key: key))
+        var last: Problem?
+        while let lease = try pick(for: call) {
             var outcome = EndpointTable.Outcome.ignored
             // How long a stream lasts says nothing about its instance, and it must not hold a breaker's probe meanwhile.
             endpoints.withLock { $0.record(lease, .ignored, at: time.now()) }

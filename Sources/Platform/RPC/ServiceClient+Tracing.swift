@@ -5,25 +5,25 @@ import ApusResilience
 
 extension ServiceClient {
     /// An attempt as a span.
-    func tracedAttempt(_ request: ServiceRequest, on lease: ClientEndpoints.Lease) async throws -> Attempt {
-        guard TelemetryRecorder.isOn else { return try await attempt(request, on: lease) }
-        let instance = lease.instance
+    func tracedAttempt(
+        _ call: ClientCall, on lease: ClientEndpoints.Lease, _ exchange: ClientCall.Exchange
+    ) async throws -> Attempt {
+        guard TelemetryRecorder.isOn else { return try await attempt(call, on: lease, exchange) }
         return try await TraceContext.next().run {
-            try await attempt(request, on: lease)
+            try await attempt(call, on: lease, exchange)
         } failure: { attempt in
             switch attempt {
-            case .answer(let response): response.status >= 500 ? Self.reason(of: response) : nil
+            case .answer(.output): nil
+            case .answer(.response(let response)): response.status >= 500 ? Self.reason(of: response) : nil
             case .failure(let failure): failure.response.map(Self.reason) ?? failure.reason
             }
         } facts: {
             var attributes: [TelemetryAttribute] = [
-                .init("peer.service", instance.service), .init("peer.instance", instance.id),
+                .init("peer.service", call.service), .init("peer.instance", lease.instance.id),
             ]
             // Without the query, which often holds secrets.
-            if request.exchange == nil {
-                attributes.append(.init("url.path", String(request.path.prefix { $0 != "?" })))
-            }
-            return SpanFacts(request.name ?? "\(request.method) \(instance.service)", .client, attributes)
+            if let path = call.path { attributes.append(.init("url.path", String(path.prefix { $0 != "?" }))) }
+            return SpanFacts(call.name, .client, attributes)
         }
     }
 

@@ -55,26 +55,41 @@ public final class ServiceClient: Sendable {
     ///   cancelled.
     public func send(_ request: ServiceRequest, to service: String) async throws -> ServiceResponse {
         if let flaw = request.flaw { throw Problem.badRequest("Invalid call to \(service): \(flaw).") }
+        let call = ClientCall(
+            request.name ?? "\(request.method) \(service)", of: service, path: request.path,
+            isRepeatable: request.isRepeatable, routing: ClientCall.Routing(key: request.routingKey))
+        let reply = try await run(call, timeout: request.timeout) { .response(try await exchange(request, on: $0)) }
+        guard case .response(let response) = reply else { preconditionFailure("HTTP always yields a response") }
+        return response
+    }
+
+    /// Runs a call within the deadline and the policy of its service, and records its metrics.
+    ///
+    /// - Parameter timeout: replaces the deadline of the policy.
+    /// - Throws: as `send`.
+    func run(
+        _ call: ClientCall, timeout: Duration? = nil, _ exchange: ClientCall.Exchange
+    ) async throws -> ClientCall.Reply {
         let start = time.now()
-        let callee = policies.withLock { $0.callee(service, on: time, logger) }
-        let timeout = request.timeout ?? callee.timeout
+        let callee = policies.withLock { $0.callee(call.service, on: time, logger) }
         do {
-            let response: ServiceResponse
-            if let timeout {
-                response = try await Deadline(after: timeout, from: start).run(on: time) {
-                    try await self.attempts(request, service, callee)
+            let reply: ClientCall.Reply
+            if let timeout = timeout ?? callee.timeout {
+                reply = try await Deadline(after: timeout, from: start).run(on: time) {
+                    try await self.attempts(call, callee, exchange)
                 }
             } else {
-                response = try await attempts(request, service, callee)
+                reply = try await attempts(call, callee, exchange)
             }
-            callee.record(status: String(response.status), hasFailed: response.status >= 500, took: time.now() - start)
-            return response
+            let status = if case .response(let response) = reply { response.status } else { 200 }
+            callee.record(status: status, took: time.now() - start)
+            return reply
         } catch let error as ResilienceError where error.code == .deadlineExceeded {
             try Task.checkCancellation()
-            callee.record(status: "deadline", hasFailed: true, took: time.now() - start)
-            throw Problem.timeout("\(service) did not respond before the deadline.")
+            callee.record(reason: "deadline", hasFailed: true, took: time.now() - start)
+            throw Problem.timeout("\(call.service) did not respond before the deadline.")
         } catch {
-            callee.record(status: "error", hasFailed: !Task.isCancelled, took: time.now() - start)
+            callee.record(reason: "error", hasFailed: !Task.isCancelled, took: time.now() - start)
             throw error
         }
     }

@@ -15,6 +15,9 @@ public struct ServiceClientSettings: Sendable {
     public var maxResponseBytes = 4 * 1024 * 1024
     /// Whether a call by frames to a host in this process is a function call; false sends it through a socket.
     public var callsInProcess = true
+    /// Whether calls by frames go to an instance in this process while it is healthy. It applies only with
+    /// `callsInProcess`, with `Balancing.leastRequest`, and while all instances of the service have the same weight.
+    public var prefersInProcess = true
     /// How an instance is chosen for each call.
     public var balancing = Balancing.leastRequest
     /// Where the client runs, so that instances there are preferred; nil: all zones are alike.

@@ -60,9 +60,8 @@ public final class ServiceActorSystem: DistributedActorSystem {
 
     private func call(_ address: ActorAddress, _ target: RemoteCallTarget, _ arguments: [Data]) async throws -> Data {
         let call = ActorCall(address: address, target: target.identifier, arguments: arguments)
-        var request = try client.request(ActorCall.method, call, by: .frames)
-        (request.routingKey, request.isForOwner) = (address.routingKey, true)
-        let reply: ActorCall.Reply = try await client.call(address.service, request)
+        let routing = ClientCall.Routing(key: address.routingKey, isForOwner: true)
+        let reply = try await client.callByFrames(ActorCall.method, call, of: address.service, routing)
         guard let name = reply.errorType else { return reply.value }
         if name == String(reflecting: Problem.self) { throw try answer(WholeProblem.self, reply.value).restored }
         guard let type = errors[name] else {

@@ -8,18 +8,36 @@ package final class LocalEndpoint: Sendable {
     /// In the metadata of an instance, the `token` of its endpoint.
     package static let metadataKey = "rpc.local"
 
+    /// A method whose values have no class in them, so that they are isolated without a copy.
+    private struct Direct {
+        let input: ObjectIdentifier
+        let output: ObjectIdentifier
+        let name: String
+        let body: @Sendable (any RPCPayload) async throws -> ByteBuffer
+    }
+
     private static let all = Locked<[String: LocalEndpoint]>([:])
-    private static let shareable = Locked<[ObjectIdentifier: Bool]>([:])
 
     /// Random, since a host in another process may have the same name and address.
     package let token = (0..<2).map { _ in String(UInt64.random(in: 0 ... .max), radix: 36) }.joined()
     private let methods: RPCMethodTable
+    /// Searched by type first, which is cheaper than hashing a name.
+    private let direct: [Direct]
     private let state = Locked((isOpen: true, calls: 0))
     private let drained = Signal<Void>()
 
     /// It can be found until it is closed.
     package init(_ services: [RPCService]) {
-        methods = RPCMethodTable(services)
+        let methods = RPCMethodTable(services)
+        self.methods = methods
+        direct = services.flatMap(\.handlers).compactMap { handler in
+            guard methods[handler.signature.name] === handler, case .unary(let body) = handler.body,
+                SchemaRecorder.hasOnlyValues(handler.input), SchemaRecorder.hasOnlyValues(handler.output)
+            else { return nil }
+            return Direct(
+                input: ObjectIdentifier(handler.input), output: ObjectIdentifier(handler.output),
+                name: handler.signature.name, body: body)
+        }
         Self.all.withLock { $0[token] = self }
     }
 
@@ -47,15 +65,15 @@ package final class LocalEndpoint: Sendable {
         }
         defer { update { $0.calls -= 1 } }
         guard isOpen else { return nil }
-        let handler = try methods.find(method.signature.name, withStreams: false)
-        guard case .unary(let body) = handler.body else { return nil }
         do {
-            guard handler.input == Input.self, handler.output == Output.self, Self.canShare(type(of: method)) else {
+            guard let index = indexOfDirect(method.signature.name, Input.self, Output.self) else {
+                let handler = try methods.find(method.signature.name, withStreams: false)
+                guard case .unary(let body) = handler.body else { return nil }
                 return FrameValue(bytes: try await body(FrameValue(bytes: try FrameValue.encode(input))))
             }
             let values = LocalValues<Input, Output>(input)
-            _ = try await body(values)
-            guard values.output != nil else { throw Problem(status: 500, detail: "A middleware did not run the call.") }
+            _ = try await direct[index].body(values)
+            guard values.hasOutput else { throw Problem(status: 500, detail: "A middleware did not run the call.") }
             return values
         } catch {
             throw Task.isCancelled ? error : Problem(answering: error) ?? .internalError()
@@ -70,12 +88,11 @@ package final class LocalEndpoint: Sendable {
         if isDrained { drained.send() }
     }
 
-    /// Values without a class in them are isolated as they are; others are copied by their coding.
-    private static func canShare<Input, Output>(_ method: RPCMethod<Input, Output>.Type) -> Bool {
-        if let known = shareable.withLock({ $0[ObjectIdentifier(method)] }) { return known }
-        let canShare = SchemaRecorder.hasOnlyValues(Input.self) && SchemaRecorder.hasOnlyValues(Output.self)
-        shareable.withLock { $0[ObjectIdentifier(method)] = canShare }
-        return canShare
+    private func indexOfDirect(_ name: String, _ input: Any.Type, _ output: Any.Type) -> Int? {
+        direct.indices.first {
+            direct[$0].input == ObjectIdentifier(input) && direct[$0].output == ObjectIdentifier(output)
+                && direct[$0].name == name
+        }
     }
 }
 
@@ -83,7 +100,8 @@ package final class LocalEndpoint: Sendable {
 // Safe: handler and caller use it one after the other, and their types were compared before.
 private final class LocalValues<Input, Output>: RPCPayload, @unchecked Sendable {
     private let input: Input
-    private(set) var output: Output?
+    private var output: Output?
+    private(set) var hasOutput = false
 
     init(_ input: Input) { self.input = input }
 
@@ -93,6 +111,7 @@ private final class LocalValues<Input, Output>: RPCPayload, @unchecked Sendable 
 
     func encode(_ value: some Encodable) -> ByteBuffer {
         output = unsafeBitCast(value, to: Output.self)
+        hasOutput = true
         return ByteBuffer()
     }
 }

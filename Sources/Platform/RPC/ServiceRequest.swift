@@ -16,14 +16,10 @@ public struct ServiceRequest: Sendable {
     /// What the request is about, such as a customer's ID: with `Balancing.consistentHash`, requests with the same key go to
     /// the same instance. It is not sent.
     public var routingKey: String?
-    /// Only the owner of `routingKey` may get it, also while that one fails.
-    var isForOwner = false
     /// What a declared method says of itself; it knows better than HTTP's methods.
     var effect: RPCSignature.Effect?
     /// That of a declared method.
     var name: String?
-    /// Brings the request to an instance by another protocol than HTTP.
-    var exchange: (@Sendable (ClientEndpoints.Lease) async throws -> ServiceResponse)?
 
     public init(
         _ method: String, _ path: String, headers: [(name: String, value: String)] = [], body: [UInt8]? = nil,
@@ -46,7 +42,6 @@ public struct ServiceRequest: Sendable {
 
     /// What is invalid about the request; nil if nothing.
     var flaw: String? {
-        guard exchange == nil else { return nil }
         guard path.hasPrefix("/"), path.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) else {
             return "invalid path \"\(path)\""
         }
@@ -112,70 +107,4 @@ public struct ServiceRequest: Sendable {
             text += "%" + (hex.count == 1 ? "0" + hex : hex)
         }
     }
-}
-
-/// The response of another service.
-public struct ServiceResponse: Sendable {
-    public let status: Int
-    public let headers: [(name: String, value: String)]
-    public let body: [UInt8]
-    /// The ID of the instance that responded.
-    public let instance: String
-    /// The result of a declared method, by a wire that has no JSON for it.
-    var result: (any RPCPayload)?
-    /// An error whose kind its wire does not tell: it says nothing about the instance.
-    var isVague = false
-
-    /// On a 503: the instance has not started the request, so it can be retried whatever its method. It is a header,
-    /// not a member of the problem, so that a service that passes on another's problem does not pass this on.
-    public static let unprocessedHeader = "apus-unprocessed"
-
-    /// On a 5xx: the downstream service that failed. The caller then neither counts the failure against the instance
-    /// that responded nor retries on another one, since retries at every level multiply the load on the failing
-    /// service. A service that could not reach the other one at all does not send it, as that may be its own fault.
-    public static let failedServiceHeader = "apus-failed-service"
-
-    /// The first header of that name, case-insensitively.
-    public func header(_ name: String) -> String? {
-        guard !headers.isEmpty else { return nil }
-        let name = name.lowercased()
-        return headers.first { $0.name.lowercased() == name }?.value
-    }
-
-    /// The body as JSON.
-    ///
-    /// - Throws: `Problem` 502 when the body does not decode.
-    public func decode<Value: Decodable>(_ type: Value.Type = Value.self) throws -> Value {
-        if type == NoContent.self { return NoContent() as! Value }
-        do {
-            if let result { return try result.decode(type) }
-            return try JSONCoding.decode(type, from: body)
-        } catch {
-            throw Problem.undecodable(error)
-        }
-    }
-
-    /// Whether the host rejected the request before starting it.
-    var isUnprocessed: Bool { header(Self.unprocessedHeader) != nil }
-
-    /// The problem of a response with a status of 400 or more.
-    public var problem: Problem? {
-        guard status >= 400 else { return nil }
-        var problem = Problem(status: status)
-        let type = header("content-type")?.lowercased() ?? ""
-        if type.hasPrefix(Problem.contentType), let sent = try? JSONCoding.decode(Problem.self, from: body) {
-            problem = sent
-            problem.status = status
-        }
-        for name in ["Retry-After", "Allow", "WWW-Authenticate"] {
-            if let value = header(name) { problem.headers[name] = value }
-        }
-        problem.isBeforeWork = isUnprocessed
-        return problem
-    }
-}
-
-/// The result type of calls without a response body, or when it does not matter.
-public struct NoContent: Codable, Hashable, Sendable {
-    public init() {}
 }

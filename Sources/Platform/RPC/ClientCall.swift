@@ -1,0 +1,64 @@
+import ApusPlacement
+
+/// One call of a `ServiceClient`, with the state that its attempts share.
+// Safe: `tries` is used only under the lock of the client's `endpoints`.
+final class ClientCall: @unchecked Sendable {
+    /// The response of an instance.
+    enum Reply {
+        /// The output of a declared method, by a protocol other than HTTP.
+        case output(any RPCPayload)
+        indirect case response(ServiceResponse)
+    }
+
+    /// Sends the call to one instance.
+    typealias Exchange = @Sendable (ClientEndpoints.Lease) async throws -> Reply
+
+    /// The choice of an instance.
+    struct Routing {
+        /// See `ServiceRequest.routingKey`.
+        var key: String?
+        /// Only the owner of `key` may get the call, also while the owner fails.
+        var isForOwner = false
+        /// An instance in this process would get a function call.
+        var prefersLocal = false
+    }
+
+    struct Tries {
+        /// Kept apart from the others, so that a call with one attempt allocates no array.
+        private var first: EndpointTable.ID?
+        private var others: [EndpointTable.ID] = []
+        var failure: Attempt.Failure?
+        var failures = 0
+        /// The breaker of the service has counted this call as failed.
+        var isCounted = false
+
+        /// Includes instances whose responses are still awaited, so that a hedged attempt goes elsewhere.
+        var tried: [EndpointTable.ID] { first.map { [$0] + others } ?? [] }
+
+        mutating func add(_ id: EndpointTable.ID) {
+            if first == nil { first = id } else { others.append(id) }
+        }
+
+        mutating func forgetTried() {
+            first = nil
+            others = []
+        }
+    }
+
+    let service: String
+    /// The name of its spans.
+    let name: String
+    /// The path and query of a call by HTTP.
+    let path: String?
+    let isRepeatable: Bool
+    let routing: Routing
+    var tries = Tries()
+
+    init(_ name: String, of service: String, path: String? = nil, isRepeatable: Bool, routing: Routing) {
+        self.service = service
+        self.name = name
+        self.path = path
+        self.isRepeatable = isRepeatable
+        self.routing = routing
+    }
+}

@@ -1,0 +1,71 @@
+import Foundation
+
+/// The response of another service.
+public struct ServiceResponse: Sendable {
+    public let status: Int
+    public let headers: [(name: String, value: String)]
+    public let body: [UInt8]
+    /// The ID of the instance that responded.
+    public let instance: String
+    /// An error whose kind its wire does not tell: it says nothing about the instance.
+    var isVague = false
+
+    /// On a 503: the instance has not started the request, so it can be retried whatever its method. It is a header,
+    /// not a member of the problem, so that a service that passes on another's problem does not pass this on.
+    public static let unprocessedHeader = "apus-unprocessed"
+
+    /// On a 5xx: the downstream service that failed. The caller then neither counts the failure against the instance
+    /// that responded nor retries on another one, since retries at every level multiply the load on the failing
+    /// service. A service that could not reach the other one at all does not send it, as that may be its own fault.
+    public static let failedServiceHeader = "apus-failed-service"
+
+    /// The first header of that name, case-insensitively.
+    public func header(_ name: String) -> String? {
+        guard !headers.isEmpty else { return nil }
+        let name = name.lowercased()
+        return headers.first { $0.name.lowercased() == name }?.value
+    }
+
+    /// The body as JSON.
+    ///
+    /// - Throws: `Problem` 502 when the body does not decode.
+    public func decode<Value: Decodable>(_ type: Value.Type = Value.self) throws -> Value {
+        if type == NoContent.self { return NoContent() as! Value }
+        do {
+            return try JSONCoding.decode(type, from: body)
+        } catch {
+            throw Problem.undecodable(error)
+        }
+    }
+
+    /// Decodes the body, or throws the problem that `service` responded with.
+    func value<Value: Decodable>(from service: String) throws -> Value {
+        guard var problem else { return try decode() }
+        if problem.status >= 500 { problem.headers[Self.failedServiceHeader] = problem.failedService ?? service }
+        throw problem
+    }
+
+    /// Whether the host rejected the request before starting it.
+    var isUnprocessed: Bool { header(Self.unprocessedHeader) != nil }
+
+    /// The problem of a response with a status of 400 or more.
+    public var problem: Problem? {
+        guard status >= 400 else { return nil }
+        var problem = Problem(status: status)
+        let type = header("content-type")?.lowercased() ?? ""
+        if type.hasPrefix(Problem.contentType), let sent = try? JSONCoding.decode(Problem.self, from: body) {
+            problem = sent
+            problem.status = status
+        }
+        for name in ["Retry-After", "Allow", "WWW-Authenticate"] {
+            if let value = header(name) { problem.headers[name] = value }
+        }
+        problem.isBeforeWork = isUnprocessed
+        return problem
+    }
+}
+
+/// The result type of calls without a response body, or when it does not matter.
+public struct NoContent: Codable, Hashable, Sendable {
+    public init() {}
+}
