@@ -34,20 +34,17 @@ extension [Message] {
 }
 
 extension Delivery {
-    /// Runs a handler as a span of the message's trace, or of a new one.
-    func tracing<Value>(by group: ConsumerGroup, _ handle: () async throws -> Value, failure: (Value) -> String?)
-        async rethrows -> Value
-    {
-        guard TelemetryRecorder.isOn else { return try await handle() }
-        let span = TraceContext.received(traceparent: message.headers[TraceContext.parentHeader].map { [$0] } ?? [])
-        return try await span.run(handle, failure: failure) {
-            SpanFacts(
-                "process \(group.topic)", .consumer,
-                [
-                    .init("messaging.destination.name", group.topic),
-                    .init("messaging.consumer.group.name", group.name),
-                    .init("messaging.message.id", message.id), .init("apus.attempt", attempt),
-                ])
-        }
+    /// Returns a new span of the message's trace, or of a new one.
+    func span() -> TraceContext {
+        TraceContext.received(traceparent: message.headers[TraceContext.parentHeader].map { [$0] } ?? [])
+    }
+
+    func spanFacts(in group: ConsumerGroup, error: (any Error)?) -> SpanFacts {
+        SpanFacts(
+            "process \(group.topic)", .consumer, error: error.map { "\($0)" },
+            [
+                .init("messaging.destination.name", group.topic), .init("messaging.consumer.group.name", group.name),
+                .init("messaging.message.id", message.id), .init("apus.attempt", attempt),
+            ])
     }
 }

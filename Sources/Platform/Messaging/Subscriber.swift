@@ -1,4 +1,5 @@
 import ApusChannels
+import ApusObservability
 import ApusPrimitives
 import ApusResilience
 public import Logging
@@ -9,21 +10,42 @@ public import ServiceLifecycle
 /// It declares the group, and joins it again after the broker was away. A handler is cancelled after the group's
 /// `ackTimeout`. A graceful shutdown waits for those that run.
 public struct Subscriber: Service {
+    /// Handles deliveries, no two of which have the same key, and returns the errors of those that failed, by index.
+    public typealias BatchHandler = @Sendable ([Delivery]) async throws -> [Int: any Error]
+
     private let broker: any MessageBroker
     private let group: ConsumerGroup
-    private let concurrency: Int
+    private let credit: Int
     private let logger: Logger
-    private let handler: @Sendable (Delivery) async throws -> Void
+    private let handler: BatchHandler
+    private var isBatching = true
 
     /// - Parameter concurrency: how many handlers run at a time, each for another key; 1...10,000.
     public init(
         _ group: ConsumerGroup, on broker: any MessageBroker, concurrency: Int = 32,
         logger: Logger = Logger(label: "apus.messages"), handler: @escaping @Sendable (Delivery) async throws -> Void
     ) {
+        self.init(group, on: broker, maxBatchSize: concurrency, logger: logger) { deliveries in
+            try await handler(deliveries[0])
+            return [:]
+        }
+        isBatching = false
+    }
+
+    /// Creates a subscriber whose handler gets all messages that are ready, and acknowledges them together.
+    ///
+    /// If the handler throws or times out, each message of the call has failed an attempt. A message makes its retries and its
+    /// last attempt in a call of its own, so it cannot make dead letters of the others. Calls may overlap.
+    ///
+    /// - Parameter maxBatchSize: the most messages in all running calls together; 1...10,000.
+    public init(
+        _ group: ConsumerGroup, on broker: any MessageBroker, maxBatchSize: Int,
+        logger: Logger = Logger(label: "apus.messages"), batchHandler: @escaping BatchHandler
+    ) {
         var logger = logger
         (logger[metadataKey: "topic"], logger[metadataKey: "group"]) = ("\(group.topic)", "\(group.name)")
-        (self.group, self.broker, self.concurrency) = (group, broker, concurrency)
-        (self.logger, self.handler) = (logger, handler)
+        (self.group, self.broker, credit) = (group, broker, maxBatchSize)
+        (self.logger, handler) = (logger, batchHandler)
     }
 
     /// - Throws: a `MessagingError` that no retry helps, such as `notFound` for the topic.
@@ -32,7 +54,7 @@ public struct Subscriber: Service {
         while !Task.isShuttingDownGracefully {
             do {
                 try await cancelWhenGracefulShutdown { try await broker.declare(group) }
-                try await broker.withConsumer(of: group, credit: concurrency) { consumer in
+                try await broker.withConsumer(of: group, credit: credit) { consumer in
                     outage.end()
                     try await serve(consumer)
                 }
@@ -46,17 +68,17 @@ public struct Subscriber: Service {
 
     private func serve(_ consumer: any MessageConsumer) async throws {
         // The broker renews the credit of a delivery that timed out, though its handler may ignore the cancellation.
-        let places = Semaphore(permits: concurrency)
+        let places = Semaphore(permits: credit)
         try await withThrowingDiscardingTaskGroup { handlers in
             while !Task.isShuttingDownGracefully {
                 do {
                     let deliveries = try await cancelWhenGracefulShutdown { try await consumer.receive() }
                     let deadline = Deadline(after: group.ackTimeout, from: TimeSource.continuous.now())
-                    for delivery in deliveries {
-                        try await places.acquire()
+                    for batch in batches(of: deliveries) {
+                        try await places.acquire(batch.count)
                         handlers.addTask {
-                            defer { places.release() }
-                            try await consumer.settle([delivery], tracedVerdict(on: delivery, by: deadline))
+                            defer { places.release(batch.count) }
+                            try await settle(batch, failures: handle(batch, by: deadline), with: consumer)
                         }
                     }
                 } catch is CancellationError {
@@ -68,27 +90,72 @@ public struct Subscriber: Service {
         try Task.checkCancellation()
     }
 
-    private func tracedVerdict(on delivery: Delivery, by deadline: Deadline) async throws -> Verdict {
-        try await delivery.tracing(by: group) {
-            try await verdict(on: delivery, by: deadline)
-        } failure: { verdict in
-            switch verdict {
-            case .nack(_, let reason), .reject(let reason): reason
-            default: nil
-            }
+    private func batches(of deliveries: [Delivery]) -> [[Delivery]] {
+        guard isBatching, group.retry.maxAttempts > 1 else { return deliveries.map { [$0] } }
+        let firsts = deliveries.filter { $0.attempt == 1 }
+        return (firsts.isEmpty ? [] : [firsts]) + deliveries.filter { $0.attempt != 1 }.map { [$0] }
+    }
+
+    /// Runs the handler in the span of the first message, and records a span for each.
+    private func handle(_ batch: [Delivery], by deadline: Deadline) async throws -> [Int: any Error] {
+        guard TelemetryRecorder.isOn else {
+            let failures = try await failures(in: batch, by: deadline)
+            for index in batch.indices { if let error = failures[index] { log(error, of: batch[index]) } }
+            return failures
+        }
+        let spans = batch.map { $0.span() }
+        let start = TimeSource.continuous.now()
+        let failures = try await TraceContext.$current.withValue(spans[0]) {
+            try await self.failures(in: batch, by: deadline)
+        }
+        let duration = TimeSource.continuous.now() - start
+        for (index, span) in spans.enumerated() {
+            let error = failures[index]
+            if let error { TraceContext.$current.withValue(span) { log(error, of: batch[index]) } }
+            span.end(after: duration, hasFailed: error != nil) { batch[index].spanFacts(in: group, error: error) }
+        }
+        return failures
+    }
+
+    private func failures(in batch: [Delivery], by deadline: Deadline) async throws -> [Int: any Error] {
+        do {
+            let failures = try await deadline.run { try await handler(batch) }
+            if !failures.isEmpty { try Task.checkCancellation() }
+            return failures
+        } catch {
+            try Task.checkCancellation()
+            let failure: any Error = batch.count == 1 ? error : BatchError(cause: error)
+            return Dictionary(uniqueKeysWithValues: batch.indices.map { ($0, failure) })
         }
     }
 
-    private func verdict(on delivery: Delivery, by deadline: Deadline) async throws -> Verdict {
-        do {
-            try await deadline.run { try await handler(delivery) }
-            return .ack
-        } catch {
-            try Task.checkCancellation()
-            logger.warning(
-                "a message failed",
-                metadata: ["id": "\(delivery.message.id)", "attempt": "\(delivery.attempt)", "error": "\(error)"])
-            return error is PoisonMessage ? .reject(reason: "\(error)") : .nack(reason: "\(error)")
+    private func log(_ error: any Error, of delivery: Delivery) {
+        logger.warning(
+            "a message failed",
+            metadata: ["id": "\(delivery.message.id)", "attempt": "\(delivery.attempt)", "error": "\(error)"])
+    }
+
+    private func settle(_ batch: [Delivery], failures: [Int: any Error], with consumer: any MessageConsumer)
+        async throws
+    {
+        var tags: [Verdict: [Delivery.Tag]] = [:]
+        var done: [Delivery.Tag] = []
+        for index in batch.indices {
+            if let error = failures[index] {
+                let verdict: Verdict = error is PoisonMessage ? .reject(reason: "\(error)") : .nack(reason: "\(error)")
+                tags[verdict, default: []].append(batch[index].tag)
+            } else {
+                done.append(batch[index].tag)
+            }
         }
+        if !done.isEmpty { try await consumer.settle(done, .ack) }
+        for (verdict, tags) in tags { try await consumer.settle(tags, verdict) }
+    }
+
+    /// Keeps a `PoisonMessage` that was thrown for a whole batch from rejecting all its messages.
+    private struct BatchError: Error, CustomStringConvertible {
+        let cause: any Error
+
+        var description: String { "its batch failed: \(cause)" }
     }
 }
