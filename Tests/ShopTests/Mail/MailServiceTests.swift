@@ -1,4 +1,5 @@
 import ApusMessaging
+import ApusPrimitives
 import Foundation
 import TestSupport
 import Testing
@@ -12,20 +13,22 @@ struct MailServiceTests {
         """
 
     private let data: TemporaryDirectory
+    private let lookups = Locked([String]())
     private var file: String { data.file("mail/A1.placed.eml") }
 
     init() throws { data = try TemporaryDirectory() }
 
     private func service(_ instance: String = "mail-1", name: String = "Ada") throws -> MailService {
         let addresses = ["ada": "ada@example.com", "eve": "eve@example.com\r\nBcc: all"]
-        return MailService(folder: try MailFolder(in: data.url, for: instance)) { id in
-            addresses[id].map { UserAPI.UserResponse(User(id: id, name: name, email: $0, createdAt: 0)) }
+        return MailService(folder: try MailFolder(in: data.url, for: instance)) { [lookups] id in
+            lookups.withLock { $0.append(id) }
+            return addresses[id].map { UserAPI.UserResponse(User(id: id, name: name, email: $0, createdAt: 0)) }
         }
     }
 
     @Test func `a foreign parser reads the mail, and no text becomes a header`() async throws {
         let name = "=41 \r\nBcc: eve@example.com " + String(repeating: "é", count: 600)
-        try await service(name: name).send(Message(Self.event))
+        #expect(try await service(name: name).send([Message(Self.event)]).isEmpty)
         let script = """
             import email, email.policy, sys
             raw = open(sys.argv[1], "rb").read()
@@ -40,8 +43,8 @@ struct MailServiceTests {
     }
 
     @Test func `a repetition leaves the first mail as it is, also on another instance`() async throws {
-        try await service().send(Message(Self.event))
-        try await service("mail-2", name: "Augusta").send(Message(Self.event))
+        #expect(try await service().send([Message(Self.event)]).isEmpty)
+        #expect(try await service("mail-2", name: "Augusta").send([Message(Self.event)]).isEmpty)
         #expect(try Mails.names(in: data.path) == ["A1.placed.eml"])
         #expect(try String(contentsOfFile: file, encoding: .utf8).contains("Hello Ada,"))
     }
@@ -52,10 +55,20 @@ struct MailServiceTests {
         ("currency", "money", "currency is missing"), ("ada", "bob", "no user bob"), ("ada", "eve", "no valid e-mail"),
     ])
     func `an event that can have no mail is poison`(part: String, replacement: String, reason: String) async throws {
-        let error = await #expect(throws: PoisonMessage.self) {
-            try await service().send(Message(Self.event.replacing(part, with: replacement)))
+        let texts = [Self.event.replacing(part, with: replacement), Self.event.replacing("A1", with: "B2")]
+        let failures = try await service().send(texts.map { Message($0) })
+        #expect((failures[0] as? PoisonMessage)?.description.contains(reason) == true, "\(failures)")
+        #expect(failures.count == 1)
+        #expect(try Mails.names(in: data.path) == ["B2.placed.eml"])
+    }
+
+    @Test func `a user is looked up once for many mails, also of events with unknown fields`() async throws {
+        let service = try service()
+        for batch in [0..<10, 10..<20] {
+            let messages = batch.map { Message(Self.event.replacing(#""A1""#, with: #""A\#($0)","later":1"#)) }
+            #expect(try await service.send(messages).isEmpty)
         }
-        #expect(error?.description.contains(reason) == true, "\(error as Any)")
-        #expect(try Mails.names(in: data.path) == [])
+        #expect(try Mails.names(in: data.path).count == 20)
+        #expect(lookups.withLock { $0 } == ["ada"])
     }
 }

@@ -71,7 +71,10 @@ extension OrderEvent {
     /// - Throws: `PoisonMessage`.
     init(_ message: Message) throws {
         do {
-            self = try JSONDecoder().decode(Self.self, from: Data(message.body))
+            // The slow decoder ignores fields that were added later, and names what is wrong.
+            self =
+                try (try? JSONCoding.decodeQuickly(Self.self, from: message.body))
+                ?? JSONDecoder().decode(Self.self, from: Data(message.body))
         } catch DecodingError.keyNotFound(let key, _) {
             throw PoisonMessage("not an order event: \(key.stringValue) is missing")
         } catch DecodingError.dataCorrupted(let place), DecodingError.typeMismatch(_, let place),

@@ -18,9 +18,9 @@ enum MailHost {
             }
         }
         let subscriber = Subscriber(
-            OrderEvent.mailGroup, on: broker, concurrency: MailFolder.maxWriters, logger: platform.logger
-        ) { try await service.send($0.message) }
-        let work = Subscription(broker: broker, subscriber: subscriber, logger: platform.logger)
+            OrderEvent.mailGroup, on: broker, maxBatchSize: MailFolder.maxWriters, logger: platform.logger
+        ) { try await service.send($0.map(\.message)) }
+        let work = Subscription(broker: broker, folder: service.folder, subscriber: subscriber, logger: platform.logger)
         let mails = AfterPeers(peers: [.user], directory: platform.directory, work: work)
         return platform.host(services: [keeper, mails]) { _ in }
     }
@@ -34,13 +34,20 @@ enum MailHost {
 
     private struct Subscription: Service {
         let broker: any MessageBroker
+        let folder: MailFolder
         let subscriber: Subscriber
         let logger: Logger
 
         func run() async throws {
             var outage = Outage("subscribe to the events of orders", logger: logger)
+            var isRepaired = false
             while !Task.isShuttingDownGracefully {
                 do {
+                    if !isRepaired {
+                        let count = try await folder.repair()
+                        if count > 0 { logger.notice("repaired incomplete mails", metadata: ["count": "\(count)"]) }
+                        isRepaired = true
+                    }
                     try await cancelWhenGracefulShutdown { try await OrderEvent.declare(on: broker) }
                     outage.end()
                     try await subscriber.run()

@@ -4,7 +4,8 @@ import Foundation
 ///
 /// Its headers hold only the validated address and order ID. Free text, such as names, is in the encoded body.
 struct OrderMail {
-    private static let domain = "shop.example"
+    private static let usualBytes = 640
+    private static let hexDigits = Array("0123456789ABCDEF".utf8)
     /// Of a quoted-printable line, without the `=` that continues it (RFC 2045, 6.7).
     private static let maxLineLength = 75
 
@@ -12,20 +13,24 @@ struct OrderMail {
     let name: String
     let address: EmailAddress
 
-    var text: String { (headers + [""] + body.flatMap(Self.quotedPrintable)).map { $0 + "\r\n" }.joined() }
-
-    private var headers: [String] {
-        [
-            "From: Apus Shop <orders@\(Self.domain)>",
-            "To: <\(address.text)>",
-            "Subject: Your order \(event.orderID) was \(event.kind.rawValue)",
-            "Date: \(date)",
-            "Message-ID: <\(event.id)@\(Self.domain)>",
-            "Auto-Submitted: auto-generated",
-            "MIME-Version: 1.0",
-            "Content-Type: text/plain; charset=utf-8",
-            "Content-Transfer-Encoding: quoted-printable",
-        ]
+    var text: [UInt8] {
+        var text: [UInt8] = []
+        text.reserveCapacity(Self.usualBytes)
+        func add(_ part: String) { text.append(contentsOf: part.utf8) }
+        add("From: Apus Shop <orders@shop.example>\r\nTo: <")
+        add(address.text)
+        add(">\r\nSubject: Your order ")
+        add(event.orderID)
+        add(" was ")
+        add(event.kind.rawValue)
+        add("\r\nDate: ")
+        add(date)
+        add("\r\nMessage-ID: <")
+        add(event.id)
+        add("@shop.example>\r\nAuto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n")
+        add("Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: quoted-printable\r\n\r\n")
+        for line in body { Self.appendQuotedPrintable(line, to: &text) }
+        return text
     }
 
     /// In English: the program never leaves the C locale.
@@ -54,17 +59,23 @@ struct OrderMail {
         return ["Hello \(name),", ""] + news + ["", "Apus Shop"]
     }
 
-    private static func quotedPrintable(_ line: String) -> [String] {
-        var (lines, current) = ([String](), "")
-        for (index, byte) in line.utf8.enumerated() {
-            let isInnerSpace = byte == UInt8(ascii: " ") && index < line.utf8.count - 1
+    private static func appendQuotedPrintable(_ line: String, to text: inout [UInt8]) {
+        var start = text.count
+        var remaining = line.utf8.count
+        for byte in line.utf8 {
+            remaining -= 1
+            let isInnerSpace = byte == UInt8(ascii: " ") && remaining > 0
             let isLiteral = isInnerSpace || (33...126).contains(byte) && byte != UInt8(ascii: "=")
-            let piece = isLiteral ? String(UnicodeScalar(byte)) : String(format: "=%02X", byte)
-            if current.utf8.count + piece.utf8.count > maxLineLength {
-                lines.append(exchange(&current, with: "") + "=")
+            if text.count - start + (isLiteral ? 1 : 3) > maxLineLength {
+                text.append(contentsOf: "=\r\n".utf8)
+                start = text.count
             }
-            current += piece
+            if isLiteral {
+                text.append(byte)
+            } else {
+                text += [UInt8(ascii: "="), hexDigits[Int(byte >> 4)], hexDigits[Int(byte & 15)]]
+            }
         }
-        return lines + [current]
+        text.append(contentsOf: "\r\n".utf8)
     }
 }

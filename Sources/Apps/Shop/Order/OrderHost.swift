@@ -30,9 +30,7 @@ enum OrderHost {
         var services: [any Service] = [config, Pace(config: config, desk: desk), verifier.revocations, brokers]
         if let shards { services.append(shards.set) }
         for service in desk.services {
-            let rush = Rush(of: service.open, clock: platform.clock) { .seconds(service.settings().eventDelaySeconds) }
             let relay = OutboxRelay(from: service.store.database, interval: relayInterval, logger: platform.logger) {
-                try await rush.wait(with: $0)
                 try await brokers.publish($0, to: $1)
             }
             let drafts = platform.repeating("settling order drafts", every: .seconds(OrderService.draftTimeoutSeconds))

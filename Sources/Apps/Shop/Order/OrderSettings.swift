@@ -14,8 +14,6 @@ struct OrderSettings: Sendable, Equatable {
     var limits = BuyerLimits()
     /// `auditing`: whether the `LiveAuditor` runs.
     var isAuditing = true
-    /// `event_delay_seconds`: how long the events of an order may be held back in a `Rush`.
-    var eventDelaySeconds = 60
     /// `overdue_seconds`: how long the undoing or the confirmation of a step may fail before an operator is alerted.
     var overdueSeconds = 60
 
@@ -28,8 +26,10 @@ struct OrderSettings: Sendable, Equatable {
             "accepting": .bool(settings.isAccepting), "max_pending": .int(settings.maxPending),
             "max_page": .int(settings.maxPage), "auditing": .bool(settings.isAuditing), "max_open_per_buyer": .int(0),
             "max_orders_per_minute": .int(0), "max_unpaid_per_hour": .int(0), "purchase_limits": .string(""),
-            "max_running": .int(settings.maxRunning), "event_delay_seconds": .int(settings.eventDelaySeconds),
+            "max_running": .int(settings.maxRunning),
             "overdue_seconds": .int(settings.overdueSeconds),
+            // Has no effect; it stays so that scripts can still set it.
+            "event_delay_seconds": .int(0),
         ]
     }
 
@@ -57,7 +57,6 @@ struct OrderSettings: Sendable, Equatable {
         if case .bool(let value) = config.value(for: "accepting") { isAccepting = value }
         if case .bool(let value) = config.value(for: "auditing") { isAuditing = value }
         read("max_pending", Self.pendingRange, into: &maxPending)
-        read("event_delay_seconds", 0...3_600, into: &eventDelaySeconds)
         read("overdue_seconds", 1...86_400, into: &overdueSeconds)
         read("max_running", 1...1_000, into: &maxRunning)
         read("max_page", 1...500, into: &maxPage)

@@ -1,0 +1,93 @@
+import ApusPrimitives
+import ApusStorage
+import Foundation
+import TestSupport
+import Testing
+
+@testable import shop
+
+struct MailFolderTests {
+    private let data: TemporaryDirectory
+    private var journal: String { data.file("mail/.drafts/mail-1.journal") }
+
+    init() throws { data = try TemporaryDirectory() }
+
+    private func folder(on disk: Disk = .posix) throws -> MailFolder {
+        try MailFolder(in: data.url, for: "mail-1", disk: disk)
+    }
+
+    private func mails(_ numbers: Range<Int>) -> [MailFile] {
+        numbers.map { MailFile(name: "\($0).eml", text: Array("mail \($0)".utf8)) }
+    }
+
+    private func write(_ text: String, to number: Int) throws {
+        try Data(text.utf8).write(to: URL(filePath: data.file("mail/\(number).eml")))
+    }
+
+    private func texts() throws -> [String] {
+        try Mails.names(in: data.path).sorted().map {
+            try String(contentsOfFile: data.file("mail/\($0)"), encoding: .utf8)
+        }
+    }
+
+    @Test func `a batch takes one sync before its files appear, and one after`() async throws {
+        let filesAtSyncs = Locked([Int]())
+        var disk = Disk.posix
+        disk.sync = { [path = data.path] file in
+            filesAtSyncs.withLock { $0.append((try? Mails.names(in: path).count) ?? -1) }
+            return Disk.posix.sync(file)
+        }
+        let folder = try folder(on: disk)
+        try await folder.add(mails(0..<1))
+        filesAtSyncs.withLock { $0 = [] }
+        try await folder.add(mails(1..<101))
+        #expect(filesAtSyncs.withLock { $0 } == [1, 101])
+        #expect(try DiskFolder(path: data.file("mail/.drafts/mail-1")).names() == [])
+    }
+
+    @Test func `what a power failure has left incomplete is repaired, and what was removed or edited stays so`()
+        async throws
+    {
+        try await folder().add(mails(0..<6))
+        for (number, text) in ["", "mail", "\0\0\0\0\0\0", "sent"].enumerated() { try write(text, to: number) }
+        try FileManager.default.removeItem(atPath: data.file("mail/4.eml"))
+        #expect(try await folder().repair() == 3)
+        #expect(try texts() == ["mail 0", "mail 1", "mail 2", "sent", "mail 5"])
+    }
+
+    @Test(arguments: [false, true])
+    func `a write to the journal that was cut off hides no later batch`(byCrash: Bool) async throws {
+        try await folder().add(mails(0..<1))
+        var disk = Disk.posix
+        disk.write = { file, bytes, offset in
+            _ = Disk.posix.write(file, UnsafeRawBufferPointer(rebasing: bytes[..<20]), offset)
+            return -Int(ENOSPC)
+        }
+        if byCrash { disk.truncate = { _, _ in -Int(EIO) } }
+        await #expect(throws: DiskError.self) { try await folder(on: disk).add(mails(1..<2)) }
+        if byCrash { #expect(try await folder().repair() == 0) }
+        try await folder().add(mails(2..<3))
+        for number in [0, 2] { try write("", to: number) }
+        #expect(try await folder().repair() == 2)
+        #expect(try texts() == ["mail 0", "mail 2"])
+    }
+
+    @Test func `a full journal begins anew`() async throws {
+        var folder = try folder()
+        try await folder.add(mails(0..<2))
+        let size = try DiskFile(journal, .read).size()
+        folder.maxJournalBytes = size
+        try await folder.add(mails(2..<4))
+        #expect(try DiskFile(journal, .read).size() == size)
+        try write("", to: 3)
+        #expect(try await folder.repair() == 1)
+    }
+
+    @Test func `mails go on after the folder was moved away`() async throws {
+        let folder = try folder()
+        try await folder.add(mails(0..<1))
+        try FileManager.default.moveItem(atPath: data.file("mail"), toPath: data.file("sent"))
+        try await folder.add(mails(1..<2))
+        #expect(try texts() == ["mail 1"])
+    }
+}
