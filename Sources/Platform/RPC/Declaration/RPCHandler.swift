@@ -36,10 +36,15 @@ final class RPCHandler: Sendable {
     let input: any (Codable & Sendable).Type
     let output: any (Codable & Sendable).Type
     let body: Body
+    /// The queue of a batch handler.
+    let batchQueue: (any BatchHolding)?
 
     init(
-        signature: RPCSignature, input: any (Codable & Sendable).Type, output: any (Codable & Sendable).Type, body: Body
+        signature: RPCSignature, input: any (Codable & Sendable).Type, output: any (Codable & Sendable).Type,
+        body: Body,
+        batchQueue: (any BatchHolding)?
     ) {
         (self.signature, self.input, self.output, self.body) = (signature, input, output, body)
+        self.batchQueue = batchQueue
     }
 }

@@ -22,7 +22,9 @@ extension RPCService {
                 case .streaming(let body):
                     .streaming { payload in try await middleware.run(signature) { try await body(payload) } }
                 }
-            return RPCHandler(signature: signature, input: handler.input, output: handler.output, body: body)
+            return RPCHandler(
+                signature: signature, input: handler.input, output: handler.output, body: body,
+                batchQueue: handler.batchQueue)
         }
         return service
     }

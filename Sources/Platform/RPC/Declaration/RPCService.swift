@@ -19,8 +19,15 @@ public struct RPCService: Sendable {
     public mutating func on<Input, Output>(
         _ method: RPCMethod<Input, Output>, _ handler: @escaping @Sendable (Input) async throws -> Output
     ) {
+        on(method, batchQueue: nil, handler)
+    }
+
+    mutating func on<Input, Output>(
+        _ method: RPCMethod<Input, Output>, batchQueue: (any BatchHolding)?,
+        _ handler: @escaping @Sendable (Input) async throws -> Output
+    ) {
         add(
-            method.signature, Input.self, Output.self,
+            method.signature, Input.self, Output.self, batchQueue: batchQueue,
             .unary { payload in
                 guard let check = CallPath.check else {
                     return try payload.encode(try await handler(try payload.decode(Input.self)))
@@ -55,11 +62,12 @@ public struct RPCService: Sendable {
 
     private mutating func add(
         _ signature: RPCSignature, _ input: any (Codable & Sendable).Type, _ output: any (Codable & Sendable).Type,
-        _ body: RPCHandler.Body
+        batchQueue: (any BatchHolding)? = nil, _ body: RPCHandler.Body
     ) {
         precondition(signature.service == name, "\(signature.name) is not a method of \(name)")
         precondition(
             !handlers.contains { $0.signature.method == signature.method }, "\(signature.name) has two handlers")
-        handlers.append(RPCHandler(signature: signature, input: input, output: output, body: body))
+        handlers.append(
+            RPCHandler(signature: signature, input: input, output: output, body: body, batchQueue: batchQueue))
     }
 }

@@ -1,0 +1,129 @@
+import ApusChannels
+import ApusObservability
+import ApusPrimitives
+import ApusResilience
+
+/// Keeps calls in one batch while they arrive.
+protocol BatchHolding: Sendable {
+    /// Schedules no batch until `release`, which must follow without a suspension.
+    func hold()
+    func release()
+}
+
+/// A batch handler did not return one result for each input.
+struct BatchCountError: Error, CustomStringConvertible {
+    let description: String
+
+    static func check(results: Int, inputs: Int) throws {
+        guard results != inputs else { return }
+        throw BatchCountError(description: "the batch handler returned \(results) results for \(inputs) inputs")
+    }
+}
+
+/// Collects the calls of a batch handler. The first call schedules a task, which takes all that have arrived when it
+/// starts: no timer is involved, and batches grow only when the executor is busy.
+final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding {
+    typealias Handler = @Sendable ([RPCCall<Input>]) async throws -> [Result<Output, any Error>]
+
+    private struct Entry {
+        let call: RPCCall<Input>
+        let waiter: Waiter<Output>
+    }
+
+    // Safe: it is used only under the lock of its queue.
+    private final class Batch: @unchecked Sendable {
+        var entries: [Entry] = []
+        var task: Task<Void, Never>?
+        /// The calls that still wait.
+        var callers = 0
+    }
+
+    private struct State {
+        /// The batch that takes new calls.
+        var open: Batch?
+        var holds = 0
+    }
+
+    private let handler: Handler
+    private let state = Locked(State())
+
+    init(_ handler: @escaping Handler) { self.handler = handler }
+
+    /// - Throws: the handler's error for this input, `CancellationError`.
+    func output(for input: Input) async throws -> Output {
+        let call = RPCCall(input)
+        var batch: Batch?
+        do {
+            return try await Waiter<Output>.wait { batch = add(Entry(call: call, waiter: $0)) }
+        } catch {
+            if Task.isCancelled, let batch { leave(batch) }
+            throw error
+        }
+    }
+
+    func hold() { state.withLock { $0.holds += 1 } }
+
+    func release() {
+        state.withLock { state in
+            state.holds -= 1
+            // Also while others hold it, since overlapping holds could otherwise go on indefinitely.
+            if let batch = state.open { schedule(batch) }
+        }
+    }
+
+    private func add(_ entry: Entry) -> Batch {
+        state.withLock { state in
+            let batch = state.open ?? Batch()
+            batch.entries.append(entry)
+            batch.callers += 1
+            let isFull = batch.entries.count >= FrameEnvelope.maxCalls
+            state.open = isFull ? nil : batch
+            if isFull || state.holds == 0 { schedule(batch) }
+            return batch
+        }
+    }
+
+    private func leave(_ batch: Batch) {
+        let task: Task<Void, Never>? = state.withLock { state in
+            batch.callers -= 1
+            guard batch.callers == 0 else { return nil }
+            if state.open === batch { state.open = nil }
+            return batch.task
+        }
+        task?.cancel()
+    }
+
+    /// The task is detached, so that the handler does not see the context of the first caller.
+    private func schedule(_ batch: Batch) {
+        if batch.task == nil { batch.task = Task.detached { await self.run(batch) } }
+    }
+
+    private func run(_ batch: Batch) async {
+        let entries = state.withLock { state in
+            if state.open === batch { state.open = nil }
+            return exchange(&batch.entries, with: [])
+        }.filter { !$0.waiter.isGone }
+        guard !entries.isEmpty else { return }
+        do {
+            let results = try await results(for: entries.map(\.call))
+            try BatchCountError.check(results: results.count, inputs: entries.count)
+            for (entry, result) in zip(entries, results) { entry.waiter.answer(result) }
+        } catch {
+            for entry in entries { entry.waiter.answer(.failure(error)) }
+        }
+    }
+
+    private func results(for calls: [RPCCall<Input>]) async throws -> [Result<Output, any Error>] {
+        let deadlines = calls.compactMap(\.deadline)
+        let latest = deadlines.count == calls.count ? deadlines.max() : nil
+        // Work for several calls belongs to none of their traces, but still to their service.
+        let trace = calls.count == 1 ? calls[0].trace : nil
+        return try await Deadline.$current.withValue(latest) {
+            try await RequestPriority.$current.withValue(calls.map(\.priority).max() ?? .normal) {
+                try await SharedOrigin.$current.withValue(calls[0].trace?.origin) {
+                    try await TraceContext.$current.withValue(trace) { try await handler(calls) }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,18 @@
+public import ApusObservability
+public import ApusResilience
+
+/// One call in a batch: its input, and the context that an ordinary handler reads from its task.
+public struct RPCCall<Input: Sendable>: Sendable {
+    public let input: Input
+    /// The SPIFFE ID that the caller has proven; nil outside the mesh. See `CallingWorkload.id`.
+    public let caller = CallingWorkload.id
+    /// The priority that the caller sent.
+    public let priority = RequestPriority.current
+    /// The span of the call; nil if it has none.
+    public let trace = TraceContext.active
+    /// The time at which the caller stops waiting; nil if there is none.
+    public let deadline = Deadline.current
+
+    /// Makes a call with the context of the current task.
+    public init(_ input: Input) { self.input = input }
+}

@@ -1,0 +1,50 @@
+extension RPCService {
+    /// Adds a handler that gets the calls that arrive together, at most 256, on every protocol. A lone call is a batch
+    /// of one and waits for no other. Batches run concurrently.
+    ///
+    ///     service.on(batch: Stock.count) { calls in
+    ///         let counts = try await store.counts(of: calls.map(\.input))
+    ///         return counts.map { $0.map(Result.success) ?? .failure(Problem.notFound("No such product.")) }
+    ///     }
+    ///
+    /// Middleware, admission control and metrics apply to each call. A call that is cancelled or passes its deadline
+    /// ends immediately, and the handler is cancelled when no call is left. The handler runs in a task of its own, with
+    /// the latest deadline and the highest priority of its calls; each `RPCCall` has its own caller and trace.
+    ///
+    /// - Parameter handler: returns one result for each call, in order; any other count fails all calls with 500. An
+    ///   error that it throws fails all calls.
+    public mutating func on<Input, Output>(
+        batch method: RPCMethod<Input, Output>,
+        _ handler: @escaping @Sendable ([RPCCall<Input>]) async throws -> [Result<Output, any Error>]
+    ) {
+        let queue = BatchQueue(handler)
+        on(method, batchQueue: queue) { try await queue.output(for: $0) }
+    }
+
+    /// Adds a batch handler that gets each distinct input once; calls with equal inputs share its result.
+    ///
+    /// Use it only if the response does not depend on the caller. The method must be safe or idempotent. Otherwise it
+    /// behaves as `on(batch:_:)`.
+    ///
+    /// - Parameter handler: returns one result for each input, in order.
+    public mutating func on<Input: Hashable, Output>(
+        distinctBatch method: RPCMethod<Input, Output>,
+        _ handler: @escaping @Sendable ([Input]) async throws -> [Result<Output, any Error>]
+    ) {
+        precondition(
+            method.signature.effect != .other, "\(method.signature.name) must be safe or idempotent to merge its calls")
+        on(batch: method) { calls in
+            var inputs: [Input] = []
+            var known: [Input: Int] = [:]
+            let positions = calls.map { call in
+                if let position = known[call.input] { return position }
+                known[call.input] = inputs.count
+                inputs.append(call.input)
+                return inputs.count - 1
+            }
+            let results = try await handler(inputs)
+            try BatchCountError.check(results: results.count, inputs: inputs.count)
+            return positions.map { results[$0] }
+        }
+    }
+}
