@@ -3,7 +3,7 @@ import NIOCore
 /// The unit of the wire between Apus services; docs/frames.md has the format.
 struct Frame: Equatable, Sendable {
     enum Kind: UInt8, CaseIterable, Sendable {
-        /// The server's first frame: `call` is how many calls may be under way.
+        /// The server's first frame: `call` is how many calls may be under way. See `FrameEnvelope` for its payload.
         case hello = 1
         /// Begins a call: a `FrameCallHead`, then the input.
         case call
@@ -23,6 +23,8 @@ struct Frame: Equatable, Sendable {
         case failure
         /// No call after `call` was begun, or will be.
         case goAway
+        /// Begins several calls of one method, numbered from `call` on: a `FrameEnvelope`.
+        case envelope
     }
 
     /// What a client sends first. No other wire of the port begins with a zero.

@@ -30,37 +30,54 @@ struct FrameCallHead: Equatable, Sendable {
     }
 
     init(reading bytes: inout ByteBuffer) throws(Problem) {
-        func text(_ field: String) throws(Problem) -> String {
-            guard let length = bytes.readInteger(as: UInt16.self), let text = bytes.readString(length: Int(length))
-            else { throw .badRequest("The call ends within \"\(field)\".", field: field) }
-            if CombiningMarks.exceed(in: text) {
-                throw .badRequest("\"\(field)\" has \(CombiningMarks.excess()).", field: field)
-            }
-            return text
-        }
-        method = try text("method")
-        let (parent, state) = (try text("traceparent"), try text("tracestate"))
-        guard let (timeout, level) = bytes.readMultipleIntegers(as: (UInt32, UInt8).self) else {
-            throw .badRequest("The call ends within \"timeout\".", field: "timeout")
-        }
-        timeoutMilliseconds = timeout
-        priority = RequestPriority(rawValue: level) ?? .normal
+        method = try bytes.readFrameText("method")
+        let parent = try bytes.readFrameText("traceparent")
+        let state = try bytes.readFrameText("tracestate")
+        (timeoutMilliseconds, priority) = try Self.limits(reading: &bytes)
         trace = parent.isEmpty ? nil : TraceContext(traceparent: parent, tracestate: state.isEmpty ? [] : [state])
+    }
+
+    /// Reads the head of a call in an envelope, which names the method once and has the trace in binary.
+    init(of method: String, reading bytes: inout ByteBuffer) throws(Problem) {
+        self.method = method
+        guard let (high, low, span, flags) = bytes.readMultipleIntegers(as: (UInt64, UInt64, UInt64, UInt8).self) else {
+            throw .truncatedCall(in: "traceparent")
+        }
+        let state = try bytes.readFrameText("tracestate")
+        (timeoutMilliseconds, priority) = try Self.limits(reading: &bytes)
+        guard let traceID = TraceContext.TraceID(high: high, low: low), let spanID = TraceContext.SpanID(span) else {
+            trace = nil
+            return
+        }
+        trace = TraceContext(
+            traceID: traceID, spanID: spanID, isSampled: flags & 1 != 0, isRandom: flags & 2 != 0,
+            traceState: state.isEmpty ? nil : TraceState(headers: [state]))
+    }
+
+    private static func limits(reading bytes: inout ByteBuffer) throws(Problem) -> (UInt32, RequestPriority) {
+        guard let (timeout, level) = bytes.readMultipleIntegers(as: (UInt32, UInt8).self) else {
+            throw .truncatedCall(in: "timeout")
+        }
+        return (timeout, RequestPriority(rawValue: level) ?? .normal)
     }
 
     /// The payload of the frame that begins the call.
     func encoded(before value: ByteBuffer = ByteBuffer()) -> ByteBuffer {
         var bytes = ByteBufferAllocator().buffer(capacity: 128 + value.readableBytes)
-        func write(_ text: String) {
-            bytes.writeInteger(UInt16(clamping: text.utf8.count))
-            bytes.writeString(text)
-        }
-        write(method)
-        write(trace?.traceparent ?? "")
-        write(trace?.traceState?.description ?? "")
+        bytes.writeFrameText(method)
+        bytes.writeFrameText(trace?.traceparent ?? "")
+        bytes.writeFrameText(trace?.traceState?.description ?? "")
         bytes.writeMultipleIntegers(timeoutMilliseconds, priority.rawValue)
         bytes.writeImmutableBuffer(value)
         return bytes
+    }
+
+    /// Writes the head as `init(of:reading:)` reads it.
+    func write(inEnvelope bytes: inout ByteBuffer) {
+        let flags: UInt8 = (trace?.isSampled == true ? 1 : 0) | (trace?.isRandom == true ? 2 : 0)
+        bytes.writeMultipleIntegers(trace?.traceID.high ?? 0, trace?.traceID.low ?? 0, trace?.spanID.value ?? 0, flags)
+        bytes.writeFrameText(trace?.traceState?.description ?? "")
+        bytes.writeMultipleIntegers(timeoutMilliseconds, priority.rawValue)
     }
 
     /// Runs the handler of a call that has just arrived, in the caller's context.
@@ -74,5 +91,29 @@ struct FrameCallHead: Equatable, Sendable {
     private func withinTimeout(_ body: @Sendable () async throws -> ByteBuffer) async throws -> ByteBuffer {
         guard timeoutMilliseconds > 0 else { return try await body() }
         return try await Deadline.within(.milliseconds(timeoutMilliseconds), body)
+    }
+}
+
+extension ByteBuffer {
+    /// Reads a string that follows its length of two bytes.
+    mutating func readFrameText(_ field: String) throws(Problem) -> String {
+        guard let length = readInteger(as: UInt16.self), let text = readString(length: Int(length)) else {
+            throw .truncatedCall(in: field)
+        }
+        if CombiningMarks.exceed(in: text) {
+            throw .badRequest("\"\(field)\" has \(CombiningMarks.excess()).", field: field)
+        }
+        return text
+    }
+
+    mutating func writeFrameText(_ text: String) {
+        writeInteger(UInt16(clamping: text.utf8.count))
+        writeString(text)
+    }
+}
+
+extension Problem {
+    static func truncatedCall(in field: String) -> Problem {
+        .badRequest("The call ends within \"\(field)\".", field: field)
     }
 }

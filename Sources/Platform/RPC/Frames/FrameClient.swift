@@ -51,11 +51,12 @@ public final class FrameClient: Sendable {
     ///   deadline passed; `CancellationError`.
     public func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> Output {
         let (head, input) = (self.head(of: method.signature.name), try FrameValue.encode(input))
+        let effect = method.signature.effect
         do {
             guard let deadline = Deadline.current else {
-                return try await answer(to: head, input).decodeAnswer(Output.self)
+                return try await answer(to: head, input, effect).decodeAnswer(Output.self)
             }
-            return try await deadline.run { try await answer(to: head, input) }.decodeAnswer(Output.self)
+            return try await deadline.run { try await answer(to: head, input, effect) }.decodeAnswer(Output.self)
         } catch {
             throw Problem(answering: error)?.received ?? error
         }
@@ -90,8 +91,8 @@ public final class FrameClient: Sendable {
     package var takesCalls: Bool { handler.refusal.withLock { $0 == nil } }
 
     /// - Throws: as `WireConnection.call`.
-    func answer(to head: FrameCallHead, _ input: ByteBuffer) async throws -> FrameValue {
-        FrameValue(bytes: try await begin(.call, head.encoded(before: input)).output)
+    func answer(to head: FrameCallHead, _ input: ByteBuffer, _ effect: RPCSignature.Effect) async throws -> FrameValue {
+        FrameValue(bytes: try await begin(.call, head, input, mayShareFrame: effect != .other).output)
     }
 
     /// - Throws: `WireFailure` only before `sending` and `receiving` have begun.
@@ -99,7 +100,7 @@ public final class FrameClient: Sendable {
         _ head: FrameCallHead, _ sending: @escaping @Sendable (RPCSender<Input>) async throws -> Void,
         _ receiving: (RPCValues<Output>) async throws -> Result
     ) async throws -> Result {
-        let call = try await begin(.open, head.encoded()).call
+        let call = try await begin(.open, head, ByteBuffer(), mayShareFrame: false).call
         guard let stream = call.stream else { throw Problem.badGateway("The server did not open the stream.") }
         defer { handler.inbox.post(.abandon(call)) }
         return try await withThrowingTaskGroup(of: Void.self) { group in
@@ -123,14 +124,14 @@ public final class FrameClient: Sendable {
     }
 
     private func begin(
-        _ kind: Frame.Kind, _ payload: ByteBuffer
+        _ kind: Frame.Kind, _ head: FrameCallHead, _ input: ByteBuffer, mayShareFrame: Bool
     ) async throws -> (call: FrameClientHandler.Call, output: ByteBuffer) {
         var call: FrameClientHandler.Call?
         // The inbox does not keep the handler, which must be there to refuse a call.
         defer { withExtendedLifetime(handler) {} }
         do {
             let output = try await Waiter<ByteBuffer>.wait { waiter in
-                let made = FrameClientHandler.Call(kind, payload, waiter)
+                let made = FrameClientHandler.Call(kind, head, input, mayShareFrame: mayShareFrame, waiter)
                 call = made
                 handler.inbox.post(.begin(made))
             }

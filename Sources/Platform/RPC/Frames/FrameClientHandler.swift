@@ -12,14 +12,24 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
     // Safe: the event loop sets `stream` before it answers the waiter, and only it uses `number`.
     final class Call: @unchecked Sendable {
         let kind: Frame.Kind
-        let payload: ByteBuffer
+        let head: FrameCallHead
+        let input: ByteBuffer
+        /// Whether it may leave in an envelope.
+        let mayShareFrame: Bool
         /// Answered with the output; of a call with streams, as soon as the server has accepted it.
         let waiter: Waiter<ByteBuffer>
         fileprivate(set) var stream: FrameStream?
         fileprivate var number: UInt64?
 
-        init(_ kind: Frame.Kind, _ payload: ByteBuffer, _ waiter: Waiter<ByteBuffer>) {
-            (self.kind, self.payload, self.waiter) = (kind, payload, waiter)
+        init(
+            _ kind: Frame.Kind, _ head: FrameCallHead, _ input: ByteBuffer, mayShareFrame: Bool,
+            _ waiter: Waiter<ByteBuffer>
+        ) {
+            self.kind = kind
+            self.head = head
+            self.input = input
+            self.mayShareFrame = mayShareFrame
+            self.waiter = waiter
         }
 
         fileprivate func fail(_ error: any Error) {
@@ -50,6 +60,8 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
     private var lastCall: UInt64 = 0
     /// 0 before the server's greeting.
     private var credit: UInt64 = 0
+    /// The longest envelope that the server accepts; 0 if it accepts none.
+    private var maxEnvelopeBytes = 0
     private var greeting: Scheduled<Void>?
 
     init(address: String, settings: FrameSettings, loop: any EventLoop) {
@@ -99,6 +111,8 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
         for post in inbox.takeAll() {
             switch post {
             case .begin(let call):
+                // Otherwise calls begin after the last post, so that those posted together can share a frame.
+                if waiting.count >= max(1, settings.maxCalls) { beginCalls() }
                 if let refusal {
                     call.fail(refusal)
                 } else if waiting.count >= max(1, settings.maxCalls) {
@@ -106,7 +120,6 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
                     call.fail(WireFailure.notSent(detail, policy: "concurrency-limit"))
                 } else {
                     waiting.append(call)
-                    beginCalls()
                 }
             case .abandon(let call): abandon(call, CancellationError())
             case .frame(let frame): if running[frame.call] != nil { frame.write(to: &output) }
@@ -123,11 +136,40 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
 
     private func beginCalls() {
         while running.count < credit, context?.channel.isWritable == true, let call = waiting.popFirst() {
-            lastCall += 1
-            call.number = lastCall
-            running[lastCall] = call
-            Frame(call.kind, lastCall, call.payload).write(to: &output)
+            let number = start(call)
+            if let envelope = envelope(beginningWith: call) {
+                Frame(.envelope, number, envelope.payload).write(to: &output)
+            } else {
+                Frame(call.kind, number, call.head.encoded(before: call.input)).write(to: &output)
+            }
         }
+    }
+
+    /// Numbers a call and counts it against the credit.
+    @discardableResult
+    private func start(_ call: Call) -> UInt64 {
+        lastCall += 1
+        call.number = lastCall
+        running[lastCall] = call
+        return lastCall
+    }
+
+    /// Starts the waiting calls of the same method, in their order, as far as the credit and an envelope allow.
+    ///
+    /// - Returns: nil if `first` stays alone.
+    private func envelope(beginningWith first: Call) -> FrameEnvelope? {
+        func matches(_ call: Call) -> Bool { call.mayShareFrame && call.head.method == first.head.method }
+        guard first.mayShareFrame, maxEnvelopeBytes > 0, running.count < credit, waiting.contains(where: matches)
+        else { return nil }
+        var envelope = FrameEnvelope(of: first.head.method, limit: maxEnvelopeBytes)
+        guard envelope.add(first.head, first.input) else { return nil }
+        for call in waiting where matches(call) {
+            guard running.count < credit, envelope.add(call.head, call.input) else { break }
+            start(call)
+        }
+        guard lastCall != first.number else { return nil }
+        waiting.removeAll { $0.number != nil }
+        return envelope
     }
 
     private func flush() {
@@ -164,6 +206,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
         switch frame.kind {
         case .hello:
             credit = frame.call
+            maxEnvelopeBytes = min(Int(frame.payload.peekInteger(as: UInt32.self) ?? 0), FrameEnvelope.maxBytes)
             connected.send()
             greeting?.cancel()
         case .value, .credit:
@@ -185,7 +228,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
             let failure = WireFailure.notSent("\(address) is closing the connection.", policy: "connection")
             refuse(failure)
             for number in running.keys where number > frame.call { running.removeValue(forKey: number)?.fail(failure) }
-        case .call, .open, .end, .cancel: throw .badGateway("A server cannot send \(frame.kind).")
+        case .call, .open, .envelope, .end, .cancel: throw .badGateway("A server cannot send \(frame.kind).")
         }
     }
 }

@@ -54,7 +54,9 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     func handlerAdded(context: ChannelHandlerContext) {
         self.context = context
         inbox = LoopInbox(context.eventLoop) { [weak self] in self?.takePosts() }
-        Frame(.hello, UInt64(max(1, server.settings.maxCalls))).write(to: &output)
+        let maxEnvelopeBytes = UInt32(clamping: min(server.settings.maxMessageBytes, FrameEnvelope.maxBytes))
+        Frame(.hello, UInt64(max(1, server.settings.maxCalls)), ByteBuffer(integer: maxEnvelopeBytes)).write(
+            to: &output)
         leaveWhenIdle()
     }
 
@@ -120,6 +122,8 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
         switch item {
         case .tooLong(let kind, let call):
             let problem = Problem.payloadTooLarge(limit: server.settings.maxMessageBytes)
+            // The numbers of its calls are unknown, so they cannot fail one by one.
+            if kind == .envelope { throw problem }
             guard kind == .call || kind == .open else { return abort(call, problem) }
             if try admits(call) { Frame(problem, for: call).write(to: &output) }
         case .frame(let frame):
@@ -127,6 +131,7 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
             case .call, .open:
                 guard try admits(frame.call) else { return }
                 do throws(Problem) { try begin(frame) } catch { Frame(error, for: frame.call).write(to: &output) }
+            case .envelope: try beginEnvelope(frame)
             case .value, .credit, .end:
                 do throws(Problem) { try running[frame.call]?.stream?.receive(frame) } catch {
                     abort(frame.call, error)
@@ -145,16 +150,43 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     }
 
     private func begin(_ frame: Frame) throws(Problem) {
+        var input = frame.payload
+        let head = try FrameCallHead(reading: &input)
+        let handler = try server.methods.find(head.method, withStreams: frame.kind == .open)
+        try begin(frame.call, of: handler, head, input, onEventLoop: server.settings.handlersOnEventLoop)
+    }
+
+    /// - Throws: what ends the connection.
+    private func beginEnvelope(_ frame: Frame) throws(Problem) {
+        let calls = try FrameEnvelope.calls(in: frame.payload)
+        let found = Result { () throws(Problem) in try server.methods.find(calls[0].head.method, withStreams: false) }
+        // Each call runs up to the queue here, so that a batch handler gets them all. The handler has its own task.
+        let queue = try? found.get().batchQueue
+        queue?.hold()
+        defer { queue?.release() }
+        let onEventLoop = server.settings.handlersOnEventLoop || queue != nil
+        for (offset, call) in calls.enumerated() {
+            // A number that wraps around is out of order.
+            let number = frame.call &+ UInt64(offset)
+            guard try admits(number) else { return }
+            do throws(Problem) {
+                try begin(number, of: try found.get(), call.head, call.input, onEventLoop: onEventLoop)
+            } catch {
+                Frame(error, for: number).write(to: &output)
+            }
+        }
+    }
+
+    private func begin(
+        _ call: UInt64, of handler: RPCHandler, _ sent: FrameCallHead, _ bytes: ByteBuffer, onEventLoop: Bool
+    ) throws(Problem) {
         guard running.count < max(1, server.settings.maxCalls) else {
             throw .tooManyRequests("The credit of \(running.count) calls is used up.")
         }
-        var rest = frame.payload
-        let sent = try FrameCallHead(reading: &rest)
         let head = server.settings.carriesContext ? sent : FrameCallHead(withoutContext: sent.method)
-        let body = try server.methods.find(head.method, withStreams: frame.kind == .open).body
-        let (call, input, inbox) = (frame.call, FrameValue(bytes: rest), inbox!)
-        let stream = frame.kind == .open ? FrameStream(call) { inbox.post($0) } : nil
-        let task = Task.handling(onEventLoop: server.settings.handlersOnEventLoop) {
+        let (body, input, inbox) = (handler.body, FrameValue(bytes: bytes), inbox!)
+        let stream = handler.signature.streaming != .none ? FrameStream(call) { inbox.post($0) } : nil
+        let task = Task.handling(onEventLoop: onEventLoop) {
             do {
                 let output = try await head.run {
                     switch body {

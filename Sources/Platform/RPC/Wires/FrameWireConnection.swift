@@ -23,7 +23,7 @@ final class FrameWireConnection: WireConnection {
     }
 
     func call(_ method: RPCSignature, _ input: ByteBuffer) async throws -> any RPCPayload {
-        try await withClient { try await $0.answer(to: FrameCallHead(method.name, on: time), input) }
+        try await withClient { try await $0.answer(to: FrameCallHead(method.name, on: time), input, method.effect) }
     }
 
     func stream<Input, Output, Result: Sendable>(
