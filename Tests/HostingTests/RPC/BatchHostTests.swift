@@ -11,7 +11,9 @@ import Testing
 
     private static let double = RPCMethod<Number, Int>("Test.Double", .safe)
 
-    @Test(arguments: RPCWire.allCases) func `a lone call is a batch of one on every protocol`(wire: RPCWire) async throws {
+    @Test(arguments: RPCWire.allCases) func `a lone call is a batch of one on every protocol`(wire: RPCWire)
+        async throws
+    {
         let sizes = Locked<[Int]>([])
         let service = RPCService("Test") { service in
             service.on(batch: Self.double) { calls in
@@ -21,7 +23,8 @@ import Testing
         }
         try await Fleet.run { fleet in
             try await fleet.start("api", service)
-            #expect(try await fleet.client(inProcess: false).call(Self.double, Number(value: 4), of: "api", by: wire) == 8)
+            #expect(
+                try await fleet.client(inProcess: false).call(Self.double, Number(value: 4), of: "api", by: wire) == 8)
             #expect(sizes.withLock { $0 } == [1])
         }
     }

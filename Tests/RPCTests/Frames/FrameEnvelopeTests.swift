@@ -105,7 +105,9 @@ import Testing
             let first = TraceContext.$current.withValue(trace) {
                 RequestPriority.$current.withValue(.critical) { tap.begin(Self.echo, 0) }
             }
-            let second = Deadline.$current.withValue(Deadline(after: .seconds(3_600), from: TimeSource.continuous.now())) {
+            let second = Deadline.$current.withValue(
+                Deadline(after: .seconds(3_600), from: TimeSource.continuous.now())
+            ) {
                 tap.begin(Self.echo, 1)
             }
             let calls = [first, second] + (2..<100).map { tap.begin(Self.echo, $0) }
