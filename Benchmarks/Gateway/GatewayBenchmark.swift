@@ -19,6 +19,7 @@ enum GatewayBenchmark {
         var settings = HostSettings()
         settings.port = port
         settings.tls = tls
+        settings.requestsOnEventLoop = true
         settings.maxConnections = 20_000
         try await ServiceHost("hello", settings: settings) { $0.get("/") { _, _ in "Hello" } }.run()
     }

@@ -18,6 +18,8 @@ import Testing
         try await HostBench.run(
             changing: {
                 ($0.requestTimeout, $0.readTimeout, $0.drainTimeout) = (.seconds(120), .seconds(100), .seconds(100))
+                // Two tests rely on what this setting gives up: the pool, and Hummingbird's own request bodies.
+                $0.requestsOnEventLoop = false
                 changing(&$0)
             }, routes: addRoutes, body)
     }

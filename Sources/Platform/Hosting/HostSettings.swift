@@ -17,6 +17,13 @@ public struct HostSettings: Sendable {
     /// Whether calls of that port begin on the event loop of their connection. That saves two hops between threads, but a handler that
     /// computes for long holds up other connections.
     public var callsOnEventLoop = false
+    /// Whether an HTTP/1 request that arrives complete begins on the event loop of its connection. That saves the hops
+    /// between threads, but a handler that blocks or computes for long before it first waits holds up other connections.
+    ///
+    /// Such a handler does not inherit the task-local values of `ServiceHost.run`, and must not call Hummingbird's
+    /// `consumeWithInboundCloseHandler` or `consumeWithCancellationOnInboundClose`, which trap. A response body with a
+    /// known length of at most 64 KiB is collected before it is sent.
+    public var requestsOnEventLoop = false
     /// The host that callers connect to; nil for `host`.
     public var advertisedHost: String?
     /// The data centre or rack, for the registration.

@@ -3,6 +3,7 @@ import ApusHosting
 import ApusObservability
 import ApusPrimitives
 import ApusRPC
+import Foundation
 import Hummingbird
 import Logging
 import ServiceLifecycle
@@ -19,6 +20,9 @@ struct HostBench: Sendable {
     let hasEnded: Locked<Bool>
     private let group: ServiceGroup
 
+    /// The default of the setting, so that a test can be repeated with it. `APUS_TEST_ON_EVENT_LOOP=1` repeats all tests.
+    @TaskLocal static var requestsOnEventLoop = ProcessInfo.processInfo.environment["APUS_TEST_ON_EVENT_LOOP"] == "1"
+
     /// Starts the host, runs `body`, and cancels whatever still runs.
     ///
     /// - Parameters:
@@ -34,6 +38,7 @@ struct HostBench: Sendable {
     ) async throws {
         var settings = HostSettings()
         settings.deregistrationDelay = .zero
+        settings.requestsOnEventLoop = requestsOnEventLoop
         changing(&settings)
         let log = LogBook()
         let store = EmbeddedStore()

@@ -1,14 +1,17 @@
 import ApusPrimitives
+import Hummingbird
 
 /// What the channel of one conversation and the task that serves it know of each other.
 ///
-/// The channel lives on the event loop, a handler anywhere: cancelling the request that is being worked on is all that goes
-/// from the one to the other outside of the stream of request parts.
+/// The channel lives on the event loop, a handler anywhere. Whatever passes between them outside of the stream of request
+/// parts goes through this object.
 final class ConnectionControl: Sendable {
     // Safe: the task is used under the lock only, and takes itself out under the lock before it ends.
     private struct State: @unchecked Sendable {
         var isGone = false
         var task: UnsafeCurrentTask?
+        var directTask: Task<Void, Never>?
+        var response: Response?
     }
 
     private let state = Locked(State())
@@ -20,6 +23,17 @@ final class ConnectionControl: Sendable {
 
     /// Whether the client will not read an answer any more.
     var isGone: Bool { state.withLock { $0.isGone } }
+
+    /// The task of a direct request while it waits. The connection's task does not end before it.
+    var directTask: Task<Void, Never>? {
+        get { state.withLock { $0.directTask } }
+        set { state.withLock { $0.directTask = newValue } }
+    }
+
+    /// Gives the connection's task the response to the next request that it reads, whose handler has already run.
+    func handOver(_ response: Response) { state.withLock { $0.response = response } }
+
+    func takeResponse() -> Response? { state.withLock { $0.response.take() } }
 
     /// While `body` runs, the current task is cancelled when the client goes away; at once when it has gone.
     func cancellingWhenGone<Value>(_ body: () async throws -> Value) async rethrows -> Value {

@@ -29,9 +29,13 @@ extension RequestGate {
     }
 
     func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
-        defer { promise?.succeed() }
+        write(unwrapOutboundIn(data), context)
+        promise?.succeed()
+    }
+
+    func write(_ part: HTTPResponsePart, _ context: ChannelHandlerContext) {
         guard var open = exchange else { return }
-        switch unwrapOutboundIn(data) {
+        switch part {
         case .head(let head):
             // The rest of a request that is still coming might be long.
             if isDraining || reading != .paused { open.isReusable = false }

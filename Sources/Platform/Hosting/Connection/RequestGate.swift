@@ -66,7 +66,20 @@ final class RequestGate: ChannelDuplexHandler {
         var isChunked = false
     }
 
+    /// The progress of a request that bypasses the connection's task.
+    enum Direct {
+        /// Its body is being taken from the reader.
+        case reading(HTTPRequest, body: ByteBuffer?)
+        /// Its handler runs on the event loop.
+        case starting
+        /// Its handler returned without waiting.
+        case finished(DirectReply)
+        /// Its handler has left the event loop.
+        case waiting
+    }
+
     let service: ServiceChannel
+    let peer: MutualPeer?
     let limits: Limits
     let control: ConnectionControl
     let output: Output
@@ -75,6 +88,7 @@ final class RequestGate: ChannelDuplexHandler {
 
     var reading = Reading.idle
     var exchange: Exchange?
+    var direct: Direct?
     var isDraining = false
     var inputEnded = false
     var isFinishing = false
@@ -88,8 +102,9 @@ final class RequestGate: ChannelDuplexHandler {
     var timerFires = NIODeadline.distantFuture
     var expires: NIODeadline?
 
-    init(service: ServiceChannel, channel: any Channel) {
+    init(service: ServiceChannel, channel: any Channel, peer: MutualPeer?) {
         self.service = service
+        self.peer = peer
         limits = service.limits
         control = ConnectionControl(maxBodyBytes: limits.bodyBytes)
         output = Output(channel.allocator)
@@ -114,16 +129,22 @@ final class RequestGate: ChannelDuplexHandler {
     }
 
     private func decode(_ context: ChannelHandlerContext) {
-        let begins = reading == .idle
+        var begins = reading == .idle
         do {
             while reading != .paused, reading != .discarding, let part = try reader.next() {
                 switch part {
                 case .head: begin(reader.head, context)
-                case .data(let bytes): context.fireChannelRead(wrapInboundOut(.body(bytes)))
+                case .data(let bytes): receive(bytes, context)
                 case .end:
                     reading = .paused
                     awaitAnswer(context)
-                    context.fireChannelRead(wrapInboundOut(.end(nil)))
+                    if case .reading(let head, let body) = direct {
+                        guard serve(head, body: body ?? ByteBuffer(), context) else { return }
+                        awaitRequest(context)
+                        begins = true
+                    } else {
+                        context.fireChannelRead(wrapInboundOut(.end(nil)))
+                    }
                 }
             }
         } catch {
@@ -148,7 +169,24 @@ final class RequestGate: ChannelDuplexHandler {
             output.append { $0.writeStaticString("HTTP/1.1 100 Continue\r\n\r\n") }
             output.flush(to: context)
         }
-        context.fireChannelRead(wrapInboundOut(.head(request)))
+        if isDirect(head, bufferedBytes: reader.bufferedBytes, context) {
+            direct = .reading(request, body: nil)
+        } else {
+            context.fireChannelRead(wrapInboundOut(.head(request)))
+        }
+    }
+
+    private func receive(_ bytes: ByteBuffer, _ context: ChannelHandlerContext) {
+        guard case .reading(let head, var body) = direct else {
+            return context.fireChannelRead(wrapInboundOut(.body(bytes)))
+        }
+        body.setOrWriteImmutableBuffer(bytes)
+        direct = .reading(head, body: body)
+    }
+
+    private func awaitRequest(_ context: ChannelHandlerContext) {
+        reading = .idle
+        expire(in: limits.idleTimeout, context)
     }
 
     /// Nothing is expected of the client but that it takes the answer, for which it has as long as for sending its request.
@@ -158,8 +196,7 @@ final class RequestGate: ChannelDuplexHandler {
 
     /// After an answer that the connection survives.
     func resume(_ context: ChannelHandlerContext) {
-        reading = .idle
-        expire(in: limits.idleTimeout, context)
+        awaitRequest(context)
         if reader.bufferedBytes > 0 {
             decode(context)
             context.fireChannelReadComplete()
@@ -206,7 +243,10 @@ final class RequestGate: ChannelDuplexHandler {
             // It may have ended only its own direction, so a quick answer still goes out; but most that end have gone.
             let grace = exchange.isFromService ? limits.serviceCloseGrace : limits.halfCloseGrace
             context.eventLoop.scheduleTask(in: grace) { [control] in control.clientWentAway() }
-            if reader.bufferedBytes == 0 { context.fireUserInboundEventTriggered(ChannelEvent.inputClosed) }
+            // The connection's task knows nothing of a direct request, and would close the connection.
+            if reader.bufferedBytes == 0, direct == nil {
+                context.fireUserInboundEventTriggered(ChannelEvent.inputClosed)
+            }
         } else if reading == .body {
             control.clientWentAway()
             context.fireErrorCaught(ClientWentAway())

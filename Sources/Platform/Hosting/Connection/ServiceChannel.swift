@@ -11,7 +11,8 @@ import NIOSSL
 /// How the connections of a service are set up and served.
 ///
 /// Requests reach their handlers through Hummingbird's own loop over a channel, because only the bodies that it makes support all
-/// of its API: `consumeWithInboundCloseHandler` traps on any other.
+/// of its API: `consumeWithInboundCloseHandler` traps on any other. With `HostSettings.requestsOnEventLoop`, `RequestGate`
+/// bypasses that loop for the requests that arrive complete.
 final class ServiceChannel: ServerChildChannel {
     /// Requests that follow one another: an HTTP/1.1 connection, or a stream of HTTP/2.
     struct Conversation: Sendable {
@@ -39,6 +40,7 @@ final class ServiceChannel: ServerChildChannel {
 
     let responder: ServiceResponder
     let tls: TLSFront?
+    let requestsOnEventLoop: Bool
     private let connections: OpenConnections
     private let logger: Logger
 
@@ -48,6 +50,7 @@ final class ServiceChannel: ServerChildChannel {
     ) {
         self.responder = responder
         self.tls = tls
+        requestsOnEventLoop = responder.settings.current.requestsOnEventLoop
         self.connections = connections
         self.logger = logger
     }
@@ -63,18 +66,18 @@ final class ServiceChannel: ServerChildChannel {
         channel.closeFuture.whenComplete { _ in queue.finish() }
         return channel.eventLoop.makeCompletedFuture {
             let timeout = responder.settings.current.readTimeout
+            if let tls { try channel.pipeline.syncOperations.addHandler(tls.makeHandler()) }
+            let peer = try responder.mesh?.tls.accept(channel)
             let chooser = ProtocolChooser(isTLS: tls != nil, timeout: timeout, logger: logger) { channel, choice in
                 let pipeline = channel.pipeline.syncOperations
                 if choice.isHTTP2 {
                     return try pipeline.addHandler(StreamGate(service: self, channel: channel, queue: queue))
                 }
-                let gate = RequestGate(service: self, channel: channel)
+                let gate = RequestGate(service: self, channel: channel, peer: peer)
                 try pipeline.addHandler(gate)
                 queue.yield(try Conversation(on: channel, control: gate.control))
             }
-            if let tls { try channel.pipeline.syncOperations.addHandler(tls.makeHandler()) }
             try channel.pipeline.syncOperations.addHandler(chooser)
-            let peer = try responder.mesh?.tls.accept(channel)
             return Value(channel: channel, conversations: conversations, peer: peer)
         }
     }
@@ -90,16 +93,29 @@ final class ServiceChannel: ServerChildChannel {
     private func serve(_ conversation: Conversation, _ peer: MutualPeer?) async {
         let control = conversation.control
         let loop = HTTP1Channel { [self] request, writer, channel in
-            var logger = logger
-            logger[metadataKey: "hb.request.id"] = .stringConvertible(RequestID())
-            let response = await withLogger(logger) { logger in
-                await responder.respond(
-                    to: request, from: ApplicationRequestContextSource(channel: channel, logger: logger),
-                    control: control, peer: peer)
-            }
+            if let response = control.takeResponse() { return try await Self.write(response, to: writer) }
+            let response = await respond(to: request, on: channel, control: control, peer: peer)
             try await Self.write(response, to: writer)
         }
         await loop.handle(value: conversation.parts, logger: logger)
+        guard let task = control.directTask else { return }
+        await withTaskCancellationHandler {
+            await task.value
+        } onCancel: {
+            task.cancel()
+        }
+    }
+
+    func respond(
+        to request: Request, on channel: any Channel, control: ConnectionControl, peer: MutualPeer?
+    ) async -> Response {
+        var logger = logger
+        logger[metadataKey: "hb.request.id"] = .stringConvertible(RequestID())
+        return await withLogger(logger) { logger in
+            await responder.respond(
+                to: request, from: ApplicationRequestContextSource(channel: channel, logger: logger),
+                control: control, peer: peer)
+        }
     }
 
     @concurrent

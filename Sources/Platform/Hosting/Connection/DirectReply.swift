@@ -1,0 +1,44 @@
+import HTTPTypes
+import Hummingbird
+import NIOCore
+
+/// The response to a request that bypassed its connection's task, in the form in which it returns to the event loop.
+enum DirectReply: Sendable {
+    /// Written in one piece.
+    case whole(HTTPResponse, body: ByteBuffer?, trailers: HTTPFields?)
+    /// Long or of unknown length: the connection's task writes it, at the pace of the client.
+    case stream(Response, to: HTTPRequest)
+    /// The body threw an error.
+    case broken
+
+    /// The longest body that is written in one piece.
+    static let maxBodyBytes = 64 << 10
+
+    init(_ response: Response, to request: HTTPRequest) async {
+        guard let length = response.body.contentLength, length <= Self.maxBodyBytes else {
+            self = .stream(response, to: request)
+            return
+        }
+        // Hummingbird shows the bytes of a body only to a writer.
+        let collector = Collector()
+        do {
+            try await response.body.write(collector)
+            self = .whole(response.head, body: collector.body, trailers: collector.trailers)
+        } catch {
+            self = .broken
+        }
+    }
+
+    private final class Collector: ResponseBodyWriter {
+        var body: ByteBuffer?
+        var trailers: HTTPFields?
+
+        func write(_ buffer: ByteBuffer) throws {
+            let length = (body?.readableBytes ?? 0) + buffer.readableBytes
+            guard length <= DirectReply.maxBodyBytes else { throw NIOTooManyBytesError(maxBytes: maxBodyBytes) }
+            body.setOrWriteImmutableBuffer(buffer)
+        }
+
+        func finish(_ trailingHeaders: HTTPFields?) { trailers = trailingHeaders }
+    }
+}

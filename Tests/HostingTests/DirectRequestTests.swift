@@ -1,0 +1,203 @@
+import ApusPrimitives
+import Hummingbird
+import NIOCore
+import NIOPosix
+import TestSupport
+import Testing
+
+@testable import ApusHosting
+
+/// Requests that begin on the event loop, with `HostSettings.requestsOnEventLoop`.
+@Suite struct DirectRequestTests {
+    private let latch = Latch()
+    private let handled = Locked(0)
+
+    private func run(_ body: (HostBench) async throws -> Void) async throws {
+        try await HostBench.run(
+            changing: {
+                ($0.requestTimeout, $0.readTimeout, $0.drainTimeout) = (.seconds(120), .seconds(100), .seconds(100))
+                $0.requestsOnEventLoop = true
+            }, routes: addRoutes, body)
+    }
+
+    private func addRoutes(to router: Router<ServiceContext>) {
+        router.post("/place") { request, _ in
+            let place = MultiThreadedEventLoopGroup.currentEventLoop == nil ? "pool" : "loop"
+            handled.withLock { $0 += 1 }
+            return try await place + " " + String(buffer: request.body.collect(upTo: 100))
+        }
+        router.get("/id") { _, context in context.id }
+        router.get("/wait") { _, _ in
+            try await latch.wait()
+            return "done"
+        }
+        router.get("/yield") { _, _ in
+            await Task.yield()
+            return "resumed"
+        }
+        router.get("/deaf") { _, _ in
+            try await Task { try await latch.wait() }.value
+            handled.withLock { $0 += 1 }
+            return "done"
+        }
+        router.get("/bytes/:count") { _, context in
+            handled.withLock { $0 += 1 }
+            return ByteBuffer(repeating: 0x78, count: try context.parameters.require("count", as: Int.self))
+        }
+        router.get("/pieces") { _, _ in
+            Response(status: .ok, body: .init(contentsOf: [ByteBuffer(string: "a"), ByteBuffer(string: "b")]))
+        }
+        router.get("/events") { _, _ in
+            Response(
+                status: .ok,
+                body: .init { writer in
+                    try await writer.write(ByteBuffer(string: "first"))
+                    try await latch.wait()
+                    try await writer.finish(nil)
+                })
+        }
+        router.get("/broken") { _, _ in
+            Response(status: .ok, body: .init(contentLength: 1) { _ in throw CancellationError() })
+        }
+    }
+
+    private static func post(_ body: String, length: Int? = nil) -> String {
+        HostBench.text("POST", "/place", headers: "Content-Length: \(length ?? body.utf8.count)\r\n") + body
+    }
+
+    @Test func `a complete request begins on the event loop, and an incomplete one does not`() async throws {
+        try await run { bench in
+            let connection = try await bench.connect()
+            try await connection.send(Self.post("ab", length: 4))
+            try await eventually { handled.withLock { $0 } == 1 }
+            try await connection.send("cd")
+            #expect(try await connection.response().bodyText == "pool abcd")
+            try await connection.send(Self.post("ef"))
+            #expect(try await connection.response().bodyText == "loop ef")
+            await connection.close()
+        }
+    }
+
+    @Test func `pipelined requests of every kind are answered in their order`() async throws {
+        let long = DirectReply.maxBodyBytes + 1
+        let kinds = [
+            (Self.post("a"), " a"), (HostBench.text("GET", "/yield"), "resumed"),
+            (HostBench.text("GET", "/pieces"), "ab"),
+            (HostBench.text("GET", "/bytes/\(long)"), String(repeating: "x", count: long)),
+            (HostBench.text("POST", "/place", headers: "Transfer-Encoding: chunked\r\n") + "1\r\nb\r\n0\r\n\r\n", " b"),
+        ]
+        let exchanges = kinds.flatMap { first in kinds.flatMap { [first, $0] } }
+        try await run { bench in
+            let connection = try await bench.connect()
+            try await connection.send(exchanges.map(\.0).joined())
+            for (_, expected) in exchanges { #expect(try await connection.response().bodyText.hasSuffix(expected)) }
+            await connection.close()
+        }
+    }
+
+    @Test func `a long pipeline does not nest, and each request has its own ID`() async throws {
+        let count = 1500
+        try await run { bench in
+            let connection = try await bench.connect()
+            try await connection.send(String(repeating: HostBench.text("GET", "/id"), count: count))
+            var ids = Set<String>()
+            for _ in 0..<count { ids.insert(try await connection.response().bodyText) }
+            #expect(ids.count == count)
+            await connection.close()
+        }
+    }
+
+    @Test func `responses do not pile up for a client that does not read them`() async throws {
+        let count = 1000
+        let request = HostBench.text("GET", "/bytes/\(DirectReply.maxBodyBytes)")
+        try await HostBench.run(
+            changing: { ($0.requestsOnEventLoop, $0.readTimeout) = (true, .milliseconds(300)) }, routes: addRoutes
+        ) { bench in
+            let connection = try await bench.connect(reads: false)
+            try await connection.send(String(repeating: request, count: count))
+            try await eventually { handled.withLock { $0 } > 0 && bench.host.connections.count == 0 }
+            #expect(handled.withLock { $0 } < count / 2)
+            await connection.close()
+        }
+    }
+
+    @Test func `a client that ends its direction still gets the response`() async throws {
+        try await run { bench in
+            let connection = try await bench.connect()
+            try await connection.send(HostBench.text("GET", "/wait"))
+            try await connection.finishSending()
+            try await eventually { latch.arrived == 1 }
+            latch.open()
+            #expect(try await connection.response().bodyText == "done")
+            try await connection.waitUntilClosed()
+            await connection.close()
+        }
+    }
+
+    @Test func `a body of unknown length is streamed, and one that throws closes the connection`() async throws {
+        try await run { bench in
+            let connection = try await bench.connect()
+            try await connection.send(HostBench.text("GET", "/events") + HostBench.text("GET", "/broken"))
+            try await eventually { connection.receivedText.contains("first") }
+            latch.open()
+            try await connection.waitUntilClosed()
+            #expect(connection.receivedText.hasSuffix("first\r\n0\r\n\r\n"))
+            await connection.close()
+        }
+    }
+
+    @Test func `a graceful stop waits for a handler that outlives its connection`() async throws {
+        try await run { bench in
+            let connection = try await bench.connect()
+            try await connection.send(HostBench.text("GET", "/deaf"))
+            try await eventually { latch.arrived == 1 }
+            bench.host.connections.closeAll()
+            await bench.stop()
+            try await eventually { (try? await bench.connect().close()) == nil }
+            #expect(!bench.hasEnded.withLock { $0 })
+            latch.open()
+            try await bench.waitUntilEnded()
+            #expect(handled.withLock { $0 } == 1)
+            await connection.close()
+        }
+    }
+
+    // MARK: The tests of the default path, repeated
+
+    @Test func `connections are kept and closed as on the default path`() async throws {
+        try await HostBench.$requestsOnEventLoop.withValue(true) {
+            try await ConnectionTests().`an upgrade is ignored and the connection goes on`()
+            try await ConnectionTests().`HTTP 1_0 is kept when it asks for it, and told so`()
+            try await ConnectionTests().`HTTP 1_0 is closed when it does not ask for more`()
+            try await ConnectionTests().`an answer without a body ends with its head`()
+            try await ConnectionTests().`OPTIONS may ask about the server itself, and nothing else may`()
+            try await SlowClientTests().`a body that does not come to its end is 408`()
+            try await SlowClientTests().`a connection without a request is closed`()
+            try await SlowClientTests().`a client that does not take its answer is cut off`()
+            try await SlowClientTests().`the body is asked for when the client wants to be asked`()
+            try await SlowClientTests().`pipelined requests are answered in their order`()
+        }
+    }
+
+    @Test func `deadlines, limits and errors are those of the default path`() async throws {
+        try await HostBench.$requestsOnEventLoop.withValue(true) {
+            try await LoadTests().`the default deadline ends a handler with 504`()
+            try await LoadTests().`a deadline of the caller's is honoured when it is earlier`()
+            try await LoadTests().`above the limit requests get 503 with Retry-After, health does not`()
+            try await LoadTests().`a client that goes away cancels its handler`()
+            try await RefusalTests().`a body over the limit is 413, at the limit it is taken`()
+            try await RefusalTests().`a handler's unknown error is a 500 that leaks nothing, and is logged`()
+            try await CrossSiteTests().`cross-site requests and foreign names are rejected, and all others pass`()
+            try await StandardRoutesTests().`metrics count requests by route, not by path`()
+            try await TraceTests().`the caller's trace goes on`()
+        }
+    }
+
+    @Test func `the host stops as on the default path`() async throws {
+        try await HostBench.$requestsOnEventLoop.withValue(true) {
+            try await LifecycleTests().`a graceful stop deregisters first and completes what is in flight`()
+            try await LifecycleTests().`a request that does not end is cut off after the drain timeout`()
+            try await LifecycleTests().`its own services run before the first request and after the last`()
+        }
+    }
+}
