@@ -75,6 +75,8 @@ struct ShopPlatform: Sendable {
         settings.host = instance.host
         settings.port = instance.port
         settings.rpcPort = instance.port == 0 ? 0 : instance.port + 1
+        // They serve an order's requests, and their handlers neither block nor hash passwords.
+        settings.requestsOnEventLoop = [.cart, .order].contains(instance.part)
         if let mesh { settings.join(mesh) }
         if ShopPolicies.withWaitingRoom.contains(instance.part) {
             // A fixed limit: the time that requests wait there would lower an adaptive one.
