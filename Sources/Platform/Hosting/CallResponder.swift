@@ -8,7 +8,7 @@ import Logging
 
 /// What surrounds every call of the port for RPC, as `ServiceResponder` surrounds requests: trace, deadline, admission, one error
 /// format, metrics and log.
-final class CallResponder: RPCMiddleware {
+final class CallResponder: NonescapingRPCMiddleware {
     /// The `wire` of function calls.
     static let inProcess = "local"
 
@@ -34,7 +34,7 @@ final class CallResponder: RPCMiddleware {
     }
 
     func run<Answer: Sendable>(
-        _ method: RPCSignature, _ call: @escaping @Sendable () async throws -> Answer
+        _ method: RPCSignature, _ call: @Sendable () async throws -> Answer
     ) async throws -> Answer {
         let start = TimeSource.continuous.now()
         // A wire that passes a trace on has begun the call's span; a function call is still in that of its caller.
@@ -84,7 +84,7 @@ final class CallResponder: RPCMiddleware {
     private struct Admitted: Error {}
 
     private func admitted<Answer: Sendable>(
-        _ method: RPCSignature, at start: MonotonicTime, _ call: @escaping @Sendable () async throws -> Answer
+        _ method: RPCSignature, at start: MonotonicTime, _ call: @Sendable () async throws -> Answer
     ) async throws -> Answer {
         guard method.streaming == .none else {
             // It may go on for days, so it takes no place of the others, and ends when its caller says.
@@ -93,14 +93,17 @@ final class CallResponder: RPCMiddleware {
             } catch is Admitted {}
             return try await call()
         }
-        let deadline = Deadline(after: settings.requestTimeout, from: start)
+        let timeout = settings.requestTimeout
         let left = Deadline.current?.remaining(at: start)
-        let isHurried = left.map { $0 < min(ServiceResponder.fairTime, settings.requestTimeout) } ?? false
+        let isHurried = left.map { $0 < min(ServiceResponder.fairTime, timeout) } ?? false
+        // The policy enforces the caller's deadline, so a later one of the host adds nothing.
+        let needsDeadline = isHurried || left.map { $0 > timeout } ?? true
         return try await policy.run { _ in
             metrics.inFlight.increment()
             defer { metrics.inFlight.decrement() }
+            guard needsDeadline else { return try await call() }
             do {
-                return try await deadline.run { try await call() }
+                return try await Deadline(after: timeout, from: start).run(call)
             } catch let late as ResilienceError where isHurried && late.code == .deadlineExceeded {
                 throw Problem(thrown: late) ?? .timeout("The deadline passed.")
             }

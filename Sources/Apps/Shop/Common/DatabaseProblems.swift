@@ -5,7 +5,7 @@ import Hummingbird
 import Logging
 
 /// Tells callers whether to try again after a database has failed: 503 if nothing was done, 502 if nobody knows.
-struct DatabaseProblems: RouterMiddleware, RPCMiddleware {
+struct DatabaseProblems: RouterMiddleware, NonescapingRPCMiddleware {
     typealias Context = ServiceContext
 
     let logger: Logger
@@ -18,7 +18,7 @@ struct DatabaseProblems: RouterMiddleware, RPCMiddleware {
     }
 
     func run<Answer: Sendable>(
-        _ method: RPCSignature, _ call: @escaping @Sendable () async throws -> Answer
+        _ method: RPCSignature, _ call: @Sendable () async throws -> Answer
     ) async throws -> Answer {
         do { return try await call() } catch { throw answer(to: error, logger) }
     }

@@ -45,12 +45,12 @@ extension RPCSignature {
 
 extension RPCService {
     /// The same service, for other services only: a gateway that hides or guards `/internal` does so with its methods.
-    package var internalOnly: RPCService { within(InternalCalls()) }
+    package var internalOnly: RPCService { withinEach(nonescaping: InternalCalls.init) }
 }
 
-private struct InternalCalls: RPCMiddleware {
+private struct InternalCalls: NonescapingRPCMiddleware {
     func run<Answer: Sendable>(
-        _ method: RPCSignature, _ call: @escaping @Sendable () async throws -> Answer
+        _ method: RPCSignature, _ call: @Sendable () async throws -> Answer
     ) async throws -> Answer {
         if let rules = GatewayRules.current {
             try rules.check([
