@@ -194,7 +194,7 @@ house.platform(
     "GRPC", on: ["Primitives", "Resilience", "Placement", "Observability", "HTTP", "CZlib"],
     using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL, .nioTLS, .protobuf])
 house.platform("EtcdAPI", on: ["Primitives", "KV", "GRPC"], using: [.protobuf])
-house.platform("SQL", on: ["Primitives", "Resilience", "Observability"], using: [.deque, .grdb, .sqlite])
+house.platform("SQL", on: ["Primitives", "Resilience", "Observability"], using: [.deque, .grdb, .metrics, .sqlite])
 house.platform("Storage", on: ["Primitives"])
 house.platform("Bolt", on: ["Primitives"])
 house.platform(

@@ -57,6 +57,15 @@ public protocol SQLConnection {
     /// The number of rows inserted, updated or deleted by the statement itself (not by its triggers).
     @discardableResult func execute(_ query: SQLQuery) throws -> Int
 
+    /// Returns the rows of each statement, as if they ran one after the other. Statements with the same text are fastest: PostgreSQL
+    /// gets them as one statement over arrays where it can, and in one round trip otherwise.
+    func query(each queries: [SQLQuery]) throws -> [[SQLRow]]
+
+    /// Runs statements like `query(each:)`, without a result.
+    ///
+    /// PostgreSQL gets them with its next round trip, so an error may be thrown by a later statement, or by the transaction.
+    func execute(each queries: [SQLQuery]) throws
+
     /// Inserts many rows in the engine's fastest way: `COPY` on PostgreSQL.
     ///
     /// - Throws: `SQLError`: as an `INSERT`; `misuse` for a name that is no identifier, or a row without a value for each column.
@@ -64,6 +73,28 @@ public protocol SQLConnection {
 }
 
 extension SQLConnection {
+    public func query(each queries: [SQLQuery]) throws -> [[SQLRow]] {
+        try queries.map(query)
+    }
+
+    public func execute(each queries: [SQLQuery]) throws {
+        for query in queries { try execute(query) }
+    }
+
+    /// Returns the rows of a statement for each item. See `query(each:)`.
+    @inlinable
+    public func query<Items: Sequence>(
+        each items: Items, _ statement: (Items.Element) throws -> SQLQuery
+    ) throws -> [[SQLRow]] {
+        try query(each: items.map(statement))
+    }
+
+    /// Runs a statement for each item. See `execute(each:)`.
+    @inlinable
+    public func execute<Items: Sequence>(each items: Items, _ statement: (Items.Element) throws -> SQLQuery) throws {
+        try execute(each: items.map(statement))
+    }
+
     public func insert(_ rows: [[SQLValue]], into table: String, columns: [String]) throws {
         let target = try SQLQuery.target(of: rows, table: table, columns: columns)
         for row in rows { try execute("INSERT INTO \(target) VALUES (\(list: row))") }

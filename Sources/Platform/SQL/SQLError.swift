@@ -96,6 +96,9 @@ public struct SQLError: Error, Sendable, CustomStringConvertible {
         }
     }
 
+    /// Whether a statement or its values are at fault, and not the database: the transaction was rolled back, and others may succeed.
+    package var isAboutStatement: Bool { retry == .never && code != .outcomeUnknown && code != .closed }
+
     public var description: String {
         let statement = sql.map { " in: \($0)" } ?? ""
         return "\(code): \(message)\(statement)"

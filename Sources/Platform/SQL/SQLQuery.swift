@@ -1,3 +1,5 @@
+import Foundation
+
 /// A statement and the values that belong to it, which never become part of its text.
 ///
 /// ```swift
@@ -56,6 +58,12 @@ public struct SQLQuery: Sendable {
         } catch {
             throw SQLError(error.code, error.message, sql: sql)
         }
+    }
+
+    /// Texts can be equal as strings and differ for an engine.
+    package func hasText(of other: SQLQuery) -> Bool {
+        sql.utf8.count == other.sql.utf8.count
+            && sql.withCString { own in other.sql.withCString { memcmp(own, $0, sql.utf8.count) == 0 } }
     }
 
     /// `table (columns)`, once it is known that `rows` fit.

@@ -30,6 +30,36 @@ final class SQLiteConnection: SQLConnection {
         }
     }
 
+    func query(each queries: [SQLQuery]) throws -> [[SQLRow]] {
+        var results: [[SQLRow]] = []
+        results.reserveCapacity(queries.count)
+        try run(each: queries) { statement, bindings, columns in
+            let rows = try statement.rows(bindings, columns: columns)
+            columns = rows.first?.columns ?? columns
+            results.append(rows)
+        }
+        return results
+    }
+
+    func execute(each queries: [SQLQuery]) throws {
+        try run(each: queries) { statement, bindings, _ in try statement.run(bindings) }
+    }
+
+    /// Looks a statement up once for all neighbours with its text. `body` may keep the names of its columns for them.
+    private func run(each queries: [SQLQuery], _ body: (Statement, [SQLValue], inout [String]?) throws -> Void) throws {
+        var rest = queries[...]
+        while let first = rest.first {
+            try run(first) { statement, _, _ in
+                var columns: [String]?
+                while let query = rest.first, query.hasText(of: first) {
+                    try query.validate()
+                    try body(statement, query.bindings, &columns)
+                    rest.removeFirst()
+                }
+            }
+        }
+    }
+
     private func run<T>(_ query: SQLQuery, _ body: (Statement, FirstWord, Database) throws -> T) throws -> T {
         guard let database else { throw SQLError.usedTooLate }
         let word = try query.admit(afterFailure: failure != nil)

@@ -164,6 +164,8 @@ public final class SQLiteDatabase: SQLDatabase {
         configuration.busyMode = .callback { _ in turn.mayWait() }
         // `SQLiteLog` does it, and only when nobody writes.
         configuration.prepareDatabase { try $0.execute(sql: "PRAGMA wal_autocheckpoint = 0") }
+        // The journals of savepoints and statements would spill to temporary files, which doubles the bytes written.
+        configuration.prepareDatabase { try $0.execute(sql: "PRAGMA temp_store = MEMORY") }
         configuration.maximumReaderCount = max(1, settings.maxReaders)
         configuration.label = "apus.sql"
         return configuration

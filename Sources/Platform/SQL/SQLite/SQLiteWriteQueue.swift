@@ -1,4 +1,5 @@
 import ApusPrimitives
+import CoreMetrics
 import Foundation
 import GRDB
 
@@ -32,6 +33,7 @@ final class SQLiteWriteQueue: Sendable {
     private let interval: Duration
     private let turn: SQLiteTurn
     private let state = Locked(State())
+    private let commits = Counter(label: "apus_sql_commits_total", dimensions: [("system", "sqlite")])
 
     init(maxWaiting: Int, interval: Duration = .zero, turn: SQLiteTurn, log: SQLiteLog?) {
         self.maxWaiting = maxWaiting
@@ -115,6 +117,7 @@ final class SQLiteWriteQueue: Sendable {
     private func commit(_ database: Database) throws {
         log?.watch(database)
         try database.cachedStatement(sql: "COMMIT").run()
+        commits.increment()
     }
 
     /// - Returns: what the body threw.

@@ -24,14 +24,15 @@ extension Statement {
         }
     }
 
+    /// - Parameter known: the names of the columns, from a run in the same transaction.
     /// - Throws: `DatabaseError`.
-    func rows(_ bindings: [SQLValue]) throws -> [SQLRow] {
+    func rows(_ bindings: [SQLValue], columns known: [String]? = nil) throws -> [SQLRow] {
         var rows: [SQLRow] = []
         try run(bindings) {
             // Not before the first step, which prepares the statement anew when the schema has changed.
             let places = 0..<sqlite3_column_count(sqliteStatement)
             let columns =
-                rows.first?.columns ?? places.map { String(cString: sqlite3_column_name(sqliteStatement, $0)) }
+                known ?? rows.first?.columns ?? places.map { String(cString: sqlite3_column_name(sqliteStatement, $0)) }
             rows.append(SQLRow(columns: columns, values: places.map(value)))
         }
         return rows
