@@ -4,9 +4,15 @@ import Crypto
 public enum Secrets {
     /// `count` bytes from the system's generator.
     public static func randomBytes(_ count: Int) -> [UInt8] {
-        // Eight at a time: each draw is a system call.
-        let words = (0..<(count + 7) / 8).map { _ in UInt64.random(in: 0 ... .max) }
-        return words.withUnsafeBytes { Array($0.prefix(count)) }
+        let random = SecureRandom()
+        return [UInt8](unsafeUninitializedCapacity: count) { bytes, initialized in
+            var word: UInt64 = 0
+            for index in 0..<count {
+                word = index % 8 == 0 ? random.next() : word >> 8
+                bytes[index] = UInt8(truncatingIfNeeded: word)
+            }
+            initialized = count
+        }
     }
 
     /// A bearer secret of 256 bits, as text for a URL or a header.
@@ -16,7 +22,13 @@ public enum Secrets {
 
     /// The SHA-256 of `secret`. Enough for a random secret of 256 bits; passwords need `PasswordHasher`.
     public static func digest(_ secret: String) -> String {
-        Base64URL.encode(Array(SHA256.hash(data: Array(secret.utf8))))
+        sha256(secret).withUnsafeBytes { Base64URL.encode($0) }
+    }
+
+    static func sha256(_ text: String) -> SHA256Digest {
+        var (text, hash) = (text, SHA256())
+        text.withUTF8 { hash.update(bufferPointer: UnsafeRawBufferPointer($0)) }
+        return hash.finalize()
     }
 
     /// Compares in a time that depends on the lengths only.

@@ -63,7 +63,7 @@ public final class PublishedKeys: Sendable {
     }
 
     /// Whether the key is among those that may be used without waiting.
-    package func holds(_ key: JSONWebKeySet.Key) -> Bool { atHand(key.keyID).contains { $0.published == key } }
+    package func holds(_ key: JSONWebKeySet.Key) -> Bool { atHand(nil).contains { $0.published == key } }
 
     /// The keys called `keyID`, or all for nil; empty when the issuer publishes none.
     ///
@@ -88,7 +88,7 @@ public final class PublishedKeys: Sendable {
     private func lookUp(_ keyID: String?) -> (keys: [VerificationKey], age: Duration, error: (any Error)?) {
         let (now, state) = (time.now(), state.withLock { $0 })
         guard let keys = state.keys else { return ([], limits.maxAge, state.lastError) }
-        return (keys.filter { keyID == nil || $0.published.keyID == keyID }, now - state.fetchedAt, state.lastError)
+        return (keyID == nil ? keys : keys.filter { $0.published.keyID == keyID }, now - state.fetchedAt, state.lastError)
     }
 
     /// Asks once for everybody who needs an answer at the moment; nil when somebody asked only a moment ago. Whatever

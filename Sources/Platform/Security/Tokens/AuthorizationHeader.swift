@@ -6,7 +6,10 @@ public enum AuthorizationHeader {
     public static func bearerToken(in value: String) -> String? { credentials(in: value, scheme: "bearer") }
 
     static func credentials(in value: String, scheme: String) -> String? {
-        let parts = value.utf8.split(separator: UInt8(ascii: " "), maxSplits: 1).map(Substring.init)
-        return parts.count == 2 && parts[0].lowercased() == scheme ? parts[1].trimmed : nil
+        let space = UInt8(ascii: " ")
+        let text = value.utf8.drop { $0 == space }
+        guard let end = text.firstIndex(of: space), Substring(text[..<end]).lowercased() == scheme else { return nil }
+        let rest = text[end...].dropFirst()
+        return rest.isEmpty ? nil : Substring(rest).trimmed
     }
 }

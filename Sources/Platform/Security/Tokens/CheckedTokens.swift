@@ -7,20 +7,25 @@ package struct CheckedTokens<Entry: Sendable>: Sendable {
     private let maxBytes: Int
 
     /// By digest, so that the time of a look-up tells nothing about a token.
-    private let state = Locked((entries: [SHA256Digest: Entry](), bytes: 0))
+    private let state = Locked((entries: [SIMD4<UInt64>: Entry](), bytes: 0))
 
     package init(maxBytes: Int) { self.maxBytes = maxBytes }
 
     package subscript(token: String) -> Entry? {
-        let digest = SHA256.hash(data: Array(token.utf8))
+        let digest = Self.digest(token)
         return state.withLock { $0.entries[digest] }
     }
 
     package func remember(_ token: String, _ entry: Entry) {
-        let digest = SHA256.hash(data: Array(token.utf8))
+        let digest = Self.digest(token)
         state.withLock { state in
             if state.bytes >= maxBytes { state = ([:], 0) }
             if state.entries.updateValue(entry, forKey: digest) == nil { state.bytes += token.utf8.count }
         }
+    }
+
+    /// As plain words, which are compared and hashed much faster than a `SHA256Digest`.
+    private static func digest(_ token: String) -> SIMD4<UInt64> {
+        Secrets.sha256(token).withUnsafeBytes { $0.loadUnaligned(as: SIMD4<UInt64>.self) }
     }
 }

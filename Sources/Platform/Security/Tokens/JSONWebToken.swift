@@ -19,7 +19,7 @@ package struct JSONWebToken {
 
         /// A media type, so in any case and with or without its first half (RFC 9068, 4; RFC 7515, 4.1.9).
         var isAccessToken: Bool {
-            [accessTokenType, "application/" + accessTokenType].contains(type?.lowercased())
+            type == accessTokenType || [accessTokenType, "application/" + accessTokenType].contains(type?.lowercased())
         }
     }
 

@@ -9,6 +9,19 @@ public struct JWTVerifier: Sendable {
     /// Of the tokens that are remembered.
     static let maxCheckedBytes = 8 << 20
 
+    /// A class, so that a look-up retains one object instead of twenty strings.
+    private final class Checked: Sendable {
+        let header: JSONWebToken.Header
+        let key: JSONWebKeySet.Key
+        let claims: JWTClaims
+
+        init(header: JSONWebToken.Header, key: JSONWebKeySet.Key, claims: JWTClaims) {
+            self.header = header
+            self.key = key
+            self.claims = claims
+        }
+    }
+
     /// The names under which the owner of the keys issues tokens.
     public var issuers: [String]
     /// A token must name one of them.
@@ -18,8 +31,7 @@ public struct JWTVerifier: Sendable {
     public var requiresAccessTokenHeader = false
     private let keys: PublishedKeys
     private let clock: WallClock
-    private let checked = CheckedTokens<(header: JSONWebToken.Header, key: JSONWebKeySet.Key, claims: JWTClaims)>(
-        maxBytes: maxCheckedBytes)
+    private let checked = CheckedTokens<Checked>(maxBytes: maxCheckedBytes)
 
     public init(issuer: String, audiences: [String], keys: PublishedKeys, clock: WallClock = .system) {
         (issuers, self.audiences, self.keys, self.clock) = ([issuer], audiences, keys, clock)
@@ -34,7 +46,7 @@ public struct JWTVerifier: Sendable {
         let key = try await keys.signer(of: token)
         let claims = try JWTClaims(token.payload)
         try check(claims)
-        checked.remember(text, (token.header, key, claims))
+        checked.remember(text, Checked(header: token.header, key: key, claims: claims))
         return claims
     }
 
