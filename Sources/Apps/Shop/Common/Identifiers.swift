@@ -9,7 +9,7 @@ enum Identifiers {
 
     /// A new identifier that sorts by the time it was made.
     static func next(at clock: WallClock) -> String {
-        var random = SystemRandomNumberGenerator()
+        var random = SecureRandom()
         return ULID(unixMilliseconds: UInt64(max(0, clock.milliseconds)), using: &random).description
     }
 
@@ -33,6 +33,11 @@ enum Identifiers {
 
     /// The user, order or session that somebody means; nil for what can name none.
     static func recordID(_ typed: String) -> String? {
+        // Capitals and digits are already the normal form.
+        let isNormal = typed.utf8.allSatisfy { byte in
+            (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(byte) || (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte)
+        }
+        if isNormal { return isRecordID(typed) ? typed : nil }
         let text = typed.plainCode
         // What `next` made is the same in lower case.
         return isRecordID(text) ? ULID(text)?.description ?? text : nil

@@ -30,7 +30,8 @@ extension Request {
     /// - Throws: `Problem` 400 when it has two values.
     func queryValue(_ name: String) throws -> String? {
         // A plus sign is a space in what forms send, and no value here has one.
-        let values = uri.queryParameters.getAll(name).map { $0.replacing("+", with: " ").plainCode }
+        let values = uri.queryParameters.getAll(name)
+            .map { ($0.utf8.contains(UInt8(ascii: "+")) ? $0.replacing("+", with: " ") : $0).plainCode }
             .filter { !$0.isEmpty }
         guard values.count <= 1 else { throw Problem.badRequest("\"\(name)\" is given twice.", field: name) }
         return values.first

@@ -31,12 +31,15 @@ final class Revocations: Service, Sendable {
 
     private let state = Locked(State())
     private let store: any CoordinationStore
+    /// Whether a check never waits, so that it needs no deadline.
+    private let isStoreInMemory: Bool
     private let cache: Cache<Bool>?
     private let time: TimeSource
     private let logger: Logger
 
     init(store: any CoordinationStore, cache: Cache<Bool>? = nil, time: TimeSource = .continuous, logger: Logger) {
         self.store = store
+        isStoreInMemory = cache == nil && store is EmbeddedStore
         self.cache = cache
         self.time = time
         self.logger = logger
@@ -47,6 +50,7 @@ final class Revocations: Service, Sendable {
         // The watch covers for a cache that has missed an invalidation.
         if cache != nil, remembers(sessionID) { return true }
         do {
+            if isStoreInMemory { return try await Self.isPublished(sessionID, in: store) }
             return try await Deadline.within(Self.readTimeout, on: time) {
                 if let cache { return try await cache.value(for: sessionID) == true }
                 return try await Self.isPublished(sessionID, in: store)

@@ -58,10 +58,16 @@ struct TokenVerifier: Sendable {
         detail: "There is more than one Authorization header.",
         headers: ["WWW-Authenticate": #"Bearer realm="shop", error="invalid_request""#])
 
-    private func verify(_ token: String) async throws -> Caller {
+    private func claims(of token: String) async throws -> JWTClaims {
+        // The shop's own tokens need no look-up of the public URL. Any other is decided below.
+        if let claims = try? tokens.remembered(token) { return claims }
         var tokens = tokens
         if let publicURL { tokens.issuers.append(try await publicURL.text) }
-        let claims = try await tokens.verify(token)
+        return try await tokens.verify(token)
+    }
+
+    private func verify(_ token: String) async throws -> Caller {
+        let claims = try await claims(of: token)
         guard let userID = claims.subject, Identifiers.isRecordID(userID), let sessionID = claims["sid"],
             Identifiers.isRecordID(sessionID)
         else { throw TokenRefusal.malformed }
