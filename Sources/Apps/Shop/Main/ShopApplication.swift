@@ -80,7 +80,9 @@ struct ShopApplication: Sendable {
         var gatewaySettings = GatewaySettings(host: settings.host, port: settings.port)
         gatewaySettings.maxConnections = WaitingRoom.maxRequests
         // In a rush, a connection that is closed for being idle is opened again a moment later.
-        gatewaySettings.maxIdlePerInstance = 1_024
+        gatewaySettings.maxIdlePerInstance = 4 * WaitingRoom.maxRunning
+        // Parking saves memory in a flash sale, but costs system calls for every request.
+        gatewaySettings.parkingThreshold = 4 * WaitingRoom.maxRunning
         gatewaySettings.mutualTLS = gatewayMember?.tls
         gatewaySettings.cors = try Self.cors(for: settings.corsOrigins)
         // Every change here needs a token or a password, and OAuth clients may post to the login form.

@@ -78,8 +78,8 @@ struct ShopPlatform: Sendable {
         // They serve an order's requests, and their handlers neither block nor hash passwords.
         settings.requestsOnEventLoop = [.cart, .order].contains(instance.part)
         if let mesh { settings.join(mesh) }
-        if ShopPolicies.withWaitingRoom.contains(instance.part) {
-            // A fixed limit: the time that requests wait there would lower an adaptive one.
+        if ShopPolicies.onOrderPath.contains(instance.part) {
+            // A fixed limit: the time that requests wait in a queue would lower an adaptive one.
             let most = WaitingRoom.maxRequests
             (settings.minConcurrentRequests, settings.maxConcurrentRequests, settings.maxConnections) = (
                 most, most, most

@@ -12,9 +12,10 @@ struct PeerClient: Sendable {
     init(_ client: ServiceClient, controls: ShopControls) {
         self.client = client
         for part in ShopPart.services {
-            client.update(ShopPolicies.calls, of: part.rawValue)
+            let standard = ShopPolicies.standardCalls(to: part)
+            client.update(standard, of: part.rawValue)
             controls.policies.add(
-                ShopPolicies.calls(of: part), over: ShopPolicies.serviceClient, builtIn: ShopPolicies.calls
+                ShopPolicies.calls(of: part), over: ShopPolicies.serviceClient, builtIn: standard
             ) { client.update($0, of: part.rawValue) }
         }
     }

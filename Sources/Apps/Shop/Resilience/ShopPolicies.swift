@@ -12,6 +12,9 @@ enum ShopPolicies {
     /// The services that have a `WaitingRoom`.
     static let withWaitingRoom = [ShopPart.cart, .order]
 
+    /// The services that an order passes. Their requests wait in a `WaitingRoom` or for a batch.
+    static let onOrderPath = withWaitingRoom + [.inventory, .payment]
+
     static func waitingRoom(of part: ShopPart) -> String { "\(part.rawValue)-waiting-room" }
 
     /// Names and prices in a cart that is only displayed.
@@ -30,13 +33,15 @@ enum ShopPolicies {
             cartPrices, dashboardOrders, serviceClient, orderSteps,
         ]
 
-    /// For the calls to a service: a client's deadline and retries, a tighter bulkhead, and a breaker for the service as a whole.
-    static let calls = {
+    /// For the calls to a service: a client's deadline and retries, a bulkhead, and a breaker for the service as a whole.
+    static func standardCalls(to part: ShopPart) -> ResiliencePolicy.Configuration {
         var policy = ServiceClientSettings().policy
-        policy.bulkhead = Bulkhead.Configuration(maxConcurrent: 128, maxWaiting: 128, maxWait: .milliseconds(500))
+        // Both waiting rooms and the running orders call the inventory, and an operator may let 1,000 orders run.
+        let maxCalls = onOrderPath.contains(part) ? 4 * WaitingRoom.maxRunning : 128
+        policy.bulkhead = Bulkhead.Configuration(maxConcurrent: maxCalls, maxWaiting: maxCalls, maxWait: .milliseconds(500))
         policy.breaker = CircuitBreaker.Configuration(window: .time(.seconds(10), buckets: 10), openFor: .seconds(2))
         return policy
-    }()
+    }
 
     /// For displayed data that has a fallback: a short deadline. The calls below have their own policies.
     static let display = ResiliencePolicy.Configuration(deadline: .seconds(2))

@@ -6,11 +6,13 @@ import ApusResilience
 ///
 /// Only requests that write wait here: reads, and the steps of orders that were accepted, pass by.
 struct WaitingRoom: Sendable {
-    /// The most requests that the gateway, and a service with a waiting room, hold at a time.
+    /// The most requests that the gateway, and each service that an order passes, hold at a time.
     static let maxRequests = 6_000
+    /// The requests that run concurrently; enough to fill the batches of the databases.
+    static let maxRunning = 512
     /// The wait is well within a request's deadline, so that nobody is left in doubt by it.
     static let standard = ResiliencePolicy.Configuration(
-        bulkhead: Bulkhead.Configuration(maxConcurrent: 64, maxWaiting: 4_096, maxWait: .seconds(4)))
+        bulkhead: Bulkhead.Configuration(maxConcurrent: maxRunning, maxWaiting: 4_096, maxWait: .seconds(4)))
 
     let policy: ResiliencePolicy
 
