@@ -35,7 +35,8 @@ enum Identifiers {
     static func recordID(_ typed: String) -> String? {
         // Capitals and digits are already the normal form.
         let isNormal = typed.utf8.allSatisfy { byte in
-            (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(byte) || (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte)
+            (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(byte)
+                || (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte)
         }
         if isNormal { return isRecordID(typed) ? typed : nil }
         let text = typed.plainCode

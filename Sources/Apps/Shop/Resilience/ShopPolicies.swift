@@ -38,7 +38,8 @@ enum ShopPolicies {
         var policy = ServiceClientSettings().policy
         // Both waiting rooms and the running orders call the inventory, and an operator may let 1,000 orders run.
         let maxCalls = onOrderPath.contains(part) ? 4 * WaitingRoom.maxRunning : 128
-        policy.bulkhead = Bulkhead.Configuration(maxConcurrent: maxCalls, maxWaiting: maxCalls, maxWait: .milliseconds(500))
+        policy.bulkhead = Bulkhead.Configuration(
+            maxConcurrent: maxCalls, maxWaiting: maxCalls, maxWait: .milliseconds(500))
         policy.breaker = CircuitBreaker.Configuration(window: .time(.seconds(10), buckets: 10), openFor: .seconds(2))
         return policy
     }

@@ -88,7 +88,9 @@ public final class PublishedKeys: Sendable {
     private func lookUp(_ keyID: String?) -> (keys: [VerificationKey], age: Duration, error: (any Error)?) {
         let (now, state) = (time.now(), state.withLock { $0 })
         guard let keys = state.keys else { return ([], limits.maxAge, state.lastError) }
-        return (keyID == nil ? keys : keys.filter { $0.published.keyID == keyID }, now - state.fetchedAt, state.lastError)
+        return (
+            keyID == nil ? keys : keys.filter { $0.published.keyID == keyID }, now - state.fetchedAt, state.lastError
+        )
     }
 
     /// Asks once for everybody who needs an answer at the moment; nil when somebody asked only a moment ago. Whatever
