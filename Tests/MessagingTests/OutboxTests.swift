@@ -1,5 +1,6 @@
 import ApusMessaging
 import ApusPostgres
+import ApusPrimitives
 import ApusSQL
 import TestSupport
 import Testing
@@ -14,11 +15,20 @@ import Testing
         return database
     }
 
-    @Test(arguments: [false, true])
-    func `what is committed leaves in order, in batches that fit, past a topic that is refused`(onServer: Bool)
-        async throws
-    {
+    private func enableBatches(in database: any SQLDatabase) async throws {
+        try await database.migrate(Outbox.migrations + [Outbox.batchMigration])
+    }
+
+    private func rows(in database: any SQLDatabase) async throws -> Int {
+        try await database.query("SELECT id FROM apus_outbox").count
+    }
+
+    @Test(arguments: [false, true], [false, true])
+    func `what is committed leaves in order, in batches that fit, past a topic that is refused`(
+        onServer: Bool, hasBatches: Bool
+    ) async throws {
         let database = try await database(onServer: onServer)
+        if hasBatches { try await enableBatches(in: database) }
         try await Engine.embedded.with { bench in
             let messages = (0..<8).map { Message(key: "k", body: Array(repeating: 1, count: $0 < 4 ? 900_000 : 1)) }
             await expect(.invalid) {
@@ -29,7 +39,7 @@ import Testing
             }
             try await database.transaction { connection in
                 try Outbox.add(Message("waits"), to: "absent", in: connection)
-                for message in messages { try Outbox.add(message, to: bench.topic.name, in: connection) }
+                try Outbox.add(each: messages, to: bench.topic.name, in: connection)
             }
             try await beside(OutboxRelay(from: database, to: bench.broker, logger: .quiet).run) {
                 #expect(try await bench.drain(8).map(\.message.id) == messages.map(\.id))
@@ -38,6 +48,76 @@ import Testing
                 try await eventually { try await Outbox.count(in: database) == 0 }
             }
         }
+    }
+
+    @Test(arguments: [false, true])
+    func `after the migration a call writes one row, which leaves behind the older rows`(onServer: Bool) async throws {
+        let database = try await database(onServer: onServer)
+        let messages = (0..<1304).map { Message("\($0)", key: "k") }
+        func add(_ range: Range<Int>) async throws {
+            try await database.transaction { try Outbox.add(each: Array(messages[range]), to: "t", in: $0) }
+        }
+        try await add(0..<3)
+        #expect(try await rows(in: database) == 3)
+        try await enableBatches(in: database)
+        for range in [3..<3, 3..<103, 103..<203, 203..<204] { try await add(range) }
+        #expect(try await rows(in: database) == 6)
+        try await add(204..<1304)
+        #expect(try await rows(in: database) == 8)
+        #expect(try await Outbox.count(in: database) == messages.count)
+
+        let published = Locked([[Message]]())
+        let relay = OutboxRelay(from: database, interval: .milliseconds(10), logger: .quiet) { batch, _ in
+            published.withLock { $0.append(batch) }
+        }
+        try await beside(relay.run) { try await eventually { try await rows(in: database) == 0 } }
+        #expect(published.withLock { $0 } == [messages])
+        let error = await #expect(throws: SQLError.self) { try await database.migrate(Outbox.migrations) }
+        #expect(error?.code == .unknownMigration)
+    }
+
+    @Test(arguments: [false, true])
+    func `concurrent writers and relays lose nothing and keep each key in order`(onServer: Bool) async throws {
+        let database = try await database(onServer: onServer)
+        try await enableBatches(in: database)
+        let firsts = Locked([String: [String]]())
+        let relay = OutboxRelay(from: database, interval: .milliseconds(1), logger: .quiet) { batch, _ in
+            firsts.withLock { firsts in
+                for message in batch where firsts[message.key ?? ""]?.contains(message.text) != true {
+                    firsts[message.key ?? "", default: []].append(message.text)
+                }
+            }
+        }
+        try await beside(relay.run) {
+            try await beside(relay.run) {
+                try await withThrowingDiscardingTaskGroup { tasks in
+                    for writer in 0..<4 {
+                        tasks.addTask {
+                            for number in 0..<10 {
+                                let pair = (0..<2).map { Message("\(2 * number + $0)", key: "\(writer)") }
+                                try await database.transaction { try Outbox.add(each: pair, to: "t", in: $0) }
+                            }
+                        }
+                    }
+                }
+                try await eventually { try await Outbox.count(in: database) == 0 }
+            }
+        }
+        #expect(firsts.withLock { Array($0.values) } == Array(repeating: (0..<20).map { "\($0)" }, count: 4))
+    }
+
+    @Test(arguments: [false, true])
+    func `an inbox passes on the new messages of a batch, once each`(onServer: Bool) async throws {
+        let inbox = Inbox(of: ConsumerGroup("g", topic: "t"), in: try await database(onServer: onServer))
+        let (a, b, c) = (Message("a"), Message("b"), Message("c"))
+        try await inbox.once(a) { _ in }
+        await #expect(throws: PoisonMessage.self) {
+            try await inbox.once(each: [b]) { _, _ in throw PoisonMessage("rolled back") }
+        }
+        let applied = try await inbox.once(each: [c, a, b, c]) { new, _ in #expect(new == [c, b]) }
+        #expect(applied == [c, b])
+        #expect(try await inbox.once(each: [a, b]) { _, _ in Issue.record("nothing is new") } == [])
+        #expect(try await !inbox.once(c) { _ in })
     }
 
     @Test(arguments: [false, true])

@@ -31,7 +31,7 @@ public struct Inbox: Sendable {
     public func once(
         _ message: Message, _ effect: @escaping @Sendable (any SQLConnection) throws -> Void
     ) async throws -> Bool {
-        guard !message.id.isEmpty else { throw PoisonMessage("the message has no ID to recognize a repetition by") }
+        try Self.checkID(of: message)
         return try await database.transaction { connection in
             let inserted = try connection.execute(
                 """
@@ -41,6 +41,37 @@ public struct Inbox: Sendable {
             if inserted == 1 { try effect(connection) }
             return inserted == 1
         }
+    }
+
+    /// Runs `effect` in one transaction for those of `messages` whose IDs are new, in their order; not at all if none is.
+    ///
+    /// - Returns: the messages that were new.
+    /// - Throws: as `SQLDatabase.transaction`; `PoisonMessage` if a message has no ID.
+    @discardableResult
+    public func once(
+        each messages: [Message], _ effect: @escaping @Sendable ([Message], any SQLConnection) throws -> Void
+    ) async throws -> [Message] {
+        for message in messages { try Self.checkID(of: message) }
+        return try await database.transaction { connection in
+            let ids = messages.map { Array($0.id.utf8) }
+            let found = try connection.query(each: ids) {
+                "SELECT 1 FROM apus_inbox WHERE consumer = \(consumer) AND id = \($0)"
+            }
+            var seen: Set<[UInt8]> = []
+            let new = ids.indices.filter { found[$0].isEmpty && seen.insert(ids[$0]).inserted }
+            guard !new.isEmpty else { return [] }
+            let now = Date().unixTime
+            try connection.execute(each: new) {
+                "INSERT INTO apus_inbox (consumer, id, received_at_ms) VALUES (\(consumer), \(ids[$0]), \(now))"
+            }
+            let fresh = new.map { messages[$0] }
+            try effect(fresh, connection)
+            return fresh
+        }
+    }
+
+    private static func checkID(of message: Message) throws {
+        if message.id.isEmpty { throw PoisonMessage("the message has no ID to recognize a repetition by") }
     }
 
     /// Forgets messages that can no longer come again: choose more than the topic's `maxAge`.

@@ -51,7 +51,7 @@ public enum Outbox {
             try hasBatches(connection)
             ? rows(of: messages).map { $0.insertion(into: topic, at: now) }
             : messages.map { insertion(of: $0, into: topic, at: now) }
-        for insertion in insertions { try connection.execute(insertion) }
+        try connection.execute(each: insertions)
     }
 
     /// How many messages wait for the relay.
