@@ -33,12 +33,16 @@ struct OrderEvent: Codable, Sendable, Equatable {
     /// The span that its mail continues; nil for the active one. It travels in a header, not in the JSON.
     var trace: TraceContext?
 
+    /// In the order of their names, which saves the encoder from sorting them.
     enum CodingKeys: String, CodingKey {
-        case total, currency, lines, reason
+        case currency
         case kind = "event"
+        case lines
         case orderID = "order_id"
-        case userID = "user_id"
+        case reason
         case time = "time_ms"
+        case total
+        case userID = "user_id"
     }
 
     /// The same for every repetition.
