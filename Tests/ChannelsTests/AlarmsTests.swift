@@ -16,7 +16,7 @@ import Testing
     /// Lets the time pass until `moment`, in steps that the sleeper can follow.
     private func pass(until moment: MonotonicTime, _ alarms: Alarms) async throws {
         while time.now < moment {
-            try await eventually { time.sleeperCount > 0 || alarms.counts.ticks == 0 }
+            try await eventually { time.sleeperCount > 0 || alarms.counts.queued == 0 }
             time.advance(by: min(.milliseconds(100), moment - time.now))
         }
     }
@@ -56,9 +56,44 @@ import Testing
             alarms.cancel(alarm)
         }
         #expect(alarms.counts.alarms == 0)
-        #expect(alarms.counts.ticks <= 1025)
+        #expect(alarms.counts.queued <= 1025)
         try await pass(until: start + .seconds(130), alarms)
-        try await eventually { alarms.counts.ticks == 0 }
+        try await eventually { alarms.counts.queued == 0 }
+    }
+
+    @Test func `cancelling an alarm again leaves the next one in its slot alone`() async throws {
+        let alarms = makeAlarms()
+        let went = Locked(0)
+        let first = alarms.set(start + .milliseconds(5)) { Issue.record("it went off") }
+        alarms.cancel(first)
+        _ = alarms.set(start + .milliseconds(300)) { went.withLock { $0 += 1 } }
+        alarms.cancel(first)
+        #expect(alarms.counts.alarms == 1)
+        try await pass(until: start + .milliseconds(100), alarms)
+        #expect(went.withLock { $0 } == 0)
+        try await pass(until: start + .milliseconds(300), alarms)
+        try await eventually { went.withLock { $0 } == 1 }
+    }
+
+    @Test func `alarms that are not the earliest read no clock and start no sleep`() async throws {
+        let source = time.source
+        let uses = Locked(0)
+        let alarms = Alarms(
+            now: {
+                uses.withLock { $0 += 1 }
+                return source.now()
+            },
+            sleepUntil: {
+                uses.withLock { $0 += 1 }
+                try await source.sleep(until: $0)
+            })
+        _ = alarms.set(start + .milliseconds(5)) {}
+        try await eventually { time.sleeperCount == 1 }
+        let before = uses.withLock { $0 }
+        for index in 0..<5000 { alarms.cancel(alarms.set(start + .milliseconds(10 + index)) {}) }
+        #expect(uses.withLock { $0 } == before)
+        time.advance(by: .milliseconds(5))
+        try await eventually { alarms.counts == (0, 0) }
     }
 
     @Test(arguments: 0..<10) func anyOrderOfSettingCancellingAndTime(seed: UInt64) async throws {

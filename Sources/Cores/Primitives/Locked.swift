@@ -13,6 +13,7 @@ public struct Locked<State>: @unchecked Sendable {
         // Whoever came in twice would wait for itself before a check could tell.
         @exclusivity(unchecked) @usableFromInline var state: State
 
+        @inlinable
         init(_ state: State) {
             self.state = state
         }
@@ -20,6 +21,7 @@ public struct Locked<State>: @unchecked Sendable {
 
     @usableFromInline let storage: Storage
 
+    @inlinable
     public init(_ state: sending State) {
         storage = Storage(state)
     }

@@ -4,31 +4,52 @@ import HeapModule
 /// Many alarms at the cost of one sleeping task.
 ///
 /// Nearly every deadline is cancelled, because nearly every call ends in time, and a cancelled sleep keeps its timer
-/// until it would have fired: some 750 bytes for seconds. An alarm that is cancelled here leaves nothing behind. Alarms of
-/// one millisecond go off together, at its end.
+/// until it would have fired: some 750 bytes for seconds. Here, setting or cancelling an alarm takes one lock and allocates
+/// nothing once the tables have grown. Alarms of one millisecond go off together, at its end.
 final class Alarms: Sendable {
-    struct Alarm: Sendable {
+    struct Alarm: Comparable, Sendable {
         fileprivate let tick: Int64
+        /// Distinguishes it from the other alarms that use its slot before or after it.
         fileprivate let id: UInt64
+        fileprivate let slot: Int
+
+        static func < (left: Alarm, right: Alarm) -> Bool { (left.tick, left.id) < (right.tick, right.id) }
+    }
+
+    private struct Slot {
+        /// Zero while the slot is free.
+        var id: UInt64 = 0
+        var action: (@Sendable () -> Void)?
     }
 
     private struct State {
-        /// What to do at the end of each millisecond.
-        var actions: [Int64: [UInt64: @Sendable () -> Void]] = [:]
-        /// Every millisecond in `actions`.
-        var ticks = Heap<Int64>()
-        /// How many of them have nothing to do any more.
-        var emptied = 0
+        var slots: [Slot] = []
+        var freeSlots: [Int] = []
+        /// Every alarm that is set, and cancelled ones that have not been removed yet.
+        var queue = Heap<Alarm>()
         var lastID: UInt64 = 0
         /// When the sleeper wakes; nil when there is none.
         var wakes: Int64?
         var sleeper: Task<Void, Never>?
         /// A sleeper that was replaced has an older one.
         var generation: UInt64 = 0
+
+        var setCount: Int { slots.count - freeSlots.count }
+
+        func isSet(_ alarm: Alarm) -> Bool { slots[alarm.slot].id == alarm.id }
+
+        /// Frees the slot of an alarm and returns its action; nil if it has gone off or was cancelled.
+        mutating func take(_ alarm: Alarm) -> (@Sendable () -> Void)? {
+            guard isSet(alarm) else { return nil }
+            freeSlots.append(alarm.slot)
+            return exchange(&slots[alarm.slot], with: Slot()).action
+        }
     }
 
     /// The sleeper wakes at least once a second, so that one which was replaced does not leave a timer for longer.
     private static let longestSleep: Int64 = 1000
+    /// The queue may keep this many cancelled alarms, or as many as are set.
+    private static let maxCancelled = 1024
 
     private let now: @Sendable () -> MonotonicTime
     private let sleepUntil: @Sendable (MonotonicTime) async throws -> Void
@@ -45,39 +66,37 @@ final class Alarms: Sendable {
     /// - Parameter action: short; it runs on the task of the sleeper.
     func set(_ moment: MonotonicTime, _ action: @escaping @Sendable () -> Void) -> Alarm {
         let tick = Self.tick(notBefore: moment)
-        let present = Self.tick(notBefore: now())
-        return state.withLock { state in
+        let (alarm, isEarliest) = state.withLock { state in
             state.lastID += 1
-            let alarm = Alarm(tick: tick, id: state.lastID)
-            if let others = state.actions[tick] {
-                if others.isEmpty { state.emptied -= 1 }
-            } else {
-                state.ticks.insert(tick)
-            }
-            state.actions[tick, default: [:]][alarm.id] = action
-            let wakes = min(tick, present + Self.longestSleep)
-            if state.wakes.map({ wakes < $0 }) ?? true { startSleeper(until: wakes, &state) }
-            return alarm
+            let alarm = Alarm(tick: tick, id: state.lastID, slot: state.freeSlots.popLast() ?? state.slots.count)
+            if alarm.slot == state.slots.count { state.slots.append(Slot()) }
+            state.slots[alarm.slot] = Slot(id: alarm.id, action: action)
+            state.queue.insert(alarm)
+            return (alarm, state.wakes.map { tick < $0 } ?? true)
         }
+        guard isEarliest else { return alarm }
+        let wakes = min(tick, Self.tick(notBefore: now()) + Self.longestSleep)
+        state.withLock { state in
+            if state.wakes.map({ wakes < $0 }) ?? true { startSleeper(until: wakes, &state) }
+        }
+        return alarm
     }
 
     func cancel(_ alarm: Alarm) {
-        state.withLock { state in
-            guard state.actions[alarm.tick]?.removeValue(forKey: alarm.id) != nil,
-                state.actions[alarm.tick]?.isEmpty == true
-            else { return }
-            state.emptied += 1
+        // The action is returned so that what it captured is released outside the lock.
+        _ = state.withLock { state in
+            let action = state.take(alarm)
             // Not one by one: taking one out of a heap costs as much as building it.
-            guard state.emptied > max(1024, state.ticks.count / 2) else { return }
-            state.actions = state.actions.filter { !$0.value.isEmpty }
-            state.ticks = Heap(state.actions.keys)
-            state.emptied = 0
+            if state.queue.count - state.setCount > max(Self.maxCancelled, state.setCount) {
+                state.queue.removeAll { [slots = state.slots] in slots[$0.slot].id != $0.id }
+            }
+            return action
         }
     }
 
-    /// How many alarms are set, and how many milliseconds are remembered for them.
-    var counts: (alarms: Int, ticks: Int) {
-        state.withLock { ($0.actions.values.reduce(0) { $0 + $1.count }, $0.ticks.count) }
+    /// The number of alarms that are set, and the length of the queue, which includes cancelled ones.
+    var counts: (alarms: Int, queued: Int) {
+        state.withLock { ($0.setCount, $0.queue.count) }
     }
 
     private func startSleeper(until tick: Int64, _ state: inout State) {
@@ -100,13 +119,11 @@ final class Alarms: Sendable {
         let (due, next) = state.withLock { state -> ([@Sendable () -> Void], Int64?) in
             guard state.generation == generation else { return ([], nil) }
             var due: [@Sendable () -> Void] = []
-            while let tick = state.ticks.min, tick <= present || state.actions[tick]?.isEmpty == true {
-                state.ticks.removeMin()
-                let actions = state.actions.removeValue(forKey: tick) ?? [:]
-                if actions.isEmpty { state.emptied -= 1 }
-                due += actions.values
+            while let first = state.queue.min, first.tick <= present || !state.isSet(first) {
+                state.queue.removeMin()
+                if let action = state.take(first) { due.append(action) }
             }
-            state.wakes = state.ticks.min.map { min($0, present + Self.longestSleep) }
+            state.wakes = state.queue.min.map { min($0.tick, present + Self.longestSleep) }
             if state.wakes == nil { state.sleeper = nil }
             return (due, state.wakes)
         }

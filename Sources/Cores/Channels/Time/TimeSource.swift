@@ -43,15 +43,37 @@ public struct TimeSource: Sendable {
     ///
     /// - Returns: cancels it.
     package func alarm(at moment: MonotonicTime, _ action: @escaping @Sendable () -> Void) -> @Sendable () -> Void {
-        if let alarms {
-            let alarm = alarms.set(moment, action)
-            return { alarms.cancel(alarm) }
-        }
+        let alarm = setAlarm(at: moment, action)
+        return { alarm.cancel() }
+    }
+
+    /// Runs `action` at `moment` at the earliest, unless the alarm is cancelled before. On the machine's clock this allocates
+    /// nothing, and wakes a thread only if no other alarm is due earlier.
+    package func setAlarm(at moment: MonotonicTime, _ action: @escaping @Sendable () -> Void) -> Alarm {
+        if let alarms { return Alarm(kind: .shared(alarms, alarms.set(moment, action))) }
         let sleeper = Task {
             try await sleep(until: moment)
             action()
         }
-        return { sleeper.cancel() }
+        return Alarm(kind: .own(sleeper))
+    }
+
+    /// An alarm that has been set.
+    package struct Alarm: Sendable {
+        fileprivate enum Kind {
+            case shared(Alarms, Alarms.Alarm)
+            case own(Task<Void, any Error>)
+        }
+
+        fileprivate let kind: Kind
+
+        /// Does nothing if the alarm has gone off or was cancelled before.
+        package func cancel() {
+            switch kind {
+            case .shared(let alarms, let alarm): alarms.cancel(alarm)
+            case .own(let sleeper): sleeper.cancel()
+            }
+        }
     }
 
     /// The machine's clock, which also counts while the machine sleeps.

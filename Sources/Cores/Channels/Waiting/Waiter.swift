@@ -4,32 +4,36 @@ import ApusPrimitives
 ///
 /// A caller whose task is cancelled gets a `CancellationError` at once, unless its work has begun by then: a disk that
 /// hangs does not hold whoever set a deadline. Whoever does the work without `begin` may still do it after that.
-public final class Waiter<Value: Sendable>: Sendable {
-    private enum State {
+// Safe: `phase` and `continuation` are reached only while `lock` is held.
+public final class Waiter<Value: Sendable>: @unchecked Sendable {
+    /// Has no payload: each use of an enum with a generic payload looks its layout up at run time.
+    private enum Phase {
         /// To `waiting`, or to `answered` when it is cancelled first.
         case created
         /// To `begun`, or to `answered` by cancellation or a refusal.
-        case waiting(CheckedContinuation<Value, any Error>)
+        case waiting
         /// To `answered`; cancellation no longer changes anything.
-        case begun(CheckedContinuation<Value, any Error>)
+        case begun
         case answered
     }
 
-    private let state = Locked(State.created)
+    private let lock = ShortLock()
+    @exclusivity(unchecked) private var phase = Phase.created
+    /// Set while the phase is `waiting` or `begun`.
+    @exclusivity(unchecked) private var continuation: UnsafeContinuation<Value, any Error>?
+
+    @usableFromInline
+    init() {}
 
     /// Waits for the answer; `enqueue` hands this waiter to whoever will call `answer`, and `begin` before if it matters.
     ///
     /// - Throws: `CancellationError`, or the error of the answer.
+    @inlinable
     public static func wait(_ enqueue: (Waiter) -> Void) async throws -> Value {
         let waiter = Waiter()
         return try await withTaskCancellationHandler {
-            try await withCheckedThrowingContinuation { continuation in
-                let wasCancelled = waiter.state.withLock { state in
-                    guard case .created = state else { return true }
-                    state = .waiting(continuation)
-                    return false
-                }
-                if wasCancelled { continuation.resume(throwing: CancellationError()) } else { enqueue(waiter) }
+            try await withUnsafeThrowingContinuation { continuation in
+                if waiter.suspend(continuation) { enqueue(waiter) }
             }
         } onCancel: {
             waiter.cancel()
@@ -38,47 +42,59 @@ public final class Waiter<Value: Sendable>: Sendable {
 
     /// Nobody waits any more.
     public var isGone: Bool {
-        state.withLock { state in
-            if case .answered = state { true } else { false }
-        }
+        lock.lock()
+        defer { lock.unlock() }
+        return phase == .answered
     }
 
     /// Whether the work should be done: false when the caller has gone.
     public func begin() -> Bool {
-        state.withLock { state in
-            guard case .waiting(let continuation) = state else { return false }
-            state = .begun(continuation)
-            return true
-        }
+        lock.lock()
+        defer { lock.unlock() }
+        guard phase == .waiting else { return false }
+        phase = .begun
+        return true
     }
 
     /// Only the first answer counts, and none after a cancellation.
+    @inlinable
     public func answer(_ result: Result<Value, any Error>) {
-        let continuation: CheckedContinuation<Value, any Error>? = state.withLock { state in
-            switch state {
-            case .waiting(let continuation), .begun(let continuation):
-                state = .answered
-                return continuation
-            case .created, .answered:
-                return nil
-            }
-        }
-        continuation?.resume(with: result)
+        takeContinuation()?.resume(with: result)
     }
 
-    private func cancel() {
-        let continuation: CheckedContinuation<Value, any Error>? = state.withLock { state in
-            switch state {
-            case .created:
-                state = .answered
-                return nil
-            case .waiting(let continuation):
-                state = .answered
-                return continuation
-            case .begun, .answered:
-                return nil
-            }
+    /// Keeps the continuation for the answer. If the caller was cancelled first, resumes it and returns false.
+    @usableFromInline
+    func suspend(_ continuation: UnsafeContinuation<Value, any Error>) -> Bool {
+        lock.lock()
+        let isWaiting = phase == .created
+        if isWaiting {
+            phase = .waiting
+            self.continuation = continuation
         }
-        continuation?.resume(throwing: CancellationError())
+        lock.unlock()
+        if !isWaiting { continuation.resume(throwing: CancellationError()) }
+        return isWaiting
+    }
+
+    @usableFromInline
+    func takeContinuation() -> UnsafeContinuation<Value, any Error>? {
+        lock.lock()
+        defer { lock.unlock() }
+        guard let continuation else { return nil }
+        phase = .answered
+        self.continuation = nil
+        return continuation
+    }
+
+    @usableFromInline
+    func cancel() {
+        lock.lock()
+        let waiting = phase == .waiting ? continuation : nil
+        if phase != .begun {
+            phase = .answered
+            continuation = nil
+        }
+        lock.unlock()
+        waiting?.resume(throwing: CancellationError())
     }
 }

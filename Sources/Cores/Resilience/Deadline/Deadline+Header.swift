@@ -16,6 +16,7 @@ extension Deadline {
     }
 
     /// Reads 1 to 8 ASCII digits that make a number from 1 to 86,400,000; nil for anything else.
+    @inlinable
     public init?(headerValue: some StringProtocol, at now: MonotonicTime) {
         let digits = headerValue.utf8
         guard (1...8).contains(digits.count) else { return nil }

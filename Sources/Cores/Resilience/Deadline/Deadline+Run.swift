@@ -1,4 +1,4 @@
-import ApusPrimitives
+public import ApusPrimitives
 
 extension Deadline {
     /// Runs `body` with the earlier of `Deadline.current` and this deadline as its `Deadline.current`.
@@ -14,32 +14,7 @@ extension Deadline {
     public func run<Value: Sendable>(
         on time: TimeSource = .continuous, _ body: @Sendable () async throws -> Value
     ) async throws -> Value {
-        let start = time.now()
-        let current = Self.current
-        let deadline = current.map { min($0, self) } ?? self
-        if deadline.hasPassed(at: start) { throw deadline.error(at: start) }
-        let value: Value
-        do {
-            if let current, current <= self, current.isKeptHere {
-                // This task is cancelled at the earlier one as it is; another task would add nothing.
-                value = try await body()
-            } else {
-                value = try await withoutActuallyEscaping(body) { body in
-                    try await deadline.keep(on: time) { kept in
-                        Task.immediate {
-                            kept.begin()
-                            return try await Self.$current.withValue(kept) { try await body() }
-                        }
-                    }
-                }
-            }
-        } catch {
-            let end = time.now()
-            throw deadline.hasPassed(at: end) ? deadline.error(at: end, cause: error) : error
-        }
-        let end = time.now()
-        if deadline.hasPassed(at: end) { throw deadline.error(at: end) }
-        return value
+        try await run(on: time, from: time.now(), body)
     }
 
     /// Runs `body` with a deadline `limit` from now, as `run(on:_:)` does.
@@ -49,36 +24,77 @@ extension Deadline {
     public static func within<Value: Sendable>(
         _ limit: Duration, on time: TimeSource = .continuous, _ body: @Sendable () async throws -> Value
     ) async throws -> Value {
-        try await Deadline(after: limit, from: time.now()).run(on: time, body)
+        let start = time.now()
+        return try await Deadline(after: limit, from: start).run(on: time, from: start, body)
+    }
+
+    /// Runs `body` as `run(on:_:)` does, for a caller that has just read the clock.
+    @inlinable @inline(__always)
+    func run<Value: Sendable>(
+        on time: TimeSource, from start: MonotonicTime, _ body: @Sendable () async throws -> Value
+    ) async throws -> Value {
+        let (deadline, isKept) = try narrowed(at: start)
+        let value: Value
+        do {
+            if isKept {
+                // This task is cancelled at the earlier one as it is; another task would add nothing.
+                value = try await body()
+            } else {
+                value = try await withoutActuallyEscaping(body) { body in
+                    try await deadline.keep(on: time) { keeper in
+                        Task.immediate {
+                            keeper.begin()
+                            defer { keeper.end() }
+                            return try await body()
+                        }
+                    }
+                }
+            }
+        } catch {
+            try deadline.check(at: time.now(), cause: error)
+            throw error
+        }
+        try deadline.check(at: time.now())
+        return value
+    }
+
+    /// Returns the earlier of this deadline and `current`, and whether it already cancels the current task.
+    ///
+    /// - Throws: as `check`.
+    @usableFromInline
+    func narrowed(at now: MonotonicTime) throws -> (deadline: Deadline, isKept: Bool) {
+        var (deadline, isKept) = (Deadline(expires: expires), false)
+        if let current = Self.current, current <= self {
+            deadline = Deadline(expires: current.expires)
+            isKept = current.isKeptHere
+        }
+        try deadline.check(at: now)
+        return (deadline, isKept)
+    }
+
+    /// Throws the deadline's error if it has passed.
+    @usableFromInline
+    func check(at now: MonotonicTime, cause: (any Error)? = nil) throws {
+        if hasPassed(at: now) { throw error(at: now, cause: cause) }
     }
 
     /// Whether the current task is cancelled when this deadline passes, as that of `run`'s body is.
-    @usableFromInline var isKeptHere: Bool { keeper?.isCurrentTask ?? false }
+    var isKeptHere: Bool { keeper?.isCurrentTask ?? false }
 
     /// Runs a body that is cancelled when this deadline passes.
     ///
-    /// - Parameter start: begins a task in which it says `begin` to the deadline that it is given, and then calls the body
-    ///   with that as the current one. It is a task of its own because the deadline ends the body and not its caller. Begun
-    ///   at once, on this thread, one whose body never waits costs neither a hop nor an alarm. The value is set inside,
-    ///   because one that a task inherits is copied.
-    @inlinable
+    /// - Parameter start: starts a task that calls the body between the keeper's `begin` and `end`. It is a task of its own
+    ///   because the deadline cancels the body and not its caller. It starts immediately, on this thread, so a body that
+    ///   never suspends costs neither a hop nor an alarm.
+    @inlinable @inline(__always)
     func keep<Value: Sendable>(
-        on time: TimeSource, _ start: (Deadline) -> Task<Value, any Error>
+        on time: TimeSource, _ start: (DeadlineKeeper) -> Task<Value, any Error>
     ) async throws -> Value {
-        let made = DeadlineKeeper()
-        let work = start(Deadline(expires: expires, keeper: made))
-        var keeper = consume made
-        // Before `work` is let go, because until then no other task has its address.
-        defer { withExtendedLifetime(work) { keeper.end() } }
-        // The body's task holds its deadline until the body has ended.
-        if isKnownUniquelyReferenced(&keeper) { return try await work.value }
-        return try await wait(for: work, on: time)
-    }
-
-    @usableFromInline
-    func wait<Value: Sendable>(for work: Task<Value, any Error>, on time: TimeSource) async throws -> Value {
-        let cancelAlarm = time.alarm(at: expires) { work.cancel() }
-        defer { cancelAlarm() }
+        let keeper = DeadlineKeeper()
+        let work = Self.$current.withValue(Deadline(expires: expires, keeper: keeper)) { start(keeper) }
+        if keeper.hasEnded { return try await work.value }
+        keeper.setAlarm(at: expires, on: time) { work.cancel() }
+        defer { keeper.cancelAlarm() }
         return try await withTaskCancellationHandler {
             try await work.value
         } onCancel: {

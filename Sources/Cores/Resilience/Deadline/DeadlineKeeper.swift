@@ -1,3 +1,4 @@
+public import ApusPrimitives
 import Synchronization
 
 /// One body that is cancelled when its deadline passes.
@@ -6,9 +7,14 @@ import Synchronization
 /// asks whether it runs in the very task of the body.
 @usableFromInline
 final class DeadlineKeeper: Sendable {
-    /// The address of the body's task; zero before it has begun and after it has ended.
+    /// The address of the body's task; zero before it has begun, and `ended` afterwards.
     private let task = Atomic(0)
     private let wasCancelled: Bool
+    // Safe: only the caller's task touches it.
+    @exclusivity(unchecked) nonisolated(unsafe) private var alarm: TimeSource.Alarm?
+
+    /// No task has this address.
+    private static let ended = -1
 
     /// To be made in the task of the caller.
     @usableFromInline
@@ -25,10 +31,23 @@ final class DeadlineKeeper: Sendable {
         }
     }
 
-    /// To be called when the body has ended, before another task can have the address of its own.
+    /// To be called last in the body's task, whose address another task may get afterwards.
     @usableFromInline
     func end() {
-        task.store(0, ordering: .releasing)
+        task.store(Self.ended, ordering: .releasing)
+    }
+
+    @usableFromInline var hasEnded: Bool { task.load(ordering: .acquiring) == Self.ended }
+
+    /// To be called in the task of the caller, which must call `cancelAlarm` later.
+    @usableFromInline
+    func setAlarm(at moment: MonotonicTime, on time: TimeSource, _ action: @escaping @Sendable () -> Void) {
+        alarm = time.setAlarm(at: moment, action)
+    }
+
+    @usableFromInline
+    func cancelAlarm() {
+        alarm.take()?.cancel()
     }
 
     /// Whether the current task is the body's.

@@ -67,10 +67,11 @@ extension ResiliencePolicy {
     ) async throws -> Value {
         guard let deadline = cutOff.own else { return try await body(attempt) }
         return try await withoutActuallyEscaping(body) { body in
-            try await deadline.keep(on: time) { kept in
+            try await deadline.keep(on: time) { keeper in
                 Task.immediate {
-                    kept.begin()
-                    return try await Deadline.$current.withValue(kept) { try await body(attempt) }
+                    keeper.begin()
+                    defer { keeper.end() }
+                    return try await body(attempt)
                 }
             }
         }

@@ -36,10 +36,11 @@ extension ResiliencePolicy {
                 } else if let deadline = start.cutOff {
                     // A task of its own, to be cancelled apart from its caller.
                     value = try await withoutActuallyEscaping(body) { body in
-                        try await deadline.keep(on: time) { [attempt = start.attempt] kept in
+                        try await deadline.keep(on: time) { [attempt = start.attempt] keeper in
                             Task.immediate {
-                                kept.begin()
-                                return try await Deadline.$current.withValue(kept) { try await body(attempt) }
+                                keeper.begin()
+                                defer { keeper.end() }
+                                return try await body(attempt)
                             }
                         }
                     }

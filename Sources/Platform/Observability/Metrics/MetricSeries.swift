@@ -1,5 +1,6 @@
 import ApusPrimitives
 import CoreMetrics
+import Synchronization
 
 /// One metric with one combination of labels.
 final class MetricSeries: Sendable {
@@ -8,53 +9,59 @@ final class MetricSeries: Sendable {
         case histogram(buckets: [UInt64], sum: Double)
     }
 
+    private struct Histogram {
+        var buckets: [UInt64]
+        var sum = 0.0
+        /// The latest of each bucket.
+        var exemplars: [Int: MetricRecord.Exemplar] = [:]
+    }
+
     let kind: MetricKind
     let labels: MetricLabels
     let bounds: [Double]
     let startUnixNanoseconds = Timestamp.unixNanoseconds
-    private let state: Locked<Value>
-    /// The latest of each bucket.
-    private let examples = Locked<[Int: MetricRecord.Exemplar]>([:])
+    /// The value of a counter or a gauge.
+    private let number = Atomic(0.0)
+    /// Nil for a counter or a gauge. It has a lock, so that a scrape sees a sum that matches the counts.
+    private let histogram: Locked<Histogram>?
 
     init(kind: MetricKind, labels: MetricLabels, bounds: [Double]) {
         self.kind = kind
         self.labels = labels
         self.bounds = bounds
         switch kind {
-        case .counter, .gauge: state = Locked(.number(0))
-        case .timer, .recorder:
-            state = Locked(.histogram(buckets: Array(repeating: 0, count: bounds.count + 1), sum: 0))
+        case .counter, .gauge: histogram = nil
+        case .timer, .recorder: histogram = Locked(Histogram(buckets: Array(repeating: 0, count: bounds.count + 1)))
         }
     }
 
-    var value: Value { state.withLock { $0 } }
+    var value: Value {
+        histogram?.withLock { .histogram(buckets: $0.buckets, sum: $0.sum) } ?? .number(number.load(ordering: .relaxed))
+    }
 
-    var exemplars: [Int: MetricRecord.Exemplar] { examples.withLock { $0 } }
+    var exemplars: [Int: MetricRecord.Exemplar] { histogram?.withLock { $0.exemplars } ?? [:] }
 
     private func add(_ amount: Double) {
-        state.withLock { value in
-            if case .number(let before) = value { value = .number(before + amount) }
+        var (isStored, seen) = (false, number.load(ordering: .relaxed))
+        while !isStored {
+            (isStored, seen) = number.weakCompareExchange(expected: seen, desired: seen + amount, ordering: .relaxed)
         }
     }
 
     private func replace(_ amount: Double) {
-        state.withLock { value in
-            if case .number = value { value = .number(amount) }
-        }
+        number.store(amount, ordering: .relaxed)
     }
 
     private func observe(_ amount: Double) {
         let bucket = bounds.firstIndex { amount <= $0 } ?? bounds.count
-        state.withLock { value in
-            guard case .histogram(var buckets, let sum) = value else { return }
-            value = .number(0)  // gives up the reference, so that the array is changed in place
-            buckets[bucket] += 1
-            value = .histogram(buckets: buckets, sum: sum + amount)
+        histogram?.withLock { histogram in
+            histogram.buckets[bucket] += 1
+            histogram.sum += amount
         }
         guard TelemetryRecorder.isOn, let span = TraceContext.current, span.isSampled else { return }
         let exemplar = MetricRecord.Exemplar(
             value: amount, unixNanoseconds: Timestamp.unixNanoseconds, traceID: span.traceID, spanID: span.spanID)
-        examples.withLock { $0[bucket] = exemplar }
+        histogram?.withLock { $0.exemplars[bucket] = exemplar }
     }
 }
 

@@ -14,6 +14,25 @@ public import Logging
 /// `rate(apus_policy_answers_total{kind="degraded"}[5m]) / ignoring(kind) sum without(kind) (rate(apus_policy_answers_total[5m]))`.
 /// Log lines carry the trace of the call, because they are written on its task.
 public struct PolicyMetrics: Sendable {
+    private let recorder: PolicyRecorder
+
+    /// - Parameters:
+    ///   - policy: the policy's name.
+    ///   - logger: told of breakers that change at `warning`, of new settings at `info`, of what was refused, retried,
+    ///     hedged or degraded at `debug`; nil for no log lines.
+    ///   - factory: nil for the one that the process was bootstrapped with.
+    public init(_ policy: String, logger: Logger? = nil, factory: (any MetricsFactory)? = nil) {
+        recorder = PolicyRecorder(policy, logger: logger, factory: factory)
+    }
+
+    /// To be given to the policy as `onEvent`.
+    public func record(_ event: PolicyEvent) {
+        recorder.record(event)
+    }
+}
+
+/// A class, because a struct with all these references would be copied for each event.
+private final class PolicyRecorder: Sendable {
     private let policy: String
     private let logger: Logger?
     private let calls: [PolicyEvent.Ending: Counter]
@@ -32,12 +51,7 @@ public struct PolicyMetrics: Sendable {
     private let breakerState: Meter
     private let limit: Meter
 
-    /// - Parameters:
-    ///   - policy: the policy's name.
-    ///   - logger: told of breakers that change at `warning`, of new settings at `info`, of what was refused, retried,
-    ///     hedged or degraded at `debug`; nil for no log lines.
-    ///   - factory: nil for the one that the process was bootstrapped with.
-    public init(_ policy: String, logger: Logger? = nil, factory: (any MetricsFactory)? = nil) {
+    init(_ policy: String, logger: Logger?, factory: (any MetricsFactory)?) {
         self.policy = policy
         self.logger = logger
         let backend = factory ?? MetricsSystem.factory
@@ -67,8 +81,7 @@ public struct PolicyMetrics: Sendable {
         limit = Meter(label: "apus_policy_limit", dimensions: [("policy", policy)], factory: backend)
     }
 
-    /// To be given to the policy as `onEvent`.
-    public func record(_ event: PolicyEvent) {
+    func record(_ event: PolicyEvent) {
         switch event {
         case .admitted(let waited):
             if waited > .zero { waits.recordNanoseconds(waited.nanoseconds) }

@@ -6,8 +6,15 @@ extension TraceContext {
     /// Reads `version-traceid-parentid-flags` as section 3.2 of the specification says: lower-case digits only, version
     /// `ff` and identifiers of zeros refused, a future version read by its first four fields.
     public init?(traceparent: String, tracestate: [String] = []) {
-        let text = Array(traceparent.utf8)
-        guard text.count >= 55, text[2] == Self.dash, text[35] == Self.dash, text[52] == Self.dash,
+        var traceparent = traceparent
+        guard let span = traceparent.withUTF8({ TraceContext(traceparent: $0, tracestate: tracestate) }) else {
+            return nil
+        }
+        self = span
+    }
+
+    private init?(traceparent text: UnsafeBufferPointer<UInt8>, tracestate: [String]) {
+        guard text.count >= Self.length, text[2] == Self.dash, text[35] == Self.dash, text[52] == Self.dash,
             let version = Hex.value(text[0..<2]), version != 0xFF,
             let high = Hex.value(text[3..<19]), let low = Hex.value(text[19..<35]),
             let traceID = TraceID(high: high, low: low),
@@ -15,35 +22,51 @@ extension TraceContext {
             let flags = Hex.value(text[53..<55])
         else { return nil }
         // Version 00 ends here; a later one may go on, after another dash.
-        guard text.count == 55 || (version > 0 && text[55] == Self.dash) else { return nil }
+        guard text.count == Self.length || (version > 0 && text[Self.length] == Self.dash) else { return nil }
         self.init(
             traceID: traceID, spanID: spanID, isSampled: flags & 1 != 0, isRandom: flags & 2 != 0,
-            traceState: TraceState(headers: tracestate))
+            traceState: tracestate.isEmpty ? nil : TraceState(headers: tracestate))
     }
 
     /// What to send on: always version 00, and no flag but the two that version defines.
     public var traceparent: String {
-        "00-\(traceID)-\(spanID)-0\((isSampled ? 1 : 0) + (isRandom ? 2 : 0))"
+        String(unsafeUninitializedCapacity: Self.length) { text in
+            text.initialize(repeating: Self.dash)
+            Hex.write(0, to: text[0..<2])
+            Hex.write(traceID.high, to: text[3..<19])
+            Hex.write(traceID.low, to: text[19..<35])
+            Hex.write(spanID.value, to: text[36..<52])
+            Hex.write((isSampled ? 1 : 0) + (isRandom ? 2 : 0), to: text[53..<55])
+            return Self.length
+        }
     }
 
+    /// The length of a `traceparent` of version 00.
+    private static let length = 55
     private static let dash = UInt8(ascii: "-")
 }
 
 enum Hex {
-    private static let digits = Array("0123456789abcdef".utf8)
-
     /// Sixteen digits.
     static func string(_ value: UInt64) -> String {
-        String(unsafeUninitializedCapacity: 16) { buffer in
-            for index in 0..<16 {
-                buffer[index] = digits[Int(value >> UInt64(60 - index * 4) & 0xF)]
-            }
+        String(unsafeUninitializedCapacity: 16) { text in
+            write(value, to: text[0..<16])
             return 16
         }
     }
 
+    /// Fills `text` with the last lower-case digits of `value`.
+    static func write(_ value: UInt64, to text: Slice<UnsafeMutableBufferPointer<UInt8>>) {
+        var rest = value
+        for index in text.indices.reversed() {
+            let digit = UInt8(rest & 0xF)
+            text.base[index] = digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10
+            rest >>= 4
+        }
+    }
+
     /// At most sixteen lower-case digits; nil for anything else.
-    static func value(_ text: ArraySlice<UInt8>) -> UInt64? {
+    static func value(_ text: some Sequence<UInt8>) -> UInt64? {
         var value: UInt64 = 0
         for byte in text {
             switch byte {

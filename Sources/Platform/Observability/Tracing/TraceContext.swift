@@ -1,4 +1,5 @@
 import ApusPrimitives
+import Synchronization
 
 /// Where in a distributed trace the current work belongs: W3C Trace Context, level 2 (w3.org/TR/trace-context-2).
 ///
@@ -84,7 +85,7 @@ public struct TraceContext: Hashable, Sendable {
 
     /// The first span of a new trace.
     public static func root() -> TraceContext {
-        var random = SpanRandom()
+        var random = SeededRandom.forSpan()
         return root(using: &random)
     }
 
@@ -97,7 +98,7 @@ public struct TraceContext: Hashable, Sendable {
 
     /// A new span under this one, in the same trace.
     public func child() -> TraceContext {
-        var random = SpanRandom()
+        var random = SeededRandom.forSpan()
         return child(using: &random)
     }
 
@@ -118,9 +119,13 @@ extension TraceContext.SpanID {
     }
 }
 
-/// Identifiers must differ, and need not be secret: the system's generator would cost a system call for each.
-private struct SpanRandom: RandomNumberGenerator {
-    private static let shared = Locked(SeededRandom(seed: .random(in: 0 ... .max)))
+extension SeededRandom {
+    private static let nextSpanSeed = Atomic(UInt64.random(in: 0 ... .max))
 
-    func next() -> UInt64 { Self.shared.withLock { $0.next() } }
+    /// Returns a generator for the IDs of one span. IDs must differ, and need not be secret: the system's generator would
+    /// cost a system call for each.
+    fileprivate static func forSpan() -> SeededRandom {
+        var parent = SeededRandom(seed: nextSpanSeed.wrappingAdd(1, ordering: .relaxed).newValue)
+        return parent.split()
+    }
 }
