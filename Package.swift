@@ -534,7 +534,7 @@ house.tests(
     on: [
         "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
         "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Console", "Deployment",
-        "CRDT", "Consistency", "Sites", "Storage",
+        "CRDT", "Consistency", "Sites", "Storage", "Postgres",
     ],
     support: ["TestSupport"],
     using: [

@@ -1,54 +1,113 @@
 import ApusSQL
 
-/// One cart inside a transaction.
+/// The carts of several users inside one transaction. They are read once and changed in memory, and `save` writes all changes.
+///
+/// A cart is addressed by the index of its user in the list that it was loaded for.
 struct CartBook {
-    let connection: any SQLConnection
-    let userID: String
+    /// A line as it is stored, in a cart or in a checkout.
+    struct Row {
+        let productID: String
+        var quantity: Int64
+        /// Orders the lines; there are gaps where lines were removed.
+        let position: Int64
 
-    func load() throws -> Cart { try Self.cart(connection.query(Self.query(of: userID))) }
+        var line: Cart.Line { Cart.Line(productID: productID, quantity: quantity) }
 
-    static func query(of userID: String) -> SQLQuery {
+        /// Returns the lines, oldest first, of rows that begin with `product_id, quantity, position`.
+        static func sorted(_ rows: [SQLRow]) throws -> [Row] {
+            // An outer join gives one row of NULLs for a cart without lines.
+            if case .null? = rows.first?.values.first { return [] }
+            var lines = try rows.map {
+                Row(productID: try $0.decode(at: 0), quantity: try $0.decode(at: 1), position: try $0.decode(at: 2))
+            }
+            // ORDER BY would make the database set up a sorter for each cart.
+            if lines.count > 1 { lines.sort { ($0.position, $0.productID) < ($1.position, $1.productID) } }
+            return lines
+        }
+    }
+
+    struct Entry {
+        let userID: String
+        fileprivate(set) var version: Int64
+        /// Oldest first.
+        fileprivate(set) var rows: [Row]
+
+        var cart: Cart { Cart(version: version, lines: rows.map(\.line)) }
+
+        func quantity(of productID: String) -> Int64? { rows.first { $0.productID == productID }?.quantity }
+    }
+
+    private let connection: any SQLConnection
+    private(set) var entries: [Entry]
+    private var cleared: [String] = []
+    private var removed: [(userID: String, productID: String)] = []
+    private var written: [(userID: String, row: Row)] = []
+    private var advanced: [Int] = []
+
+    /// - Parameter userIDs: each at most once, if any cart will be changed.
+    init(of userIDs: [String], _ connection: any SQLConnection) throws {
+        self.connection = connection
+        entries = try zip(userIDs, connection.query(each: userIDs, Self.query)).map { userID, rows in
+            Entry(userID: userID, version: try rows.first?.decode(at: 3) ?? 0, rows: try Row.sorted(rows))
+        }
+    }
+
+    static func cart(of userID: String, _ connection: any SQLConnection) throws -> Cart {
+        try CartBook(of: [userID], connection).entries[0].cart
+    }
+
+    private static func query(of userID: String) -> SQLQuery {
         """
-        SELECT version, product_id, quantity FROM carts LEFT JOIN cart_lines USING (user_id)
-        WHERE carts.user_id = \(userID) ORDER BY position, product_id
+        SELECT product_id, quantity, position, version FROM carts LEFT JOIN cart_lines USING (user_id)
+        WHERE carts.user_id = \(userID)
         """
     }
 
-    static func cart(_ rows: [SQLRow]) throws -> Cart {
-        Cart(
-            version: try rows.first?.decode("version") ?? 0,
-            lines: try rows.filter { $0["product_id"] != .null }.map(line))
+    /// Sets the quantity of a product; a new line goes to the end. This must be the last change to that line before `save`.
+    mutating func put(_ productID: String, quantity: Int64, in cart: Int) {
+        let index = entries[cart].rows.firstIndex { $0.productID == productID } ?? entries[cart].rows.count
+        if index < entries[cart].rows.count {
+            entries[cart].rows[index].quantity = quantity
+        } else {
+            let position = (entries[cart].rows.last?.position ?? 0) + 1
+            entries[cart].rows.append(Row(productID: productID, quantity: quantity, position: position))
+        }
+        written.append((entries[cart].userID, entries[cart].rows[index]))
     }
 
-    static func line(_ row: SQLRow) throws -> Cart.Line {
-        Cart.Line(productID: try row.decode("product_id"), quantity: try row.decode("quantity"))
+    mutating func remove(_ productID: String, from cart: Int) {
+        entries[cart].rows.removeAll { $0.productID == productID }
+        removed.append((entries[cart].userID, productID))
     }
 
-    func put(_ productID: String, quantity: Int64) throws {
-        try connection.execute(
-            """
-            INSERT INTO cart_lines (user_id, product_id, quantity, position)
-            SELECT \(userID), \(productID), \(quantity), COALESCE(MAX(position), 0) + 1
-            FROM cart_lines WHERE user_id = \(userID)
-            ON CONFLICT (user_id, product_id) DO UPDATE SET quantity = excluded.quantity
-            """)
-    }
-
-    func remove(_ productID: String) throws -> Bool {
-        try connection.execute(
-            "DELETE FROM cart_lines WHERE user_id = \(userID) AND product_id = \(productID)") == 1
-    }
-
-    func clear() throws {
-        try connection.execute("DELETE FROM cart_lines WHERE user_id = \(userID)")
+    mutating func clear(_ cart: Int) {
+        entries[cart].rows = []
+        cleared.append(entries[cart].userID)
     }
 
     /// Gives the cart its next version.
-    func advance() throws {
-        try connection.execute(
+    mutating func advance(_ cart: Int) {
+        entries[cart].version += 1
+        advanced.append(cart)
+    }
+
+    func save() throws {
+        try connection.execute(each: cleared) { "DELETE FROM cart_lines WHERE user_id = \($0)" }
+        try connection.execute(each: removed) {
+            "DELETE FROM cart_lines WHERE user_id = \($0.userID) AND product_id = \($0.productID)"
+        }
+        try connection.execute(each: written) {
             """
-            INSERT INTO carts (user_id, version) VALUES (\(userID), 1)
-            ON CONFLICT (user_id) DO UPDATE SET version = carts.version + 1
-            """)
+            INSERT INTO cart_lines (user_id, product_id, quantity, position)
+            VALUES (\($0.userID), \($0.row.productID), \($0.row.quantity), \($0.row.position))
+            ON CONFLICT (user_id, product_id) DO UPDATE SET quantity = excluded.quantity
+            """
+        }
+        try connection.execute(each: advanced) {
+            """
+            INSERT INTO carts (user_id, version) VALUES (\(entries[$0].userID), \(entries[$0].version))
+            ON CONFLICT (user_id) DO UPDATE SET version = excluded.version
+            """
+        }
     }
 }

@@ -53,15 +53,14 @@ struct CartReplica: Sendable {
     @Sendable private static func merge(
         _ userID: String, _ pieces: inout Pieces, _ incoming: Pieces, _ change: CRDTStore<Pieces>.Change
     ) throws {
-        let book = CartBook(connection: change.connection, userID: userID)
-        try pieces.adopt(book.load(), at: change.replica)
+        try pieces.adopt(CartBook.cart(of: userID, change.connection), at: change.replica)
         pieces.merge(incoming)
-        try book.show(pieces)
+        try pieces.show(asCartOf: userID, change.connection)
     }
 
     func cart(of userID: String) async throws -> Answer<Cart> {
         try await store.view(userID, .boundedStaleness(Self.maxStaleness), otherwise: .degrade) {
-            try CartBook(connection: $1, userID: userID).load()
+            try CartBook.cart(of: userID, $1)
         }
     }
 
@@ -70,11 +69,10 @@ struct CartReplica: Sendable {
         of userID: String, _ body: @escaping @Sendable (any SQLConnection) throws -> Outcome
     ) async throws -> Outcome {
         try await store.update(userID, .eventual) { pieces, change in
-            let book = CartBook(connection: change.connection, userID: userID)
-            try pieces.adopt(book.load(), at: change.replica)
+            try pieces.adopt(CartBook.cart(of: userID, change.connection), at: change.replica)
             let outcome = try body(change.connection)
-            try pieces.adopt(book.load(), at: change.replica)
-            try book.show(pieces)
+            try pieces.adopt(CartBook.cart(of: userID, change.connection), at: change.replica)
+            try pieces.show(asCartOf: userID, change.connection)
             return outcome
         }.value
     }
@@ -148,19 +146,19 @@ extension ORMap<String, ORCounter> {
         }
         for product in before.keys { remove(product) }
     }
-}
 
-extension CartBook {
-    /// Makes the rows show `pieces`. Lines that stay keep their order.
-    fileprivate func show(_ pieces: CartReplica.Pieces) throws {
-        let (cart, wanted) = (try load(), pieces.shown)
-        let present = Dictionary(uniqueKeysWithValues: cart.lines.map { ($0.productID, $0.quantity) })
+    /// Makes the rows of a cart show this value. Lines that stay keep their order.
+    fileprivate func show(asCartOf userID: String, _ connection: any SQLConnection) throws {
+        var book = try CartBook(of: [userID], connection)
+        let wanted = shown
+        let present = Dictionary(uniqueKeysWithValues: book.entries[0].rows.map { ($0.productID, $0.quantity) })
         if present != wanted {
-            for line in cart.lines where wanted[line.productID] == nil { _ = try remove(line.productID) }
+            for product in present.keys where wanted[product] == nil { book.remove(product, from: 0) }
             for (product, quantity) in wanted.sorted(by: <) where present[product] != quantity {
-                try put(product, quantity: quantity)
+                book.put(product, quantity: quantity, in: 0)
             }
-            try advance()
+            book.advance(0)
+            try book.save()
         }
         try connection.execute(
             """

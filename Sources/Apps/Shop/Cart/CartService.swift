@@ -61,7 +61,8 @@ struct CartService: Sendable {
         guard found.value.products.contains(where: { $0.id == productID }) else {
             throw Self.unknownProduct(productID)
         }
-        switch try await changing(userID, { try await store.add(request.quantity, of: productID, to: userID) }) {
+        let addition = CartStore.Addition(userID: userID, productID: productID, quantity: request.quantity)
+        switch try await changing(userID, { try await store.add(addition) }) {
         case .changed(let cart) where cart.lines.count == 1: return try shown(cart, by: found)
         case .changed(let cart): return try await shown(cart)
         case .tooMany(let quantity):
@@ -79,7 +80,7 @@ struct CartService: Sendable {
     /// - Throws: `Problem` 404 when the cart has no such line.
     func remove(_ productID: String, from userID: String) async throws {
         guard let id = Identifiers.productID(productID),
-            try await changing(userID, { try await store.remove(id, from: userID) })
+            try await changing(userID, { try await store.remove(.init(userID: userID, productID: id)) })
         else {
             throw Problem.notFound("This product is not in the cart.")
         }
@@ -94,7 +95,7 @@ struct CartService: Sendable {
         try errors.throwIfAny()
         let outcome = try await changing(userID) {
             try await store.checkout(
-                orderID: request.orderID, userID: userID, version: request.version, now: clock.milliseconds)
+                .init(orderID: request.orderID, userID: userID, version: request.version, now: clock.milliseconds))
         }
         switch outcome {
         case .taken(let lines): return CartAPI.CheckoutResponse(orderID: request.orderID, lines: lines)
@@ -118,7 +119,7 @@ struct CartService: Sendable {
             throw FieldErrors.fail("order_id", "must be an identifier")
         }
         let outcome = try await changing(userID) {
-            try await store.restore(orderID: request.orderID, userID: userID, now: clock.milliseconds)
+            try await store.restore(.init(orderID: request.orderID, userID: userID, now: clock.milliseconds))
         }
         switch outcome {
         case .done(let cart): return CartAPI.RestoreResponse(orderID: request.orderID, version: cart.version)
@@ -180,15 +181,15 @@ struct CartService: Sendable {
 
     /// Products that are not sold any more drop out of what is shown; the version stays.
     private func priced(_ cart: Cart, by found: [Product]) throws -> CartAPI.CartResponse {
-        let products = Dictionary(found.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
         let lines = try cart.lines.compactMap { line -> CartAPI.Line? in
-            guard let product = products[line.productID] else { return nil }
+            guard let product = found.first(where: { $0.id == line.productID }) else { return nil }
             return CartAPI.Line(
                 productID: product.id, name: product.name, unitPrice: product.price, quantity: line.quantity,
                 total: try product.price.multiplied(by: line.quantity))
         }
         return CartAPI.CartResponse(
-            lines: lines, total: try Money.sum(of: lines.map(\.total)), currency: Money.currency, version: cart.version)
+            lines: lines, total: try Money.sum(of: lines.lazy.map(\.total)), currency: Money.currency,
+            version: cart.version)
     }
 
     private static func unknownProduct(_ id: String) -> Problem {

@@ -1,6 +1,15 @@
 import ApusSQL
 
 extension CartStore {
+    struct Checkout: Sendable {
+        let orderID: String
+        let userID: String
+        /// The version of the cart that the order was made from.
+        let version: Int64
+        /// Milliseconds since 1970.
+        let now: Int64
+    }
+
     enum CheckoutOutcome: Hashable, Sendable {
         /// These lines belong to the order now.
         case taken([Cart.Line])
@@ -13,31 +22,34 @@ extension CartStore {
         case foreign
     }
 
-    /// Moves the lines of the cart to an order; once for an order, however often it is asked.
-    ///
-    /// - Parameter version: the version of the cart that the order was made from.
-    func checkout(
-        orderID: String, userID: String, version: Int64, now: Int64
-    ) async throws -> CheckoutOutcome {
-        try await change(of: userID) { connection in
-            if let found = try Self.find(orderID, connection) {
-                guard found.userID == userID else { return .foreign }
-                return found.isRestored ? .restored : .taken(try Self.lines(of: orderID, connection))
+    @Sendable static func checkout(_ checkouts: [Checkout], _ connection: any SQLConnection) throws -> [CheckoutOutcome]
+    {
+        var records = try CheckoutRecords(of: checkouts.map(\.orderID), connection)
+        var book = try CartBook(of: checkouts.map(\.userID), connection)
+        let outcomes = checkouts.enumerated().map { cart, checkout -> CheckoutOutcome in
+            if let found = records[checkout.orderID] {
+                guard found.userID == checkout.userID else { return .foreign }
+                return found.state == .restored ? .restored : .taken(found.rows.map(\.line))
             }
-            let book = CartBook(connection: connection, userID: userID)
-            let cart = try book.load()
-            guard cart.version == version else { return .changed(version: cart.version) }
-            guard !cart.lines.isEmpty else { return .empty }
-            try Self.insert(orderID, userID: userID, state: "taken", now: now, connection)
-            try connection.execute(
-                """
-                INSERT INTO checkout_lines (order_id, product_id, quantity, position)
-                SELECT \(orderID), product_id, quantity, position FROM cart_lines WHERE user_id = \(userID)
-                """)
-            try book.clear()
-            try book.advance()
-            return .taken(cart.lines)
+            let entry = book.entries[cart]
+            guard entry.version == checkout.version else { return .changed(version: entry.version) }
+            guard !entry.rows.isEmpty else { return .empty }
+            records.insert(
+                checkout.orderID, .init(userID: entry.userID, state: .taken, rows: entry.rows), now: checkout.now)
+            book.clear(cart)
+            book.advance(cart)
+            return .taken(entry.rows.map(\.line))
         }
+        try records.save()
+        try book.save()
+        return outcomes
+    }
+
+    struct Restoration: Sendable {
+        let orderID: String
+        let userID: String
+        /// Milliseconds since 1970.
+        let now: Int64
     }
 
     enum RestoreOutcome: Hashable, Sendable {
@@ -47,59 +59,28 @@ extension CartStore {
         case foreign
     }
 
-    /// Puts the lines of an order back, and refuses a checkout of it that may still arrive.
-    ///
-    /// What its owner has put into the cart meanwhile stays; what exceeds the limits of a cart is left out.
-    func restore(orderID: String, userID: String, now: Int64) async throws -> RestoreOutcome {
-        try await change(of: userID) { connection in
-            let book = CartBook(connection: connection, userID: userID)
-            guard let found = try Self.find(orderID, connection) else {
-                try Self.insert(orderID, userID: userID, state: "restored", now: now, connection)
-                return .done(try book.load())
+    @Sendable static func restore(_ orders: [Restoration], _ connection: any SQLConnection) throws -> [RestoreOutcome] {
+        var records = try CheckoutRecords(of: orders.map(\.orderID), connection)
+        var book = try CartBook(of: orders.map(\.userID), connection)
+        let outcomes = orders.enumerated().map { cart, order -> RestoreOutcome in
+            guard let found = records[order.orderID] else {
+                records.insert(order.orderID, .init(userID: order.userID, state: .restored), now: order.now)
+                return .done(book.entries[cart].cart)
             }
-            guard found.userID == userID else { return .foreign }
-            guard !found.isRestored else { return .done(try book.load()) }
-            try connection.execute("UPDATE checkouts SET state = 'restored' WHERE order_id = \(orderID)")
-            try Self.merge(try Self.lines(of: orderID, connection), into: book)
-            try book.advance()
-            return .done(try book.load())
-        }
-    }
-
-    private static func merge(_ lines: [Cart.Line], into book: CartBook) throws {
-        let cart = try book.load()
-        var count = cart.lines.count
-        for line in lines {
-            if let present = cart.lines.first(where: { $0.productID == line.productID }) {
-                try book.put(line.productID, quantity: min(Cart.maxQuantity, present.quantity + line.quantity))
-            } else if count < Cart.maxLines {
-                try book.put(line.productID, quantity: line.quantity)
-                count += 1
+            guard found.userID == order.userID else { return .foreign }
+            if found.state == .taken {
+                records.markRestored(order.orderID)
+                for row in found.rows {
+                    let present = book.entries[cart].quantity(of: row.productID)
+                    guard present != nil || book.entries[cart].rows.count < Cart.maxLines else { continue }
+                    book.put(row.productID, quantity: min(Cart.maxQuantity, (present ?? 0) + row.quantity), in: cart)
+                }
+                book.advance(cart)
             }
+            return .done(book.entries[cart].cart)
         }
-    }
-
-    private static func find(
-        _ orderID: String, _ connection: any SQLConnection
-    ) throws -> (userID: String, isRestored: Bool)? {
-        let row = try connection.queryOne("SELECT user_id, state FROM checkouts WHERE order_id = \(orderID)")
-        guard let row else { return nil }
-        return (try row.decode("user_id"), try row.decode("state", as: String.self) == "restored")
-    }
-
-    private static func lines(of orderID: String, _ connection: any SQLConnection) throws -> [Cart.Line] {
-        try connection.query(
-            "SELECT product_id, quantity FROM checkout_lines WHERE order_id = \(orderID) ORDER BY position, product_id"
-        ).map(CartBook.line)
-    }
-
-    private static func insert(
-        _ orderID: String, userID: String, state: String, now: Int64, _ connection: any SQLConnection
-    ) throws {
-        try connection.execute(
-            """
-            INSERT INTO checkouts (order_id, user_id, state, created_at)
-            VALUES (\(orderID), \(userID), \(state), \(now))
-            """)
+        try records.save()
+        try book.save()
+        return outcomes
     }
 }

@@ -3,9 +3,27 @@ import ApusSQL
 
 /// The rows of the cart service.
 struct CartStore: Sendable {
-    let database: any SQLDatabase
     /// Nil unless the carts are CRDTs.
-    var replica: CartReplica?
+    let replica: CartReplica?
+    let add: CartWriter<Addition, AddOutcome>
+    /// Returns false if the cart has no such line.
+    let remove: CartWriter<Removal, Bool>
+    /// Moves the lines of a cart to an order; once for an order, however often it is asked.
+    let checkout: CartWriter<Checkout, CheckoutOutcome>
+    /// Puts the lines of an order back, and rejects a checkout of it that may still arrive.
+    ///
+    /// What its owner has put into the cart meanwhile stays; what exceeds the limits of a cart is left out.
+    let restore: CartWriter<Restoration, RestoreOutcome>
+    private let read: SQLBatch<String, Cart>
+
+    init(database: any SQLDatabase, replica: CartReplica? = nil) {
+        self.replica = replica
+        add = CartWriter(database, replica, user: { $0.userID }, body: Self.add)
+        remove = CartWriter(database, replica, user: { $0.userID }, body: Self.remove)
+        checkout = CartWriter(database, replica, user: { $0.userID }, body: Self.checkout)
+        restore = CartWriter(database, replica, user: { $0.userID }, body: Self.restore)
+        read = database.batchedRead { try CartBook(of: $0, $1).entries.map(\.cart) }
+    }
 
     static let migrations =
         [
@@ -48,7 +66,7 @@ struct CartStore: Sendable {
         ] + CartReplica.migrations
 
     func cart(of userID: String) async throws -> Cart {
-        try CartBook.cart(await database.query(CartBook.query(of: userID)))
+        try await read(userID)
     }
 
     /// The cart, and whether other places may have changed it unnoticed.
@@ -57,12 +75,10 @@ struct CartStore: Sendable {
         return (answer.value, answer.receipt.isDegraded)
     }
 
-    /// A transaction that may change one cart.
-    func change<Outcome: Sendable>(
-        of userID: String, _ body: @escaping @Sendable (any SQLConnection) throws -> Outcome
-    ) async throws -> Outcome {
-        guard let replica else { return try await database.transaction(body) }
-        return try await replica.change(of: userID, body)
+    struct Addition: Sendable {
+        let userID: String
+        let productID: String
+        let quantity: Int64
     }
 
     enum AddOutcome: Hashable, Sendable {
@@ -72,33 +88,39 @@ struct CartStore: Sendable {
         case full
     }
 
-    func add(_ quantity: Int64, of productID: String, to userID: String) async throws -> AddOutcome {
-        try await change(of: userID) { connection in
-            let book = CartBook(connection: connection, userID: userID)
-            let cart = try book.load()
-            var lines = cart.lines
-            if let index = lines.firstIndex(where: { $0.productID == productID }) {
-                let (sum, overflow) = lines[index].quantity.addingReportingOverflow(quantity)
+    @Sendable static func add(_ additions: [Addition], _ connection: any SQLConnection) throws -> [AddOutcome] {
+        var book = try CartBook(of: additions.map(\.userID), connection)
+        let outcomes = additions.enumerated().map { cart, addition -> AddOutcome in
+            var quantity = addition.quantity
+            if let present = book.entries[cart].quantity(of: addition.productID) {
+                let (sum, overflow) = present.addingReportingOverflow(quantity)
                 guard !overflow, sum <= Cart.maxQuantity else { return .tooMany(overflow ? .max : sum) }
-                try book.put(productID, quantity: sum)
-                lines[index] = Cart.Line(productID: productID, quantity: sum)
-            } else {
-                guard cart.lines.count < Cart.maxLines else { return .full }
-                try book.put(productID, quantity: quantity)
-                lines.append(Cart.Line(productID: productID, quantity: quantity))
+                quantity = sum
+            } else if book.entries[cart].rows.count >= Cart.maxLines {
+                return .full
             }
-            try book.advance()
-            return .changed(Cart(version: cart.version + 1, lines: lines))
+            book.put(addition.productID, quantity: quantity, in: cart)
+            book.advance(cart)
+            return .changed(book.entries[cart].cart)
         }
+        try book.save()
+        return outcomes
     }
 
-    /// False when the cart has no such line.
-    func remove(_ productID: String, from userID: String) async throws -> Bool {
-        try await change(of: userID) { connection in
-            let book = CartBook(connection: connection, userID: userID)
-            guard try book.remove(productID) else { return false }
-            try book.advance()
+    struct Removal: Sendable {
+        let userID: String
+        let productID: String
+    }
+
+    @Sendable static func remove(_ removals: [Removal], _ connection: any SQLConnection) throws -> [Bool] {
+        var book = try CartBook(of: removals.map(\.userID), connection)
+        let outcomes = removals.enumerated().map { cart, removal in
+            guard book.entries[cart].quantity(of: removal.productID) != nil else { return false }
+            book.remove(removal.productID, from: cart)
+            book.advance(cart)
             return true
         }
+        try book.save()
+        return outcomes
     }
 }

@@ -5,8 +5,8 @@ struct FieldErrors {
     private(set) var list: [FieldError] = []
 
     /// - Parameter detail: what is asked of the field; it must not repeat the value.
-    mutating func check(_ isRight: Bool, _ field: String, _ detail: @autoclosure () -> String) {
-        if !isRight { list.append(FieldError(field: field, detail: detail())) }
+    mutating func check(_ isRight: Bool, _ field: @autoclosure () -> String, _ detail: @autoclosure () -> String) {
+        if !isRight { list.append(FieldError(field: field(), detail: detail())) }
     }
 
     /// - Throws: `Problem` 422 when a check failed.

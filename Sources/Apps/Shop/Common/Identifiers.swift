@@ -21,14 +21,18 @@ enum Identifiers {
 
     /// The product that somebody means: 1 to 64 lowercase letters, digits and hyphens; nil for anything else.
     static func productID(_ typed: String) -> String? {
+        if isProductID(typed) { return typed }
         let text = typed.plainCode.lowercased()
-        let isRight =
-            (1...maxLength).contains(text.utf8.count)
+        return isProductID(text) ? text : nil
+    }
+
+    /// Whether `text` is a product's identifier in its normal form.
+    static func isProductID(_ text: String) -> Bool {
+        (1...maxLength).contains(text.utf8.count)
             && text.utf8.allSatisfy { byte in
                 (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(byte)
                     || (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte) || byte == UInt8(ascii: "-")
             }
-        return isRight ? text : nil
     }
 
     /// The user, order or session that somebody means; nil for what can name none.

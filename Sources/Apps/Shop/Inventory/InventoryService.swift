@@ -42,7 +42,8 @@ struct InventoryService: Sendable {
         guard ids.count <= Self.maxLines else {
             throw FieldErrors.fail("ids", "must have at most \(Self.maxLines) identifiers")
         }
-        let ids = Set(ids.compactMap(Identifiers.productID)).sorted()
+        var ids = ids.compactMap(Identifiers.productID)
+        if ids.count > 1 { ids = Set(ids).sorted() }
         return ids.isEmpty ? [] : shown(try await store.products(ids: ids))
     }
 
@@ -87,7 +88,8 @@ struct InventoryService: Sendable {
                 (1...Self.maxQuantity).contains(line.quantity), "lines[\(index)].quantity",
                 "must be 1 to \(Self.maxQuantity)")
             errors.check(
-                Identifiers.productID(line.productID) == line.productID && seen.insert(line.productID).inserted,
+                Identifiers.isProductID(line.productID)
+                    && (request.lines.count == 1 || seen.insert(line.productID).inserted),
                 "lines[\(index)].product_id", "must be a product identifier, without duplicates")
         }
         try errors.throwIfAny()

@@ -39,68 +39,18 @@ extension InventoryStore {
         _ lines: [Reservation.Line], for orderID: String, token: Int64, expiresAt: Int64?, now: Int64,
         waiting: StockLine.Terms? = nil
     ) async throws -> ReservationOutcome {
-        let lines = lines.sorted { $0.productID < $1.productID }
-        return try await database.transaction { connection in
-            let book = ReservationBook(connection: connection, now: now, site: site)
-            let found = try book.find(orderID)
-            if let found {
-                if found.token > token { return .superseded(by: found.token) }
-                guard found.state != .released else { return .released }
-                guard found.lines == lines else { return .differs }
-            }
-            let state = found?.state
-            if state == nil || state == .expired, let obstacle = try book.take(lines, for: orderID, to: .reserved) {
-                guard let waiting, case .outOfStock(var shortage) = obstacle, shortage.mayPass else { return obstacle }
-                shortage.position = try book.line.join(orderID, for: shortage, on: waiting)
-                return .outOfStock(shortage)
-            }
-            let held = state != .committed
-            let reservation = Reservation(
-                orderID: orderID, state: held ? .held : .committed, lines: lines, expiresAt: held ? expiresAt : nil)
-            try book.save(reservation, token: token, isNew: found == nil)
-            return .done(reservation)
-        }
+        let action = ReservationStep.Action.reserve(Reservation.sorted(lines), expiresAt: expiresAt, waiting: waiting)
+        return try await step(ReservationStep(action: action, orderID: orderID, token: token, now: now))
     }
 
     /// Sells what is set aside. When the lease has ended meanwhile, takes the stock again if it is there and nobody waits for it.
     func commit(orderID: String, token: Int64, now: Int64) async throws -> ReservationOutcome {
-        try await database.transaction { connection in
-            let book = ReservationBook(connection: connection, now: now, site: site)
-            guard let found = try book.find(orderID) else { return .noReservation }
-            if found.token > token { return .superseded(by: found.token) }
-            switch found.state {
-            case .held:
-                try book.move(found.lines, from: .reserved, to: .sold)
-            case .expired:
-                if let obstacle = try book.take(found.lines, for: nil, to: .sold) { return obstacle }
-            case .committed: break
-            case .released: return .released
-            }
-            let reservation = Reservation(orderID: orderID, state: .committed, lines: found.lines, expiresAt: nil)
-            try book.save(reservation, token: token, isNew: false)
-            return .done(reservation)
-        }
+        try await step(ReservationStep(action: .commit, orderID: orderID, token: token, now: now))
     }
 
     /// Puts everything back, whatever has happened so far, and refuses what may still arrive for this order.
     func release(orderID: String, token: Int64, now: Int64) async throws -> ReservationOutcome {
-        try await database.transaction { connection in
-            let book = ReservationBook(connection: connection, now: now, site: site)
-            let found = try book.find(orderID)
-            if let found {
-                if found.token > token { return .superseded(by: found.token) }
-                switch found.state {
-                case .held: try book.move(found.lines, from: .reserved, to: .available)
-                case .committed: try book.move(found.lines, from: .sold, to: .available)
-                case .expired, .released: break
-                }
-            }
-            try book.line.leave(orderID)
-            let reservation = Reservation(
-                orderID: orderID, state: .released, lines: found?.lines ?? [], expiresAt: nil)
-            try book.save(reservation, token: token, isNew: found == nil)
-            return .done(reservation)
-        }
+        try await step(ReservationStep(action: .release, orderID: orderID, token: token, now: now))
     }
 
     /// Starts the leases and the waits in line again that began before the clock was set back. All times are in milliseconds.
@@ -122,27 +72,29 @@ extension InventoryStore {
     /// - Returns: how many were ended; fewer than `limit` means that none is left.
     func expireReservations(now: Int64, limit: Int) async throws -> Int {
         try await database.transaction { connection in
-            let book = ReservationBook(connection: connection, now: now, site: site)
-            let due = try connection.query(
+            let due: [String] = try connection.query(
                 """
-                SELECT order_id, fencing_token FROM reservations
+                SELECT order_id FROM reservations
                 WHERE state = 'held' AND expires_at <= \(now) ORDER BY expires_at LIMIT \(limit)
-                """)
-            for row in due {
-                let orderID: String = try row.decode("order_id")
-                let lines = try book.find(orderID)?.lines ?? []
-                try book.move(lines, from: .reserved, to: .available)
-                try book.save(
-                    Reservation(orderID: orderID, state: .expired, lines: lines, expiresAt: nil),
-                    token: try row.decode("fencing_token"), isNew: false)
+                """
+            ).map { try $0.decode(at: 0) }
+            let reservations = try ReservationBook.find(due, connection)
+            let productIDs = Set(reservations.flatMap { $0?.lines ?? [] }.map(\.productID))
+            var book = try ReservationBook(of: productIDs, site: site, connection)
+            for case (let orderID, let found?) in zip(due, reservations) {
+                try book.move(found.lines, from: .reserved, to: .available)
+                book.put(
+                    Reservation(orderID: orderID, state: .expired, lines: found.lines, expiresAt: nil),
+                    token: found.token, isNew: false, now: now)
             }
+            try book.save()
             return due.count
         }
     }
 
     func reservation(orderID: String) async throws -> Reservation? {
         try await database.read { connection in
-            try ReservationBook(connection: connection, now: 0, site: site).find(orderID).map {
+            try ReservationBook.find([orderID], connection)[0].map {
                 Reservation(orderID: orderID, state: $0.state, lines: $0.lines, expiresAt: $0.expiresAt)
             }
         }

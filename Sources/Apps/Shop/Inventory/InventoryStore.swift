@@ -4,7 +4,17 @@ import ApusSQL
 struct InventoryStore: Sendable {
     let database: any SQLDatabase
     /// The site whose share the rows show; nil for a shop on its own.
-    var site: String?
+    let site: String?
+    /// Reservations, commits and releases share one batch, so that a product's row is updated once for all of them.
+    let step: SQLBatch<ReservationStep, ReservationOutcome>
+    private let lookUp: SQLBatch<[String], [Product]>
+
+    init(database: any SQLDatabase, site: String? = nil) {
+        self.database = database
+        self.site = site
+        step = database.batched(key: { $0.orderID }) { try ReservationStep.run($0, site: site, $1) }
+        lookUp = database.batchedRead(Self.lookUp)
+    }
 
     /// `initial = available + reserved + sold` holds in every row at every moment: the database checks it.
     static let migrations = [
@@ -72,11 +82,20 @@ struct InventoryStore: Sendable {
         ).map(Self.product)
     }
 
-    /// Those of `ids` that exist, in no particular order.
+    /// Returns those of `ids` that exist, in the same order.
     func products(ids: [String]) async throws -> [Product] {
-        try await database.query(
-            "SELECT id, name, description, price, currency, available FROM products WHERE id IN (\(list: ids))"
-        ).map(Self.product)
+        try await lookUp(ids)
+    }
+
+    /// Reads each product once, however many of the lists name it.
+    @Sendable static func lookUp(_ lists: [[String]], _ connection: any SQLConnection) throws -> [[Product]] {
+        let ids = Set(lists.joined())
+        let found = try connection.query(each: ids) {
+            "SELECT id, name, description, price, currency, available FROM products WHERE id = \($0)"
+        }
+        var products: [String: Product] = [:]
+        for (id, rows) in zip(ids, found) { products[id] = try rows.first.map(product) }
+        return lists.map { $0.compactMap { products[$0] } }
     }
 
     /// Sets how many pieces may still be reserved; those that are reserved or sold stay so.
@@ -104,8 +123,7 @@ struct InventoryStore: Sendable {
 
     private static func product(_ row: SQLRow) throws -> Product {
         Product(
-            id: try row.decode("id"), name: try row.decode("name"), description: try row.decode("description"),
-            price: try row.decode("price"), currency: try row.decode("currency"),
-            available: try row.decode("available"))
+            id: try row.decode(at: 0), name: try row.decode(at: 1), description: try row.decode(at: 2),
+            price: try row.decode(at: 3), currency: try row.decode(at: 4), available: try row.decode(at: 5))
     }
 }

@@ -29,4 +29,9 @@ struct Reservation: Hashable, Sendable {
     let lines: [Line]
     /// When the lease ends, in milliseconds since 1970; nil unless held on a lease.
     let expiresAt: Int64?
+
+    /// Returns the lines sorted by product. Most orders have one line, which needs no new array.
+    static func sorted(_ lines: [Line]) -> [Line] {
+        lines.count > 1 ? lines.sorted { $0.productID < $1.productID } : lines
+    }
 }

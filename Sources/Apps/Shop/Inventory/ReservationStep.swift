@@ -1,0 +1,91 @@
+import ApusSQL
+
+/// One request to change the reservation of an order.
+struct ReservationStep: Sendable {
+    enum Action: Sendable {
+        /// The lines are sorted by product.
+        case reserve([Reservation.Line], expiresAt: Int64?, waiting: StockLine.Terms?)
+        case commit
+        case release
+    }
+
+    let action: Action
+    let orderID: String
+    /// The fencing token of the caller.
+    let token: Int64
+    /// Milliseconds since 1970.
+    let now: Int64
+
+    /// Runs the steps of different orders in the order of their arrival, and updates each product once.
+    static func run(
+        _ steps: [ReservationStep], site: String?, _ connection: any SQLConnection
+    ) throws -> [ReservationOutcome] {
+        let reservations = try ReservationBook.find(steps.map(\.orderID), connection)
+        var productIDs: Set<String> = []
+        for (step, found) in zip(steps, reservations) {
+            var lines = found?.lines ?? []
+            if case .reserve(let wanted, _, _) = step.action { lines = wanted }
+            for line in lines { productIDs.insert(line.productID) }
+        }
+        var book = try ReservationBook(of: productIDs, site: site, connection)
+        let outcomes = try zip(steps, reservations).map { step, found -> ReservationOutcome in
+            if let found, found.token > step.token { return .superseded(by: found.token) }
+            switch step.action {
+            case .reserve(let lines, let expiresAt, let waiting):
+                return try step.reserve(lines, expiresAt: expiresAt, waiting: waiting, found, in: &book)
+            case .commit: return try step.commit(found, in: &book)
+            case .release: return try step.release(found, in: &book)
+            }
+        }
+        try book.save()
+        return outcomes
+    }
+
+    private func reserve(
+        _ lines: [Reservation.Line], expiresAt: Int64?, waiting: StockLine.Terms?, _ found: ReservationBook.Found?,
+        in book: inout ReservationBook
+    ) throws -> ReservationOutcome {
+        if let found {
+            guard found.state != .released else { return .released }
+            guard found.lines == lines else { return .differs }
+        }
+        let state = found?.state
+        if state == nil || state == .expired, let obstacle = try book.take(lines, for: orderID, to: .reserved, now: now)
+        {
+            guard let waiting, case .outOfStock(var shortage) = obstacle, shortage.mayPass else { return obstacle }
+            shortage.position = try book.joinLine(orderID, for: shortage, on: waiting, now: now)
+            return .outOfStock(shortage)
+        }
+        let held = state != .committed
+        let reservation = Reservation(
+            orderID: orderID, state: held ? .held : .committed, lines: lines, expiresAt: held ? expiresAt : nil)
+        book.put(reservation, token: token, isNew: found == nil, now: now)
+        return .done(reservation)
+    }
+
+    private func commit(_ found: ReservationBook.Found?, in book: inout ReservationBook) throws -> ReservationOutcome {
+        guard let found else { return .noReservation }
+        switch found.state {
+        case .held: try book.move(found.lines, from: .reserved, to: .sold)
+        case .expired: if let obstacle = try book.take(found.lines, for: nil, to: .sold, now: now) { return obstacle }
+        case .committed: break
+        case .released: return .released
+        }
+        let reservation = Reservation(orderID: orderID, state: .committed, lines: found.lines, expiresAt: nil)
+        book.put(reservation, token: token, isNew: false, now: now)
+        return .done(reservation)
+    }
+
+    private func release(_ found: ReservationBook.Found?, in book: inout ReservationBook) throws -> ReservationOutcome {
+        let lines = found?.lines ?? []
+        switch found?.state {
+        case .held: try book.move(lines, from: .reserved, to: .available)
+        case .committed: try book.move(lines, from: .sold, to: .available)
+        case .expired, .released, nil: break
+        }
+        book.leaveLines(orderID)
+        let reservation = Reservation(orderID: orderID, state: .released, lines: lines, expiresAt: nil)
+        book.put(reservation, token: token, isNew: found == nil, now: now)
+        return .done(reservation)
+    }
+}

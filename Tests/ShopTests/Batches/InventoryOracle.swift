@@ -1,0 +1,227 @@
+import ApusSQL
+
+@testable import shop
+
+/// The inventory's operations for one order at a time, in plain statements: the reference for the batched body.
+struct InventoryOracle {
+    let connection: any SQLConnection
+    let site: String?
+
+    func reserve(
+        _ lines: [Reservation.Line], for orderID: String, token: Int64, expiresAt: Int64?, now: Int64,
+        waiting: StockLine.Terms? = nil
+    ) throws -> ReservationOutcome {
+        let lines = lines.sorted { $0.productID < $1.productID }
+        let book = OracleBook(connection: connection, now: now, site: site)
+        let found = try book.find(orderID)
+        if let found {
+            if found.token > token { return .superseded(by: found.token) }
+            guard found.state != .released else { return .released }
+            guard found.lines == lines else { return .differs }
+        }
+        let state = found?.state
+        if state == nil || state == .expired, let obstacle = try book.take(lines, for: orderID, to: .reserved) {
+            guard let waiting, case .outOfStock(var shortage) = obstacle, shortage.mayPass else { return obstacle }
+            shortage.position = try book.line.join(orderID, for: shortage, on: waiting)
+            return .outOfStock(shortage)
+        }
+        let held = state != .committed
+        let reservation = Reservation(
+            orderID: orderID, state: held ? .held : .committed, lines: lines, expiresAt: held ? expiresAt : nil)
+        try book.save(reservation, token: token, isNew: found == nil)
+        return .done(reservation)
+    }
+
+    func commit(orderID: String, token: Int64, now: Int64) throws -> ReservationOutcome {
+        let book = OracleBook(connection: connection, now: now, site: site)
+        guard let found = try book.find(orderID) else { return .noReservation }
+        if found.token > token { return .superseded(by: found.token) }
+        switch found.state {
+        case .held:
+            try book.move(found.lines, from: .reserved, to: .sold)
+        case .expired:
+            if let obstacle = try book.take(found.lines, for: nil, to: .sold) { return obstacle }
+        case .committed: break
+        case .released: return .released
+        }
+        let reservation = Reservation(orderID: orderID, state: .committed, lines: found.lines, expiresAt: nil)
+        try book.save(reservation, token: token, isNew: false)
+        return .done(reservation)
+    }
+
+    func release(orderID: String, token: Int64, now: Int64) throws -> ReservationOutcome {
+        let book = OracleBook(connection: connection, now: now, site: site)
+        let found = try book.find(orderID)
+        if let found {
+            if found.token > token { return .superseded(by: found.token) }
+            switch found.state {
+            case .held: try book.move(found.lines, from: .reserved, to: .available)
+            case .committed: try book.move(found.lines, from: .sold, to: .available)
+            case .expired, .released: break
+            }
+        }
+        try book.line.leave(orderID)
+        let reservation = Reservation(
+            orderID: orderID, state: .released, lines: found?.lines ?? [], expiresAt: nil)
+        try book.save(reservation, token: token, isNew: found == nil)
+        return .done(reservation)
+    }
+
+    func expireReservations(now: Int64, limit: Int) throws -> Int {
+        let book = OracleBook(connection: connection, now: now, site: site)
+        let due = try connection.query(
+            """
+            SELECT order_id, fencing_token FROM reservations
+            WHERE state = 'held' AND expires_at <= \(now) ORDER BY expires_at LIMIT \(limit)
+            """)
+        for row in due {
+            let orderID: String = try row.decode("order_id")
+            let lines = try book.find(orderID)?.lines ?? []
+            try book.move(lines, from: .reserved, to: .available)
+            try book.save(
+                Reservation(orderID: orderID, state: .expired, lines: lines, expiresAt: nil),
+                token: try row.decode("fencing_token"), isNew: false)
+        }
+        return due.count
+    }
+}
+
+private struct OracleBook {
+    typealias Place = ReservationBook.Place
+
+    struct Found {
+        let state: Reservation.State
+        let token: Int64
+        let expiresAt: Int64?
+        let lines: [Reservation.Line]
+    }
+
+    let connection: any SQLConnection
+    let now: Int64
+    let site: String?
+
+    var line: OracleLine { OracleLine(connection: connection, now: now) }
+
+    func find(_ orderID: String) throws -> Found? {
+        let rows = try connection.query(
+            """
+            SELECT state, fencing_token, expires_at, product_id, quantity
+            FROM reservations LEFT JOIN reservation_lines USING (order_id)
+            WHERE reservations.order_id = \(orderID) ORDER BY product_id
+            """)
+        guard let row = rows.first else { return nil }
+        return Found(
+            state: try row.decode("state"), token: try row.decode("fencing_token"),
+            expiresAt: try row.decode("expires_at"),
+            lines: try rows.filter { $0["product_id"] != .null }.map {
+                Reservation.Line(productID: try $0.decode("product_id"), quantity: try $0.decode("quantity"))
+            })
+    }
+
+    func take(_ lines: [Reservation.Line], for orderID: String?, to target: Place) throws -> ReservationOutcome? {
+        var (passing, hasLine) = (ReservationOutcome?.none, false)
+        for wanted in lines {
+            let row = try connection.queryOne(
+                """
+                SELECT available, reserved, (SELECT MIN(order_id) FROM stock_line WHERE product_id = products.id) AS head
+                FROM products WHERE id = \(wanted.productID)
+                """)
+            guard let row else { return .unknownProduct(wanted.productID) }
+            let (available, reserved): (Int64, Int64) = try (row.decode("available"), row.decode("reserved"))
+            let mayPass = available + reserved >= wanted.quantity
+            var ahead: (orders: Int64, pieces: Int64) = (0, 0)
+            if mayPass, row["head"] != .null {
+                (hasLine, ahead) = (true, try line.ahead(of: orderID, for: wanted.productID))
+            }
+            guard available - ahead.pieces < wanted.quantity else { continue }
+            let shortage = ReservationOutcome.outOfStock(
+                .init(
+                    productID: wanted.productID, requested: wanted.quantity,
+                    available: max(0, available - ahead.pieces), mayPass: mayPass, ordersAhead: ahead.orders))
+            guard mayPass else { return shortage }
+            passing = passing ?? shortage
+        }
+        if let passing { return passing }
+        try move(lines, from: .available, to: target)
+        if hasLine, let orderID { try line.leave(orderID) }
+        return nil
+    }
+
+    func move(_ lines: [Reservation.Line], from source: Place, to target: Place) throws {
+        for line in lines {
+            func change(_ place: Place) -> Int64 {
+                place == target ? line.quantity : place == source ? -line.quantity : 0
+            }
+            let moved = try connection.execute(
+                """
+                UPDATE products SET available = available + \(change(.available)),
+                    reserved = reserved + \(change(.reserved)), sold = sold + \(change(.sold))
+                WHERE id = \(line.productID) AND available + \(change(.available)) >= 0
+                    AND reserved + \(change(.reserved)) >= 0 AND sold + \(change(.sold)) >= 0
+                """)
+            guard moved == 1 else { throw ReservationBook.Inconsistent(productID: line.productID) }
+            if target == .available, let site { try StockLedger.limitToShare(line.productID, at: site, connection) }
+        }
+    }
+
+    func save(_ reservation: Reservation, token: Int64, isNew: Bool) throws {
+        let (id, state) = (reservation.orderID, reservation.state)
+        let expiresAt = reservation.expiresAt.map { SQLValue.integer($0) } ?? .null
+        guard isNew else {
+            try connection.execute(
+                """
+                UPDATE reservations SET state = \(state), fencing_token = \(token), expires_at = \(expiresAt),
+                    updated_at = \(now) WHERE order_id = \(id)
+                """)
+            return
+        }
+        try connection.execute(
+            """
+            INSERT INTO reservations (order_id, state, fencing_token, expires_at, updated_at)
+            VALUES (\(id), \(state), \(token), \(expiresAt), \(now))
+            """)
+        for line in reservation.lines {
+            try connection.execute(
+                """
+                INSERT INTO reservation_lines (order_id, product_id, quantity)
+                VALUES (\(id), \(line.productID), \(line.quantity))
+                """)
+        }
+    }
+}
+
+private struct OracleLine {
+    let connection: any SQLConnection
+    let now: Int64
+
+    func ahead(of orderID: String?, for productID: String) throws -> (orders: Int64, pieces: Int64) {
+        let before: SQLQuery = orderID.map { "AND order_id < \($0)" } ?? ""
+        let row = try connection.query(
+            """
+            SELECT COUNT(*), CAST(COALESCE(SUM(quantity), 0) AS BIGINT) FROM stock_line
+            WHERE product_id = \(productID) \(before) AND expires_at > \(now)
+            """)[0]
+        return (try row.decode(at: 0), try row.decode(at: 1))
+    }
+
+    func join(_ orderID: String, for shortage: ReservationOutcome.Shortage, on terms: StockLine.Terms) throws -> Int64?
+    {
+        guard shortage.ordersAhead < terms.maxLength else { return nil }
+        // Its time runs from its first wait, for whichever product.
+        let known: Int64?? = try connection.queryValue(
+            "SELECT MIN(expires_at) FROM stock_line WHERE order_id = \(orderID)")
+        let end = known.flatMap(\.self) ?? now + terms.patience
+        guard end > now else { return nil }
+        try connection.execute(
+            """
+            INSERT INTO stock_line (product_id, order_id, quantity, expires_at)
+            VALUES (\(shortage.productID), \(orderID), \(shortage.requested), \(end))
+            ON CONFLICT (product_id, order_id) DO NOTHING
+            """)
+        return shortage.ordersAhead + 1
+    }
+
+    func leave(_ orderID: String) throws {
+        try connection.execute("DELETE FROM stock_line WHERE order_id = \(orderID)")
+    }
+}
