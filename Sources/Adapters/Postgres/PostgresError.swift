@@ -65,6 +65,9 @@ extension SQLError {
         ("standby", .unavailable, "the address must include the primary"),
     ]
 
+    /// Whether the other jobs of a shared transaction can go on without the one that met this.
+    var isOfOneJob: Bool { isAboutStatement && (cause as? PostgresError)?.isStalePlan != true }
+
     var isServerFull: Bool { message.hasSuffix(Self.whenFull) }
 
     init(connectingTo address: PostgresAddress, failure: String) {

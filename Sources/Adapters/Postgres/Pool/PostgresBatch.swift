@@ -3,7 +3,8 @@ import Foundation
 
 /// One attempt at a job, and at those that share its transaction.
 ///
-/// They run one after the other, so each is as serializable as alone. When one fails, all are rolled back and run again alone.
+/// They run one after the other, so each is as serializable as alone. When one fails, all are rolled back and run again, each
+/// within a savepoint, which costs a round trip for each. If that fails too, they run alone.
 final class PostgresBatch {
     static let maxCount = 128
     /// From then on a pipeline lets others pass.
@@ -18,6 +19,8 @@ final class PostgresBatch {
     private let pool: PostgresPool
     private var jobs: [PostgresJob] = []
     private var error: (any Error)?
+    /// Of the jobs that failed within their savepoints, by their place in `jobs`.
+    private var ownErrors: [Int: any Error] = [:]
 
     init(_ route: PostgresJob.Route, on session: PostgresSession, of pool: PostgresPool) {
         (self.route, lane, self.session, self.pool) = (route, route.lane, session, pool)
@@ -37,7 +40,7 @@ final class PostgresBatch {
     }
 
     func answer() {
-        for job in jobs { job.caller.answer(error) }
+        for (place, job) in jobs.enumerated() { job.caller.answer(error ?? ownErrors[place]) }
     }
 
     private func admit(_ job: PostgresJob) -> Bool {
@@ -68,11 +71,17 @@ final class PostgresBatch {
         while admitCompanion() {}
         let begun = route.writes ? try session.beginWriting(inTurn: route.lane == .turn) : nil
         var replies: [(reply: PostgresReply, keep: (PostgresReply) -> Void)] = []
-        for job in jobs {
+        func perform(_ job: PostgresJob) throws {
             switch job.work {
             case .statement(let query, let keep): replies.append((try session.queue(query), keep))
             case .body(let body): try body(session)
             }
+        }
+        if jobs.count > 1, jobs.contains(where: \.needsSavepoint) {
+            try session.roundTrip()
+            for (place, job) in jobs.enumerated() { ownErrors[place] = try session.inSavepoint { try perform(job) } }
+        } else {
+            for job in jobs { try perform(job) }
         }
         if route.writes || !replies.isEmpty { try session.roundTrip() }
         for (reply, keep) in replies { keep(reply) }

@@ -61,6 +61,8 @@ struct PostgresJob: Sendable {
     let caller: Caller
     let submitted = ContinuousClock.now
     var hasBegun = false
+    /// Set once a job has failed in a transaction that this one shared.
+    var needsSavepoint = false
     var losses = 0
     var conflicts = 0
 
@@ -80,6 +82,10 @@ struct PostgresJob: Sendable {
         }
         // One by one, each would wait as long again.
         if failure?.code == .busy, route.lane == .turn { return nil }
+        if wasShared, route.writes, !needsSavepoint, failure?.isOfOneJob ?? true {
+            job.needsSavepoint = true
+            return job
+        }
         if wasShared {
             job.route.shares = false
             if route.lane.isPipelined { job.route.lane = .open }

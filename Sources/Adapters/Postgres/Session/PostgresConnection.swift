@@ -31,11 +31,36 @@ final class PostgresConnection: SQLConnection {
 
     func execute(_ query: SQLQuery) throws -> Int { try run(query).changedRows }
 
+    func query(each queries: [SQLQuery]) throws -> [[SQLRow]] {
+        let replies = try queue(each: queries)
+        if !replies.isEmpty { try session?.roundTrip() }
+        return replies.flatMap { $1 == 1 ? [$0.rows] : $0.rows(ofItems: $1) }
+    }
+
+    func execute(each queries: [SQLQuery]) throws {
+        // A read has no commit that the statements could travel with.
+        if try !queue(each: queries).isEmpty, session?.isWriting == false { try session?.roundTrip() }
+    }
+
     func insert(_ rows: [[SQLValue]], into table: String, columns: [String]) throws {
         guard let session else { throw SQLError.usedTooLate }
         let command: SQLQuery = "COPY \(try SQLQuery.target(of: rows, table: table, columns: columns)) FROM STDIN"
         try command.admit(afterFailure: session.failure != nil)
         if !rows.isEmpty { try session.copy(rows, by: command.sql) }
+    }
+
+    private func queue(each queries: [SQLQuery]) throws -> PostgresSession.Replies {
+        guard let session else { throw SQLError.usedTooLate }
+        var (rest, replies): (_, PostgresSession.Replies) = (queries[...], [])
+        while let first = rest.first {
+            let word = try Self.admit(first, afterFailure: session.failure != nil)
+            let same = rest.prefix { $0.hasText(of: first) }
+            for query in same.dropFirst() { try query.validate() }
+            replies += try session.queue(each: same)
+            if word.isSchemaChange { try session.forgetStatements() }
+            rest.removeFirst(same.count)
+        }
+        return replies
     }
 
     private func run(_ query: SQLQuery) throws -> PostgresReply {

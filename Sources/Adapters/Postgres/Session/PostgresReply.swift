@@ -36,6 +36,18 @@ final class PostgresReply {
         return (0..<pq.ntuples(result)).map { row in SQLRow(columns: columns, values: places.map { value(row, $0) }) }
     }
 
+    /// Returns the rows of each item of an `ArrayStatement`, whose last column is the item's place.
+    func rows(ofItems count: Int) -> [[SQLRow]] {
+        var items = [[SQLRow]](repeating: [], count: count)
+        let last = max(0, pq.nfields(result) - 1)
+        let columns = (0..<last).map { String(cString: pq.fname(result, $0)) }
+        for row in 0..<pq.ntuples(result) {
+            items[strtol(pq.getvalue(result, row, last), nil, 10) - 1].append(
+                SQLRow(columns: columns, values: (0..<last).map { value(row, $0) }))
+        }
+        return items
+    }
+
     /// `unavailable` when the connection has ended with it.
     var error: SQLError? {
         guard status == .error else { return nil }

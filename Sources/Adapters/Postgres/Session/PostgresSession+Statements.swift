@@ -17,6 +17,8 @@ struct PreparedStatements {
     static let maxParameters = 65_535
 
     var names: [Key: String] = [:]
+    /// The forms of some of those for arrays, with their names; nil for one that has none.
+    var arrays: [Key: (String, ArrayStatement)?] = [:]
     var lastNumber = 0
 }
 
@@ -25,8 +27,7 @@ extension PostgresSession {
     @discardableResult
     func queue(_ query: SQLQuery) throws -> PostgresReply {
         let key = PreparedStatements.Key(sql: query.sql, types: query.bindings.map(PostgresType.init))
-        let name = try statements.names[key] ?? prepare(query, as: key)
-        return try queued(send(name, query.bindings), sql: query.sql)
+        return try queued(send(name(of: query, as: key), query.bindings), sql: query.sql)
     }
 
     @discardableResult
@@ -37,40 +38,55 @@ extension PostgresSession {
     }
 
     func forgetStatements() throws {
-        statements.names = [:]
+        (statements.names, statements.arrays) = ([:], [:])
         try queue(command: "DEALLOCATE ALL")
     }
 
-    private func prepare(_ query: SQLQuery, as key: PreparedStatements.Key) throws -> String {
+    /// Prepares the statement if this session has not yet.
+    func name(of query: SQLQuery, as key: PreparedStatements.Key) throws -> String {
+        if let name = statements.names[key] { return name }
         guard key.types.count <= PreparedStatements.maxParameters else {
             throw fail(SQLError(.tooBig, "a statement has more than \(PreparedStatements.maxParameters) values"))
         }
         let text = try PostgresDialect.text(of: query)
         if statements.names.count >= PreparedStatements.maxCount { try forgetStatements() }
+        let attempts = PostgresType.attempts(key.types).map { $0.map(\.rawValue) }
+        switch try prepare(text, of: query, attempts: attempts, goesOnAfter: \.isAboutTypes) {
+        case .failure(let rejection): throw fail(rejection)
+        case .success(let name):
+            statements.names[key] = name
+            return name
+        }
+    }
+
+    /// - Parameters:
+    ///   - attempts: the OIDs of the parameters' types, which are tried in order.
+    ///   - goesOnAfter: picks the errors that only end an attempt, and leave the transaction intact.
+    /// - Returns: the name of the statement, or the error of the first attempt.
+    func prepare(
+        _ text: String, of query: SQLQuery, attempts: [[UInt32]], goesOnAfter: (PostgresError) -> Bool
+    ) throws -> Result<String, SQLError> {
         statements.lastNumber += 1
         let name = "s\(statements.lastNumber)"
         if isInTransaction { try queue(command: "SAVEPOINT apus") }
-        var refusal: SQLError?
-        for types in PostgresType.attempts(key.types) {
-            let reply = try queued(
-                pq.sendPrepare(handle, name, text, Int32(types.count), types.map(\.rawValue)), sql: query.sql)
+        var rejection: SQLError?
+        for types in attempts {
+            let reply = try queued(pq.sendPrepare(handle, name, text, Int32(types.count), types), sql: query.sql)
             do {
                 try roundTrip()
-                refusal = nil
+                rejection = nil
                 break
-            } catch  where !isBroken && (reply.error?.cause as? PostgresError)?.isAboutTypes == true {
-                (refusal, failure) = (refusal ?? reply.error, nil)
+            } catch  where !isBroken && (reply.error?.cause as? PostgresError).map(goesOnAfter) == true {
+                (rejection, failure) = (rejection ?? reply.error, nil)
                 if isInTransaction { try queue(command: "ROLLBACK TO apus") }
             }
         }
-        if let refusal { throw fail(refusal) }
         if isInTransaction { try queue(command: "RELEASE apus") }
-        statements.names[key] = name
-        return name
+        return rejection.map(Result.failure) ?? .success(name)
     }
 
     /// Blobs go as they are, the rest as text, which fits whatever type the server has inferred.
-    private func send(_ name: String, _ values: [SQLValue]) -> Int32 {
+    func send(_ name: String, _ values: [SQLValue]) -> Int32 {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(256)
         let places: [Range<Int>?] = values.map { value in

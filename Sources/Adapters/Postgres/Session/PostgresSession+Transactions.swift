@@ -1,4 +1,5 @@
 import ApusSQL
+import CoreMetrics
 
 extension PostgresSession {
     /// A transaction whose commit got no answer.
@@ -15,7 +16,7 @@ extension PostgresSession {
     /// Runs `body` on one snapshot. Its end is only queued, and travels with whatever comes next.
     func reading<T>(_ body: (any SQLConnection) throws -> T) throws -> T {
         try queue(command: "BEGIN")
-        isInTransaction = true
+        (isInTransaction, isWriting) = (true, false)
         let value = try PostgresConnection.lend(self, to: body)
         try queue(command: "COMMIT")
         isInTransaction = false
@@ -28,7 +29,7 @@ extension PostgresSession {
     /// - Returns: the reply to pass to `confirm` before the commit.
     func beginWriting(inTurn: Bool) throws -> PostgresReply {
         try queue(command: "BEGIN READ WRITE, ISOLATION LEVEL SERIALIZABLE")
-        isInTransaction = true
+        (isInTransaction, isWriting) = (true, true)
         // A reload may have turned synchronous_commit off since the session began.
         let opening = """
             pg_current_xact_id(), \(server.readOnly.isOutdated),
@@ -65,6 +66,29 @@ extension PostgresSession {
         guard reply.tag == "COMMIT" else {
             throw SQLError(.transactionFailed, "the server rolled the transaction back")
         }
+        commits.increment()
+    }
+
+    /// Runs `work` within a savepoint, and undoes only that if it fails for a reason of its own.
+    ///
+    /// - Returns: that reason.
+    /// - Throws: what ends the whole transaction, such as a conflict or a lost connection.
+    func inSavepoint(_ work: () throws -> Void) throws -> (any Error)? {
+        try queue(command: "SAVEPOINT apus_job")
+        var reason: (any Error)?
+        do {
+            try work()
+            try roundTrip()
+        } catch {
+            // An error in what is still queued would make the server skip the rollback.
+            if failure == nil { try? roundTrip() }
+            if let failure, isBroken || !failure.isOfOneJob { throw failure }
+            try roundTrip()
+            (reason, failure) = (error, nil)
+            try queue(command: "ROLLBACK TO apus_job")
+        }
+        try queue(command: "RELEASE apus_job")
+        return reason
     }
 
     /// Leaves the session fit for the next transaction, or broken.

@@ -1,4 +1,5 @@
 import ApusSQL
+import CoreMetrics
 import Foundation
 
 /// One connection in pipeline mode: commands are queued, and `roundTrip` sends them and waits for their replies.
@@ -13,6 +14,8 @@ final class PostgresSession {
     var server = ServerFacts()
     var statements = PreparedStatements()
     var isInTransaction = false
+    /// Whether the latest transaction was begun by `beginWriting`.
+    var isWriting = false
     /// Cancelled while it waits for a synchronous standby, a commit would become visible without it.
     var isCommitting = false
     var isListening = false
@@ -22,6 +25,8 @@ final class PostgresSession {
     var failure: SQLError?
     private(set) var isBroken = false
     private var pending: [PostgresReply] = []
+    let commits = Counter(label: "apus_sql_commits_total", dimensions: [("system", "postgresql")])
+    private let roundTrips = Counter(label: "apus_sql_round_trips_total", dimensions: [("system", "postgresql")])
 
     /// - Throws: `SQLError`: `unavailable`, or `cannotOpen` for what needs a person.
     init(_ target: PostgresTarget) throws {
@@ -63,6 +68,7 @@ final class PostgresSession {
         guard hasQueued else { return }
         defer { pending.removeAll(keepingCapacity: true) }
         guard pq.pipelineSync(handle) == 1 else { throw lose() }
+        roundTrips.increment()
         let began = ContinuousClock.now
         var first: SQLError?
         for reply in pending {

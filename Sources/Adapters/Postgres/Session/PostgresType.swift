@@ -25,6 +25,16 @@ enum PostgresType: UInt32 {
         }
     }
 
+    /// The OID of an array of this type, or of text for a type that is not sent in binary.
+    var array: UInt32 {
+        switch self {
+        case .bytea: 1001
+        case .int8: 1016
+        case .float8: 1022
+        default: 1009
+        }
+    }
+
     /// What to prepare a statement with, until the server accepts it: an integer may be meant for a `BOOLEAN` or a function of
     /// 32 bits, and nothing tells the type in `$1 IS NULL`.
     static func attempts(_ types: [PostgresType]) -> [[PostgresType]] {

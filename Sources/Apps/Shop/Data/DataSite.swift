@@ -40,10 +40,7 @@ final class DataSite: Sendable, CustomStringConvertible {
             if creates || purpose == .serving { Self.makePrivate(path) }
             do {
                 var settings = SQLiteDatabase.Settings()
-                if purpose == .serving {
-                    // An order takes thirteen commits, and a commit more CPU time than the statements in it.
-                    (settings.commitInterval, settings.queriesOnCaller) = (.milliseconds(2), true)
-                }
+                settings.queriesOnCaller = purpose == .serving
                 let file = try SQLiteDatabase(path: path, settings: settings)
                 (self.location, database, close) = (location, file, file.close)
                 inode = Self.inode(of: path)
@@ -66,6 +63,9 @@ final class DataSite: Sendable, CustomStringConvertible {
                 settings.parameters = ["application_name": schema, "idle_in_transaction_session_timeout": "5s"]
                 // Its statements all go by an index, and planning them anew would take longer than running them.
                 settings.parameters["plan_cache_mode"] = "force_generic_plan"
+                // A plan that was made while a table was small would go on scanning it. Where a scan is the only way, its
+                // raised cost would make the server compile the statement.
+                settings.parameters.merge(["enable_seqscan": "off", "jit": "off"]) { $1 }
                 settings.maxSilence = .seconds(20)
             case .maintenance:
                 settings.parameters = ["statement_timeout": "0", "idle_in_transaction_session_timeout": "10min"]
