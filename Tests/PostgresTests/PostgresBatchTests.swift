@@ -27,6 +27,37 @@ struct PostgresBatchTests {
         #expect(try await deleted == 1)
     }
 
+    @Test func `transactions that fail do not make the others commit one by one`() async throws {
+        struct Rejection: Error {}
+        let database = try await PostgresServer.shared.open { $0.writesTakeTurns = true }
+        defer { database.close() }
+        let (begun, queued) = (Locked(false), DispatchSemaphore(value: 0))
+        async let first: Void = database.transaction { _ in
+            if !begun.withLock({ exchange(&$0, with: true) }) { queued.wait() }
+        }
+        try await eventually { begun.withLock { $0 } }
+        let tasks = (0..<60).map { id in
+            Task.immediate {
+                try await database.transaction { connection in
+                    try connection.execute(each: ["INSERT INTO items VALUES (\(id), txid_current())"])
+                    if id % 6 == 1 { throw Rejection() }
+                    if id % 6 == 2 { try connection.execute(each: ["SELECT 1 / \(0)"]) }
+                }
+            }
+        }
+        queued.signal()
+        try await first
+        for (id, task) in tasks.enumerated() {
+            switch id % 6 {
+            case 1: await #expect(throws: Rejection.self) { try await task.value }
+            case 2: #expect(try await failure { try await task.value }?.code == .invalidValue)
+            default: try await task.value
+            }
+        }
+        #expect(try await database.number("SELECT COUNT(*) FROM items") == 40)
+        #expect(try await database.number("SELECT COUNT(DISTINCT amount) FROM items") == 1)
+    }
+
     @Test(arguments: [false, true])
     func `a call that shares a transaction sees what was committed before it began`(writesTakeTurns: Bool) async throws
     {

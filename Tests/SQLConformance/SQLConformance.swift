@@ -15,7 +15,8 @@ public enum SQLConformance {
         public let description: String
     }
 
-    public static let checks: [Check] = values + types + queries + transactions + batches + migrations + fences
+    public static let checks: [Check] =
+        values + types + queries + transactions + batches + forEachItem + batched + migrations + fences
 
     static func expect(
         _ condition: Bool, _ message: @autoclosure () -> String, line: Int = #line
