@@ -5,9 +5,15 @@ import ApusResilience
 /// A read, a transaction or a single statement as a span: with the time that it waited, and the text of its statements,
 /// but none of their values.
 package struct SQLSpan: Sendable {
+    /// What a body has run, and in which kind of span.
+    struct Notes {
+        var span = SQLSpan("batch", on: "other_sql")
+        var statements: [String] = []
+    }
+
     private static let maxStatements = 8
     /// Of the body that this thread runs.
-    @TaskLocal private static var statements: Locked<[String]>?
+    @TaskLocal private static var notes: Locked<Notes>?
 
     private let system: String
     private let operation: String
@@ -19,7 +25,15 @@ package struct SQLSpan: Sendable {
 
     static func note(_ query: SQLQuery) {
         guard TelemetryRecorder.isOn else { return }
-        statements?.withLock { if $0.count < maxStatements { $0.append(query.sql) } }
+        notes?.withLock { if $0.statements.count < maxStatements { $0.statements.append(query.sql) } }
+    }
+
+    /// Runs a batch's part of a body, and keeps its statements for the spans of the batch's callers.
+    static func noting<Value>(in latest: Locked<Notes>, _ part: () throws -> Value) rethrows -> Value {
+        guard let span = notes?.withLock({ $0.span }) else { return try part() }
+        let own = Locked(Notes(span: span))
+        defer { latest.withLock { $0 = own.withLock { $0 } } }
+        return try $notes.withValue(own, operation: part)
     }
 
     /// - Parameter run: hands the body that it is given to the engine.
@@ -28,10 +42,10 @@ package struct SQLSpan: Sendable {
         run: (@escaping @Sendable (any SQLConnection) throws -> Value) async throws -> Value
     ) async throws -> Value {
         guard TelemetryRecorder.isOn else { return try await run(body) }
-        let (seen, trace) = (Locked<[String]>([]), TraceContext.active)
-        return try await measured(statements: { seen.withLock { $0 } }) {
+        let (seen, trace) = (Locked(Notes(span: self)), TraceContext.active)
+        return try await Self.measured(notes: { seen.withLock { $0 } }) {
             try await run { connection in
-                try Self.$statements.withValue(seen) {
+                try Self.$notes.withValue(seen) {
                     // The body runs on the engine's thread; an outbox or a saga that it adds to goes on with the trace.
                     guard let trace else { return try body(connection) }
                     return try TraceContext.$current.withValue(trace) { try body(connection) }
@@ -42,18 +56,19 @@ package struct SQLSpan: Sendable {
 
     package func around<Value>(_ query: SQLQuery, run: () async throws -> Value) async throws -> Value {
         guard TelemetryRecorder.isOn else { return try await run() }
-        return try await measured(statements: { [query.sql] }, run)
+        return try await Self.measured(notes: { Notes(span: self, statements: [query.sql]) }, run)
     }
 
-    private func measured<Value>(statements: () -> [String], _ run: () async throws -> Value) async throws -> Value {
+    static func measured<Value>(notes: () -> Notes, _ run: () async throws -> Value) async throws -> Value {
         let start = TimeSource.continuous.now()
         var code: SQLError.Code?
         defer {
             TraceContext.endLeaf(after: TimeSource.continuous.now() - start, hasFailed: code != nil) {
-                let text = statements()
+                let notes = notes()
+                let (system, text) = (notes.span.system, notes.statements)
                 // The code alone, since a message may quote values.
                 return SpanFacts(
-                    "\(system) \(operation)", .client, error: code?.rawValue,
+                    "\(system) \(notes.span.operation)", .client, error: code?.rawValue,
                     [.init("db.system.name", system), .init("db.query.text", text.joined(separator: "; "))])
             }
         }

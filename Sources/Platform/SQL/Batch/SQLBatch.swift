@@ -1,3 +1,4 @@
+import ApusObservability
 import ApusPrimitives
 import ApusResilience
 import DequeModule
@@ -54,6 +55,8 @@ public final class SQLBatch<Input: Sendable, Output: Sendable>: Sendable {
     let body: Body
     /// Returns how many inputs at the front may be passed to one call of `body`; at least one.
     let countTogether: @Sendable (ArraySlice<Input>) -> Int
+    /// Of the latest run of `body`.
+    let notes = Locked(SQLSpan.Notes())
     private let lane: SQLBatchLane
     private let waiting = Locked(Deque<Call>())
 
@@ -70,6 +73,11 @@ public final class SQLBatch<Input: Sendable, Output: Sendable>: Sendable {
     /// - Throws: what the body throws for this input alone; `CancellationError`; `SQLError`, which is `overloaded` if 10,000
     ///   inputs are already waiting.
     public func callAsFunction(_ input: Input) async throws -> Output {
+        guard TelemetryRecorder.isOn else { return try await wait(with: input) }
+        return try await SQLSpan.measured(notes: { notes.withLock { $0 } }) { try await wait(with: input) }
+    }
+
+    private func wait(with input: Input) async throws -> Output {
         let cancellation = SQLCallCancellation()
         return try await withTaskCancellationHandler {
             try await Waiter<Output>.wait { enqueue(Call(input: input, waiter: $0, cancellation: cancellation)) }

@@ -51,7 +51,7 @@ struct SQLBatchCalls<Input: Sendable, Output: Sendable>: SQLBatchPart {
         while results.count < inputs.count {
             let rest = inputs[results.count...]
             let together = Array(rest.prefix(batch.countTogether(rest)))
-            let returned = try batch.body(together, connection)
+            let returned = try SQLSpan.noting(in: batch.notes) { try batch.body(together, connection) }
             guard returned.count == together.count else {
                 throw SQLError(.misuse, "a batch returned \(returned.count) outputs for \(together.count) inputs")
             }
