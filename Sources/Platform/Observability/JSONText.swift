@@ -1,37 +1,42 @@
-/// Writes JSON text (RFC 8259) straight into bytes, for log lines and health reports.
-struct JSONText {
-    private(set) var bytes: [UInt8] = []
+/// Writes JSON text (RFC 8259) straight into bytes, for log lines, health reports, and bodies where `Codable` costs too much.
+package struct JSONText {
+    package private(set) var bytes: [UInt8] = []
     private var needsComma = false
 
     /// Strings longer than this are cut, so that one log line stays bounded.
     static let maxStringBytes = 16 * 1024
 
-    init() {
+    package init() {
         bytes.reserveCapacity(512)
     }
 
-    mutating func object(_ body: (inout JSONText) -> Void) {
+    package mutating func object(_ body: (inout JSONText) -> Void) {
         open(UInt8(ascii: "{"))
         body(&self)
         close(UInt8(ascii: "}"))
     }
 
-    mutating func array<Element>(_ elements: [Element], _ body: (inout JSONText, Element) -> Void) {
+    package mutating func array<Element>(_ elements: [Element], _ body: (inout JSONText, Element) -> Void) {
         open(UInt8(ascii: "["))
         for element in elements { body(&self, element) }
         close(UInt8(ascii: "]"))
     }
 
-    mutating func key(_ name: String) {
+    package mutating func key(_ name: String) {
         separate()
         quote(name)
         bytes.append(UInt8(ascii: ":"))
         needsComma = false
     }
 
-    mutating func member(_ name: String, _ value: String) {
+    package mutating func member(_ name: String, _ value: String) {
         key(name)
         string(value)
+    }
+
+    package mutating func member(_ name: String, _ value: Int64) {
+        key(name)
+        literal(String(value))
     }
 
     mutating func string(_ value: String) {
@@ -41,7 +46,7 @@ struct JSONText {
     }
 
     /// A number, `true`, `false` or `null`.
-    mutating func literal(_ value: String) {
+    package mutating func literal(_ value: String) {
         separate()
         bytes.append(contentsOf: value.utf8)
         needsComma = true
@@ -68,6 +73,14 @@ struct JSONText {
 
     private mutating func quote(_ text: String) {
         bytes.append(UInt8(ascii: "\""))
+        defer { bytes.append(UInt8(ascii: "\"")) }
+        var text = text
+        let isPlain = text.withUTF8 { utf8 in
+            guard utf8.count <= Self.maxStringBytes, utf8.allSatisfy(Self.isPlain) else { return false }
+            bytes.append(contentsOf: utf8)
+            return true
+        }
+        if isPlain { return }
         var count = 0
         for scalar in text.unicodeScalars {
             count += 1
@@ -77,7 +90,10 @@ struct JSONText {
             }
             append(scalar)
         }
-        bytes.append(UInt8(ascii: "\""))
+    }
+
+    private static func isPlain(_ byte: UInt8) -> Bool {
+        byte >= 0x20 && byte < 0x7F && byte != UInt8(ascii: "\"") && byte != UInt8(ascii: "\\")
     }
 
     private mutating func append(_ scalar: Unicode.Scalar) {

@@ -11,27 +11,27 @@ struct CartRoutes: Sendable {
 
     func add(to router: Router<ServiceContext>) {
         router.get("/cart") { request, _ in
-            try Self.tagged(try await service.cart(of: try await verifier.caller(of: request, needing: .cart).userID))
+            Self.tagged(try await service.cart(of: try await verifier.caller(of: request, needing: .cart).userID))
         }
         router.post("/cart") { request, context in
             let caller = try await verifier.caller(of: request, needing: .cart)
             let body = try await request.decodeQuickly(as: CartAPI.AddRequest.self, context: context)
-            return try Self.tagged(try await door.admit { try await service.add(body, to: caller.userID) })
+            return Self.tagged(try await door.admit { try await service.add(body, to: caller.userID) })
         }
         router.delete("/cart/:product_id") { request, context in
             let caller = try await verifier.caller(of: request, needing: .cart)
             try await service.remove(try context.identifier("product_id"), from: caller.userID)
             var response = Response.noContent
             // The line is removed even if the rest of the cart cannot be priced now.
-            response.headers[.eTag] = try? await CartTag.of(CartSnapshot(service.cart(of: caller.userID)).lines)
+            response.headers[.eTag] = try? await CartTag.of(service.cart(of: caller.userID))
             return response
         }
         addInternal(to: router)
     }
 
-    private static func tagged(_ cart: CartAPI.CartResponse) throws -> Response {
-        var response = try Response.json(cart)
-        response.headers[.eTag] = CartTag.of(CartSnapshot(cart).lines)
+    private static func tagged(_ cart: CartAPI.CartResponse) -> Response {
+        var response = Response.json(encoded: cart.json)
+        response.headers[.eTag] = CartTag.of(cart)
         return response
     }
 

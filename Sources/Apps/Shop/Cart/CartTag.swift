@@ -6,19 +6,32 @@ import ApusSecurity
 /// It is a digest of products, quantities and prices rather than the version, which differs between sites and ignores prices.
 enum CartTag {
     static func of(_ lines: [OrderLine]) -> String {
-        let content = lines.map { "\($0.productID) \($0.quantity) \($0.unitPrice)" }.sorted().joined(separator: ",")
-        return "\"\(Secrets.digest(content))\""
+        tag(of: lines.map { part($0.productID, $0.quantity, $0.unitPrice) })
+    }
+
+    static func of(_ cart: CartAPI.CartResponse) -> String {
+        tag(of: cart.lines.map { part($0.productID, $0.quantity, $0.unitPrice.minorUnits) })
+    }
+
+    private static func part(_ productID: String, _ quantity: Int64, _ unitPrice: Int64) -> String {
+        productID + " \(quantity) \(unitPrice)"
+    }
+
+    /// The value must not change: during an upgrade, one release may check the tag that another has sent.
+    private static func tag(of parts: [String]) -> String {
+        "\"\(Secrets.digest(parts.count == 1 ? parts[0] : parts.sorted().joined(separator: ",")))\""
     }
 
     /// Returns the strong tags in the values of `If-Match` (section 13.1.1), or nil for `*` and for no values.
     ///
     /// - Throws: `Problem` 400.
     static func parse(ifMatch values: [String]) throws -> [String]? {
+        guard !values.isEmpty else { return nil }
         let malformed = Problem.badRequest("If-Match must be * or a list of quoted entity tags.", field: "If-Match")
         let (quote, comma) = (UInt8(ascii: "\""), UInt8(ascii: ","))
         func isBlank(_ byte: UInt8) -> Bool { byte == 0x20 || byte == 0x09 }
         var (rest, tags) = (Array(values.joined(separator: ",").utf8)[...], [String]())
-        if values.isEmpty || rest.filter({ !isBlank($0) }) == [UInt8(ascii: "*")] { return nil }
+        if rest.filter({ !isBlank($0) }) == [UInt8(ascii: "*")] { return nil }
         while true {
             rest = rest.drop { isBlank($0) || $0 == comma }
             if rest.isEmpty { return tags }

@@ -10,14 +10,19 @@ extension Response {
     static func json(
         _ value: some Encodable, status: HTTPResponse.Status = .ok, cacheControl: String = "no-store"
     ) throws -> Response {
+        json(encoded: try JSONCoding.encodeQuickly(value), status: status, cacheControl: cacheControl)
+    }
+
+    static func json(
+        encoded bytes: [UInt8], status: HTTPResponse.Status = .ok, cacheControl: String = "no-store"
+    ) -> Response {
         var headers = HTTPFields()
         // With room for the length and a location or tag.
         headers.reserveCapacity(4)
         headers.append(jsonType)
         headers.append(HTTPField(name: .cacheControl, value: cacheControl))
         return Response(
-            status: status, headers: headers,
-            body: ResponseBody(byteBuffer: ByteBuffer(bytes: try JSONCoding.encodeQuickly(value))))
+            status: status, headers: headers, body: ResponseBody(byteBuffer: ByteBuffer(bytes: bytes)))
     }
 
     static let noContent = Response(status: .noContent)

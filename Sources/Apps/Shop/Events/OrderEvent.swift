@@ -33,7 +33,7 @@ struct OrderEvent: Codable, Sendable, Equatable {
     /// The span that its mail continues; nil for the active one. It travels in a header, not in the JSON.
     var trace: TraceContext?
 
-    /// In the order of their names, which saves the encoder from sorting them.
+    /// In the order of `json`, in which the decoder finds them fastest.
     enum CodingKeys: String, CodingKey {
         case currency
         case kind = "event"
@@ -46,15 +46,41 @@ struct OrderEvent: Codable, Sendable, Equatable {
     }
 
     /// The same for every repetition.
-    var id: String { "\(orderID).\(kind.rawValue)" }
+    var id: String { orderID + "." + kind.rawValue }
+
+    /// The same JSON as its `Codable` conformance gives, at a fraction of the cost.
+    var json: [UInt8] {
+        var text = JSONText()
+        text.object { text in
+            text.member("currency", currency)
+            text.member("event", kind.rawValue)
+            if let lines {
+                text.key("lines")
+                text.array(lines) { text, line in
+                    text.object { text in
+                        text.member("name", line.name)
+                        text.member("product_id", line.productID)
+                        text.member("quantity", line.quantity)
+                        text.member("total", line.total)
+                        text.member("unit_price", line.unitPrice)
+                    }
+                }
+            }
+            text.member("order_id", orderID)
+            if let reason { text.member("reason", reason) }
+            text.member("time_ms", time)
+            text.member("total", total)
+            text.member("user_id", userID)
+        }
+        return text.bytes
+    }
 
     func addToOutbox(in connection: any SQLConnection) throws { try Self.addToOutbox([self], in: connection) }
 
     static func addToOutbox(_ events: [OrderEvent], in connection: any SQLConnection) throws {
         let headers = ["content-type": "application/json"]
-        let messages = try events.map {
-            Message(id: $0.id, key: $0.orderID, body: try JSONCoding.encodeQuickly($0), headers: headers)
-                .carrying($0.trace)
+        let messages = events.map {
+            Message(id: $0.id, key: $0.orderID, body: $0.json, headers: headers).carrying($0.trace)
         }
         try Outbox.add(each: messages, to: topic.name, in: connection)
     }

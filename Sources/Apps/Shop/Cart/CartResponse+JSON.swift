@@ -1,0 +1,32 @@
+import ApusObservability
+
+extension CartAPI.CartResponse {
+    /// The same JSON as its `Codable` conformance gives, at a fraction of the cost.
+    var json: [UInt8] {
+        var text = JSONText()
+        text.object { text in
+            func flag(_ name: String, _ value: Bool?) {
+                guard let value else { return }
+                text.key(name)
+                text.literal(String(value))
+            }
+            text.member("currency", currency)
+            flag("cut_off", cutOff)
+            flag("degraded", degraded)
+            text.key("lines")
+            text.array(lines) { text, line in
+                text.object { text in
+                    text.member("name", line.name)
+                    text.member("product_id", line.productID)
+                    text.member("quantity", line.quantity)
+                    text.member("total", line.total.minorUnits)
+                    text.member("unit_price", line.unitPrice.minorUnits)
+                }
+            }
+            if let pricedAt { text.member("priced_at", pricedAt) }
+            text.member("total", total.minorUnits)
+            text.member("version", version)
+        }
+        return text.bytes
+    }
+}

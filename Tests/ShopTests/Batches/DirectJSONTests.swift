@@ -1,0 +1,42 @@
+import ApusRPC
+import ApusSecurity
+import Testing
+
+@testable import shop
+
+/// The JSON that the shop writes without `Codable`, against what `Codable` writes.
+@Suite struct DirectJSONTests {
+    private static let names = ["Mug", "", "Print “First light” 8×42 🐦", "a \"b\" \\ /c\n\t\u{1}"]
+    private static let lines = names.enumerated().map { number, name in
+        CartAPI.Line(
+            productID: "p\(9 - number)", name: name, unitPrice: Money(250), quantity: Int64(number + 1),
+            total: Money(.max))
+    }
+
+    @Test(arguments: 0...4) func `a cart has the same bytes`(count: Int) throws {
+        var cart = CartAPI.CartResponse(
+            lines: Array(Self.lines.prefix(count)), total: Money(-1), currency: "EUR", version: 7)
+        #expect(cart.json == (try JSONCoding.encode(cart)))
+        cart.degraded = true
+        cart.cutOff = false
+        cart.pricedAt = "2026-01-01T00:00:00Z"
+        #expect(cart.json == (try JSONCoding.encode(cart)))
+    }
+
+    @Test func `an event has the same bytes`() throws {
+        var event = OrderEvent(kind: .placed, orderID: "o", userID: "u", time: 1 << 41, total: 0, currency: "EUR")
+        #expect(event.json == (try JSONCoding.encode(event)))
+        event.lines = CartSnapshot(.init(lines: Self.lines, total: .zero, currency: "EUR", version: 1)).lines
+        event.reason = Self.names.joined()
+        #expect(event.json == (try JSONCoding.encode(event)))
+    }
+
+    @Test func `the tag of a cart is that of earlier releases, in the cart and in the order service`() {
+        for (count, content) in [(0, ""), (1, "p9 1 250"), (2, "p8 2 250,p9 1 250")] {
+            let cart = CartAPI.CartResponse(
+                lines: Array(Self.lines.prefix(count)), total: .zero, currency: "EUR", version: 1)
+            #expect(CartTag.of(cart) == "\"\(Secrets.digest(content))\"")
+            #expect(CartTag.of(CartSnapshot(cart).lines) == CartTag.of(cart))
+        }
+    }
+}
