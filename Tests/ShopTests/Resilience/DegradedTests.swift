@@ -32,7 +32,7 @@ import Testing
         await #expect(throws: Problem.unavailable("away", policy: "test")) {
             try await service.add(.init(productID: "pen", quantity: 1), to: "u")
         }
-        #expect(service.display.snapshot().counts.degraded == 2)
+        #expect(service.prices.display.snapshot().counts.degraded == 2)
 
         isAway.withLock { $0 = false }
         #expect(try await service.cart(of: "u").degraded == nil)
@@ -46,7 +46,7 @@ import Testing
         await #expect(throws: Problem.badRequest("no such thing")) {
             try await service.add(.init(productID: "mug", quantity: 1), to: "u")
         }
-        #expect(service.display.snapshot().counts.degraded == 0)
+        #expect(service.prices.display.snapshot().counts.degraded == 0)
     }
 
     @Test func onlySoManyProductsAreRemembered() {

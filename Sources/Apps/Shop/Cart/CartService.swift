@@ -10,12 +10,9 @@ struct CartService: Sendable {
 
     let store: CartStore
     let clock: WallClock
-    /// For the calls to the inventory whose result is only displayed.
-    let display: ResiliencePolicy
+    let prices: CartPrices
     /// Of the carts that are displayed.
     let cache: Cache<Cart>?
-    private let known = KnownProducts()
-    private let lookUp: @Sendable ([String]) async throws -> [Product]
 
     /// - Parameter lookUp: asks the inventory for those of up to `Cart.maxLines` products that exist.
     init(
@@ -27,8 +24,7 @@ struct CartService: Sendable {
         store = CartStore(database: database, replica: replica)
         cache = caches.carts(in: store)
         self.clock = clock
-        self.display = display
-        self.lookUp = lookUp
+        prices = CartPrices(display: display, clock: clock, lookUp: lookUp)
     }
 
     /// The cart for display: while the inventory is unavailable, with the last known names and prices.
@@ -46,7 +42,7 @@ struct CartService: Sendable {
     /// The cart for an order: at the current prices, or an error.
     func cartToOrder(of userID: String) async throws -> CartAPI.CartResponse {
         let cart = try await store.reading(of: userID).cart
-        return try priced(cart, by: cart.lines.isEmpty ? [] : try await products(cart.lines.map(\.productID)))
+        return try priced(cart, by: cart.lines.isEmpty ? [] : try await prices.current(cart.lines.map(\.productID)))
     }
 
     /// - Throws: `Problem`: 422 naming the field, `unknown-product` or `cart-full` among them; the inventory's.
@@ -57,7 +53,7 @@ struct CartService: Sendable {
         errors.check(
             (1...Cart.maxQuantity).contains(request.quantity), "quantity", "must be 1 to \(Cart.maxQuantity)")
         guard let productID, errors.list.isEmpty else { throw Problem.invalidFields(errors.list) }
-        let found = try await shownProducts([productID])
+        let found = try await prices.shown([productID])
         guard found.value.products.contains(where: { $0.id == productID }) else {
             throw Self.unknownProduct(productID)
         }
@@ -136,32 +132,9 @@ struct CartService: Sendable {
         return try outcome.get()
     }
 
-    private func products(_ ids: [String]) async throws -> [Product] {
-        let found = try await lookUp(ids)
-        known.remember(found, at: clock.milliseconds)
-        return found
-    }
-
-    /// The same, or else the last known products.
-    private func shownProducts(_ ids: [String]) async throws -> Degradable<KnownProducts.Found> {
-        do {
-            return try await display.run(
-                .safe, answers: Self.isAway,
-                fallback: { error in
-                    guard let found = known.find(ids) else { throw error }
-                    return found
-                }
-            ) { _ in
-                KnownProducts.Found(products: try await products(ids), asOf: clock.milliseconds)
-            }
-        } catch let error as ResilienceError where error.code == .fallbackFailed {
-            throw error.cause ?? error
-        }
-    }
-
     private func shown(_ cart: Cart) async throws -> CartAPI.CartResponse {
         guard !cart.lines.isEmpty else { return try priced(cart, by: []) }
-        return try shown(cart, by: try await shownProducts(cart.lines.map(\.productID)))
+        return try shown(cart, by: try await prices.shown(cart.lines.map(\.productID)))
     }
 
     private func shown(_ cart: Cart, by found: Degradable<KnownProducts.Found>) throws -> CartAPI.CartResponse {
@@ -171,12 +144,6 @@ struct CartService: Sendable {
             response.pricedAt = WallClock.text(milliseconds: found.value.asOf)
         }
         return response
-    }
-
-    /// A rejection by the inventory is its answer; only without an answer are the last known products used.
-    private static func isAway(_ error: any Error) -> Bool {
-        if let problem = error as? Problem { return problem.status >= 500 || problem.status == 429 }
-        return Fallback.answers(error)
     }
 
     /// Products that are not sold any more drop out of what is shown; the version stays.

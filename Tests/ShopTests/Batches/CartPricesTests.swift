@@ -1,0 +1,70 @@
+import ApusChannels
+import ApusPrimitives
+import ApusResilience
+import ApusSecurity
+import TestSupport
+import Testing
+
+@testable import shop
+
+@Suite struct CartPricesTests {
+    private struct Inventory {
+        let calls: Locked<[(ids: [String], deadline: Deadline?)]>
+        let isOpen: Signal<Void>
+        let prices: CartPrices
+
+        init() {
+            let calls = Locked<[(ids: [String], deadline: Deadline?)]>([])
+            let isOpen = Signal<Void>()
+            self.calls = calls
+            self.isOpen = isOpen
+            prices = CartPrices(display: ResiliencePolicy("prices", .init()), clock: .system) { ids in
+                calls.withLock { $0.append((ids, Deadline.current)) }
+                try await isOpen.value
+                return CartServiceTests.products.filter { ids.contains($0.id) }
+            }
+        }
+
+        func ids(of id: String, isShown: Bool) async throws -> [String] {
+            try await (isShown ? prices.shown([id]).value.products : prices.current([id])).map(\.id)
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `concurrent requests for the same products share a call, and later ones make another`(
+        isShown: Bool
+    ) async throws {
+        let inventory = Inventory()
+        try await withThrowingDiscardingTaskGroup { requests in
+            for number in 0..<20 {
+                let id = number < 15 ? "mug" : "pen"
+                requests.addTask {
+                    let found = try await inventory.ids(of: id, isShown: isShown)
+                    #expect(found == [id])
+                }
+            }
+            try await eventually { inventory.prices.waiting == 20 }
+            inventory.isOpen.send()
+        }
+        #expect(inventory.calls.withLock { $0.flatMap(\.ids).sorted() } == ["mug", "pen"])
+        _ = try await inventory.ids(of: "mug", isShown: isShown)
+        #expect(inventory.calls.withLock { $0.count } == 3)
+    }
+
+    @Test(arguments: [false, true])
+    func `a shared call has neither the deadline nor the cancellation of its first request`(isShown: Bool) async throws
+    {
+        let inventory = Inventory()
+        let first = Task {
+            try await Deadline.within(.seconds(600)) { try await inventory.ids(of: "mug", isShown: isShown) }
+        }
+        try await eventually { inventory.prices.waiting == 1 }
+        let second = Task { try await inventory.ids(of: "mug", isShown: isShown) }
+        try await eventually { inventory.prices.waiting == 2 }
+        first.cancel()
+        await #expect(throws: CancellationError.self) { try await first.value }
+        inventory.isOpen.send()
+        #expect(try await second.value == ["mug"])
+        #expect(inventory.calls.withLock { $0.map(\.deadline) } == [nil])
+    }
+}
