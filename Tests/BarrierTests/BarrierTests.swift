@@ -107,6 +107,72 @@ import Testing
     }
 
     @Test(arguments: Engine.allCases)
+    func `a batch of calls equals the same calls one by one`(engine: Engine) async throws {
+        try await with(engine) { batched in
+            try await with(.sqlite) { single in
+                for seed in Search.seeds(10, of: 1...500) {
+                    var random = SeededRandom(seed: seed)
+                    // The last two are equal as strings, but not as bytes.
+                    let ids = ["", "\(seed)a", "\(seed)b", "\(seed)\u{E9}", "\(seed)e\u{301}"]
+                    for _ in 0..<4 {
+                        let calls = (0..<Int.random(in: 0...20, using: &random)).map { _ in
+                            BranchCall(
+                                SagaOperation.allCases.randomElement(using: &random)!,
+                                transactionID: ids.randomElement(using: &random)!,
+                                branch: Bool.random(using: &random) ? "x" : "y")
+                        }
+                        let accepts = calls.map { _ in Int.random(in: 0..<4, using: &random) > 0 }
+                        let outcomes = try await batched.transaction { try $0.barrier(each: calls) { accepts[$0] } }
+                        var expected: [BarrierOutcome] = []
+                        for (call, accepts) in zip(calls, accepts) {
+                            expected.append(try await Self.outcome(of: call, accepts: accepts, in: single))
+                        }
+                        #expect(outcomes == expected, "seed \(seed)")
+                    }
+                }
+                let tables = [try await Self.rows(of: batched), try await Self.rows(of: single)]
+                #expect(tables[0] == tables[1])
+            }
+        }
+    }
+
+    private static func outcome(
+        of call: BranchCall, accepts: Bool, in database: any SQLDatabase
+    ) async throws -> BarrierOutcome {
+        do {
+            return try await database.transaction { connection in
+                guard try connection.barrier(call) else { return .skipped }
+                guard accepts else { throw Refusal() }
+                return .accepted
+            }
+        } catch let error as BarrierError {
+            return .rejected(error)
+        } catch is Refusal {
+            return .declined
+        }
+    }
+
+    private static func rows(of database: any SQLDatabase) async throws -> Set<[UInt8]> {
+        let rows = try await database.query(
+            "SELECT gid || ' ' || branch_id || ' ' || first_op || ' ' || last_op FROM apus_barrier")
+        return Set(try rows.map { Array(try $0.decode(at: 0, as: String.self).utf8) })
+    }
+
+    @Test(arguments: Engine.allCases)
+    func `of concurrent batches with the same calls only one is accepted`(engine: Engine) async throws {
+        try await with(engine) { database in
+            for operation in [SagaOperation.action, .compensation] {
+                let calls = (0..<20).map { BranchCall(operation, transactionID: "\($0)", branch: "b") }
+                let accepted = try await withThrowingTaskGroup(of: [BarrierOutcome].self) { group in
+                    for _ in 0..<4 { group.addTask { try await database.transaction { try $0.barrier(each: calls) } } }
+                    return try await group.reduce(0) { $0 + $1.count { $0 == .accepted } }
+                }
+                #expect(accepted == calls.count)
+            }
+        }
+    }
+
+    @Test(arguments: Engine.allCases)
     func `an ID has 1 to 1,000 bytes`(engine: Engine) async throws {
         try await with(engine) { database in
             // Random, because PostgreSQL compresses index entries.

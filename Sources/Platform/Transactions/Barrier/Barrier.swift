@@ -76,16 +76,25 @@ extension SQLConnection {
             """)
         if let first {
             if first == (operation.origin ?? operation).wireName { return true }
-            guard operation != .confirm else { throw BarrierError(.contradiction, "the \(call) follows no try") }
+            guard operation != .confirm else { throw call.missingTry }
             return false
         }
         let last: String? = try queryValue(
             "SELECT last_op FROM apus_barrier WHERE gid = \(call.transactionID) AND branch_id = \(call.branch)")
+        if let error = call.rejection(after: last) { throw error }
+        return false
+    }
+}
+
+extension BranchCall {
+    var missingTry: BarrierError { BarrierError(.contradiction, "the \(self) follows no try") }
+
+    /// Returns the error for a call that does not follow from `last`, the last operation of its branch; nil for a harmless repetition.
+    func rejection(after last: String?) -> BarrierError? {
         switch (operation, last.flatMap(SagaOperation.init(wireName:))) {
-        case (_, operation), (.try, .confirm): return false
-        case (.action, .compensation), (.try, .cancel):
-            throw BarrierError(.late, "the \(call) comes after its \(last ?? "")")
-        default: throw BarrierError(.contradiction, "the \(call) comes after its \(last ?? "removal")")
+        case (_, operation), (.try, .confirm): nil
+        case (.action, .compensation), (.try, .cancel): BarrierError(.late, "the \(self) comes after its \(last ?? "")")
+        default: BarrierError(.contradiction, "the \(self) comes after its \(last ?? "removal")")
         }
     }
 }

@@ -1,0 +1,98 @@
+public import ApusSQL
+
+/// The result of one call in `SQLConnection.barrier(each:accept:)`.
+public enum BarrierOutcome: Hashable, Sendable {
+    /// The call is recorded, and this transaction must do its work.
+    case accepted
+    /// The call was carried out before, or is a compensation or cancel with nothing to undo. Respond with success.
+    case skipped
+    /// `accept` returned false. Nothing is recorded, so a later compensation or cancel is skipped.
+    case declined
+    /// The call is late, contradictory or invalid. Nothing is recorded.
+    case rejected(BarrierError)
+}
+
+extension SQLConnection {
+    /// Passes many calls through the barrier, in order, with one read and at most two writes; for batched bodies.
+    ///
+    /// ```swift
+    /// let outcomes = try connection.barrier(each: debits.map(\.call)) { index in balances.take(debits[index]) }
+    /// ```
+    ///
+    /// The result is the same as with a transaction and `barrier(_:)` for each call. Several calls may concern one branch.
+    /// The database needs `Barrier.migrations`.
+    ///
+    /// - Parameter accept: gets the index of each call whose work is due. Return false to refuse an action or a try, where
+    ///   a single transaction would throw.
+    /// - Returns: one outcome for each call.
+    /// - Throws: `SQLError`, and what `accept` throws.
+    public func barrier(
+        each calls: [BranchCall], accept: (Int) throws -> Bool = { _ in true }
+    ) throws -> [BarrierOutcome] {
+        var rows: [BarrierRow] = []
+        // By bytes, as the database compares: `String` treats canonically equivalent IDs as equal.
+        var positions: [[UInt8]: Int] = [:]
+        let places = calls.map { call -> Result<Int, BarrierError> in
+            do throws(BarrierError) { try call.validate() } catch { return .failure(error) }
+            var key = Array(call.transactionID.utf8)
+            key.append(0)
+            key.append(contentsOf: call.branch.utf8)
+            if let position = positions[key] { return .success(position) }
+            positions[key] = rows.count
+            rows.append(BarrierRow(transactionID: call.transactionID, branch: call.branch))
+            return .success(rows.count - 1)
+        }
+        let stored = try query(each: rows) {
+            "SELECT first_op, last_op FROM apus_barrier WHERE gid = \($0.transactionID) AND branch_id = \($0.branch)"
+        }
+        for (position, found) in stored.enumerated() {
+            guard let row = found.first else { continue }
+            rows[position].operations = (try row.decode(at: 0), try row.decode(at: 1))
+            rows[position].isStored = true
+        }
+        let outcomes = try places.enumerated().map { index, place -> BarrierOutcome in
+            switch place {
+            case .success(let position): try rows[position].take(calls[index]) { try accept(index) }
+            case .failure(let error): .rejected(error)
+            }
+        }
+        let now = SagaCoordinator.systemMilliseconds()
+        try execute(each: rows.filter { $0.isChanged && !$0.isStored }) {
+            """
+            INSERT INTO apus_barrier (gid, branch_id, first_op, last_op, at_ms)
+            VALUES (\($0.transactionID), \($0.branch), \($0.operations?.first), \($0.operations?.last), \(now))
+            """
+        }
+        try execute(each: rows.filter { $0.isChanged && $0.isStored }) {
+            """
+            UPDATE apus_barrier SET last_op = \($0.operations?.last), at_ms = \(now)
+            WHERE gid = \($0.transactionID) AND branch_id = \($0.branch)
+            """
+        }
+        return outcomes
+    }
+}
+
+/// The row of one branch while a batch of calls is decided.
+private struct BarrierRow {
+    let transactionID: String
+    let branch: String
+    /// Nil until the branch has taken an operation.
+    var operations: (first: String, last: String)?
+    var isStored = false
+    var isChanged = false
+
+    mutating func take(_ call: BranchCall, accept: () throws -> Bool) rethrows -> BarrierOutcome {
+        let operation = call.operation
+        if let last = operations?.last, last != operation.origin?.wireName {
+            return call.rejection(after: last).map(BarrierOutcome.rejected) ?? .skipped
+        }
+        let first = operations?.first ?? operation.wireName
+        let isDue = first == (operation.origin ?? operation).wireName
+        if !isDue, operation == .confirm { return .rejected(call.missingTry) }
+        if isDue, try !accept() { return .declined }
+        operations = (first, operation.wireName)
+        isChanged = true
+        return isDue ? .accepted : .skipped
+    }
+}
