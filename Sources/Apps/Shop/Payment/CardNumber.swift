@@ -10,22 +10,21 @@ struct CardNumber: Hashable, Sendable, CustomStringConvertible, CustomDebugStrin
         guard input.utf8.count <= 200 else { return nil }
         // Japanese keyboards have the long vowel where others have the hyphen.
         let isBare = input.utf8.allSatisfy { (48...57).contains($0) }
-        let digits = Array(
-            (isBare ? input : input.plainCode.filter { !$0.isWhitespace && $0 != "-" && $0 != "ー" }).utf8)
-        guard (12...19).contains(digits.count), digits.allSatisfy({ (48...57).contains($0) }), Self.passesLuhn(digits)
-        else { return nil }
-        self.digits = String(decoding: digits, as: UTF8.self)
+        let digits = isBare ? input : input.plainCode.filter { !$0.isWhitespace && $0 != "-" && $0 != "ー" }
+        guard (12...19).contains(digits.utf8.count), Self.passesLuhn(digits.utf8) else { return nil }
+        self.digits = digits
     }
 
-    var lastFour: String { String(digits.suffix(4)) }
+    var lastFour: String { String(Substring(digits.utf8.suffix(4))) }
 
     var description: String { "card ending in \(lastFour)" }
     var debugDescription: String { description }
     var customMirror: Mirror { Mirror(self, children: []) }
 
-    private static func passesLuhn(_ digits: [UInt8]) -> Bool {
+    private static func passesLuhn(_ digits: String.UTF8View) -> Bool {
         var sum = 0
         for (place, digit) in digits.reversed().enumerated() {
+            guard (48...57).contains(digit) else { return false }
             let value = Int(digit - 48)
             let doubled = place % 2 == 1 ? value * 2 : value
             sum += doubled > 9 ? doubled - 9 : doubled

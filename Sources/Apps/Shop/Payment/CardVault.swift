@@ -6,19 +6,24 @@ import Foundation
 ///
 /// The key stays outside the database, so that a copy of payment.db holds no card number.
 struct CardVault: Sendable {
+    private static let nonceBytes = 12
+
     private let sealing: SymmetricKey
-    private let fingerprinting: SymmetricKey
+    /// Already keyed; each fingerprint continues a copy.
+    private let fingerprinting: HMAC<SHA256>
 
     init(key: SymmetricKey) {
         sealing = HKDF<SHA256>.deriveKey(inputKeyMaterial: key, info: Array("card-sealing".utf8), outputByteCount: 32)
-        fingerprinting = HKDF<SHA256>.deriveKey(
-            inputKeyMaterial: key, info: Array("card-fingerprint".utf8), outputByteCount: 32)
+        fingerprinting = HMAC(
+            key: HKDF<SHA256>.deriveKey(
+                inputKeyMaterial: key, info: Array("card-fingerprint".utf8), outputByteCount: 32))
     }
 
     /// AES-256-GCM, bound to the token under which it is kept, so that sealed numbers cannot be exchanged.
     func seal(_ number: CardNumber, for tokenDigest: String) throws -> [UInt8] {
         let box = try AES.GCM.seal(
-            Array(number.digits.utf8), using: sealing, authenticating: Array(tokenDigest.utf8))
+            Array(number.digits.utf8), using: sealing, nonce: AES.GCM.Nonce(data: Secrets.randomBytes(Self.nonceBytes)),
+            authenticating: Array(tokenDigest.utf8))
         guard let combined = box.combined else { throw CryptoKitError.incorrectParameterSize }
         return Array(combined)
     }
@@ -32,7 +37,8 @@ struct CardVault: Sendable {
 
     /// The same for the same card; says nothing about it to who lacks the key.
     func fingerprint(_ number: CardNumber) -> String {
-        let code = HMAC<SHA256>.authenticationCode(for: Array(number.digits.utf8), using: fingerprinting)
-        return Base64URL.encode(Array(code).prefix(16))
+        var code = fingerprinting
+        code.update(data: Array(number.digits.utf8))
+        return code.finalize().withUnsafeBytes { Base64URL.encode($0.prefix(16)) }
     }
 }

@@ -1,99 +1,139 @@
 import ApusSQL
 
-/// Charges, cards and the ledger inside one transaction.
+/// Decides the charges of one batch in memory, and then writes the changes with one statement of each kind.
+///
+/// No two operations of a batch may concern the same order. Times are milliseconds since 1970.
 struct ChargeBook {
-    struct Found {
+    /// A row of `charges`.
+    struct Record {
         let charge: Charge
         let token: Int64
     }
 
-    let connection: any SQLConnection
-    /// Milliseconds since 1970.
-    let now: Int64
-
-    func find(_ orderID: String) throws -> Found? {
-        let row = try connection.queryOne(
-            """
-            SELECT state, amount, currency, last_four, card_fingerprint, silences, fencing_token
-            FROM charges WHERE order_id = \(orderID)
-            """)
-        guard let row else { return nil }
-        let charge = Charge(
-            orderID: orderID, state: try row.decode("state"), amount: try row.decode("amount"),
-            currency: try row.decode("currency"), lastFour: try row.decode("last_four"),
-            cardFingerprint: try row.decode("card_fingerprint"), silences: try row.decode("silences"))
-        return Found(charge: charge, token: try row.decode("fencing_token"))
+    private struct Entry {
+        let id: String
+        let orderID: String
+        let kind: String
+        let amount: Money
+        let currency: String
+        let now: Int64
     }
 
-    /// Why `request` may not go on from what is there; nil when it may.
-    func refusal(of request: PaymentStore.ChargeRequest, against found: Found) -> ChargeOutcome? {
-        if found.token > request.fencingToken { return .superseded(by: found.token) }
-        switch found.charge.state {
+    private let connection: any SQLConnection
+    private var inserted: [(record: Record, now: Int64)] = []
+    private var updated: [(record: Record, now: Int64)] = []
+    private var entries: [Entry] = []
+    private var usedCards: [String] = []
+
+    init(_ connection: any SQLConnection) {
+        self.connection = connection
+    }
+
+    func find(_ orderIDs: [String]) throws -> [Record?] {
+        let rows = try connection.query(each: orderIDs) {
+            """
+            SELECT state, amount, currency, last_four, card_fingerprint, silences, fencing_token
+            FROM charges WHERE order_id = \($0)
+            """
+        }
+        return try zip(orderIDs, rows).map { orderID, rows in try Self.record(orderID, in: rows.first) }
+    }
+
+    /// Returns the charge and the card of each request, in one round trip. A card may have expired.
+    func findWithCards(
+        _ requests: [PaymentStore.ChargeRequest]
+    ) throws -> [(record: Record?, card: PaymentStore.StoredCard?)] {
+        let rows = try connection.query(each: requests) {
+            """
+            SELECT state, amount, currency, charges.last_four, card_fingerprint, silences, fencing_token,
+                sealed_number, cards.last_four AS card_last_four, fingerprint, expires_at
+            FROM (SELECT 1) AS request
+            LEFT JOIN charges ON order_id = \($0.orderID) LEFT JOIN cards ON token_digest = \($0.cardTokenDigest)
+            """
+        }
+        return try zip(requests, rows).map { request, rows in
+            (try Self.record(request.orderID, in: rows.first), try Self.card(request.cardTokenDigest, in: rows.first))
+        }
+    }
+
+    /// Returns the amount that the bank has taken for each of the orders that it has charged.
+    func charged(_ orderIDs: [String]) throws -> [String: (amount: Money, currency: String)] {
+        let rows = try connection.query(each: orderIDs) {
+            "SELECT amount, currency FROM ledger WHERE order_id = \($0) AND kind = 'charge'"
+        }
+        var charged: [String: (amount: Money, currency: String)] = [:]
+        for (orderID, rows) in zip(orderIDs, rows) {
+            if let row = rows.first { charged[orderID] = (try row.decode(at: 0), try row.decode(at: 1)) }
+        }
+        return charged
+    }
+
+    mutating func save(_ charge: Charge, token: Int64, isNew: Bool, now: Int64) {
+        let change = (Record(charge: charge, token: token), now)
+        if isNew { inserted.append(change) } else { updated.append(change) }
+    }
+
+    /// Adds a charge, or with a negative amount a refund, to the ledger, unless the order already has one.
+    mutating func enter(_ amount: Money, _ currency: String, of orderID: String, ledgerID: String, now: Int64) {
+        let kind = amount < .zero ? "refund" : "charge"
+        entries.append(Entry(id: ledgerID, orderID: orderID, kind: kind, amount: amount, currency: currency, now: now))
+    }
+
+    mutating func forgetCard(_ tokenDigest: String) {
+        usedCards.append(tokenDigest)
+    }
+
+    /// Writes all changes.
+    func write() throws {
+        try connection.execute(each: inserted) { record, now in
+            let charge = record.charge
+            return """
+                INSERT INTO charges (order_id, state, amount, currency, last_four, card_fingerprint, silences,
+                    fencing_token, created_at, updated_at)
+                VALUES (\(charge.orderID), \(charge.state), \(charge.amount), \(charge.currency), \(charge.lastFour),
+                    \(charge.cardFingerprint), \(charge.silences), \(record.token), \(now), \(now))
+                """
+        }
+        try connection.execute(each: updated) { record, now in
+            """
+            UPDATE charges SET state = \(record.charge.state), silences = \(record.charge.silences),
+                fencing_token = \(record.token), updated_at = \(now) WHERE order_id = \(record.charge.orderID)
+            """
+        }
+        try connection.execute(each: entries) {
+            """
+            INSERT INTO ledger (id, order_id, kind, amount, currency, created_at)
+            VALUES (\($0.id), \($0.orderID), \($0.kind), \($0.amount), \($0.currency), \($0.now))
+            ON CONFLICT (order_id, kind) DO NOTHING
+            """
+        }
+        try connection.execute(each: usedCards) { "DELETE FROM cards WHERE token_digest = \($0)" }
+    }
+
+    private static func record(_ orderID: String, in row: SQLRow?) throws -> Record? {
+        guard let row, let state = try row.decode(at: 0, as: Charge.State?.self) else { return nil }
+        let charge = Charge(
+            orderID: orderID, state: state, amount: try row.decode(at: 1), currency: try row.decode(at: 2),
+            lastFour: try row.decode(at: 3), cardFingerprint: try row.decode(at: 4), silences: try row.decode(at: 5))
+        return Record(charge: charge, token: try row.decode(at: 6))
+    }
+
+    private static func card(_ tokenDigest: String, in row: SQLRow?) throws -> PaymentStore.StoredCard? {
+        guard let row, let expiresAt = try row.decode(at: 10, as: Int64?.self) else { return nil }
+        return PaymentStore.StoredCard(
+            tokenDigest: tokenDigest, sealedNumber: try row.decode(at: 7), lastFour: try row.decode(at: 8),
+            fingerprint: try row.decode(at: 9), expiresAt: expiresAt)
+    }
+}
+
+extension ChargeBook.Record {
+    /// Returns why `request` may not continue this charge; nil if it may.
+    func rejection(of request: PaymentStore.ChargeRequest) -> ChargeOutcome? {
+        if token > request.fencingToken { return .superseded(by: token) }
+        switch charge.state {
         case .refunded, .cancelled: return .calledOff
         case .pending, .approved, .declined: break
         }
-        guard found.charge.amount == request.amount, found.charge.currency == request.currency else { return .differs }
-        return nil
-    }
-
-    func card(_ tokenDigest: String) throws -> PaymentStore.StoredCard? {
-        let row = try connection.queryOne(
-            """
-            SELECT sealed_number, last_four, fingerprint, expires_at FROM cards
-            WHERE token_digest = \(tokenDigest) AND expires_at > \(now)
-            """)
-        guard let row else { return nil }
-        return PaymentStore.StoredCard(
-            tokenDigest: tokenDigest, sealedNumber: try row.decode("sealed_number"),
-            lastFour: try row.decode("last_four"), fingerprint: try row.decode("fingerprint"),
-            expiresAt: try row.decode("expires_at"))
-    }
-
-    func forgetCard(_ tokenDigest: String) throws {
-        try connection.execute("DELETE FROM cards WHERE token_digest = \(tokenDigest)")
-    }
-
-    func save(_ charge: Charge, token: Int64, isNew: Bool) throws {
-        guard isNew else {
-            try connection.execute(
-                """
-                UPDATE charges SET state = \(charge.state), silences = \(charge.silences), fencing_token = \(token),
-                    updated_at = \(now) WHERE order_id = \(charge.orderID)
-                """)
-            return
-        }
-        try connection.execute(
-            """
-            INSERT INTO charges (order_id, state, amount, currency, last_four, card_fingerprint, silences,
-                fencing_token, created_at, updated_at)
-            VALUES (\(charge.orderID), \(charge.state), \(charge.amount), \(charge.currency), \(charge.lastFour),
-                \(charge.cardFingerprint), \(charge.silences), \(token), \(now), \(now))
-            """)
-    }
-
-    /// Takes the money; once for an order, however often it is asked.
-    func enterCharge(_ charge: Charge, ledgerID: String) throws {
-        try connection.execute(
-            """
-            INSERT INTO ledger (id, order_id, kind, amount, currency, created_at)
-            VALUES (\(ledgerID), \(charge.orderID), 'charge', \(charge.amount), \(charge.currency), \(now))
-            ON CONFLICT (order_id, kind) DO NOTHING
-            """)
-    }
-
-    func hasCharged(_ orderID: String) throws -> Bool {
-        try connection.queryOne("SELECT 1 FROM ledger WHERE order_id = \(orderID) AND kind = 'charge'") != nil
-    }
-
-    /// Gives back what was taken.
-    ///
-    /// - Returns: false when nothing had been taken.
-    func enterRefund(orderID: String, ledgerID: String) throws -> Bool {
-        try connection.execute(
-            """
-            INSERT INTO ledger (id, order_id, kind, amount, currency, created_at)
-            SELECT \(ledgerID), order_id, 'refund', -amount, currency, \(now) FROM ledger
-            WHERE order_id = \(orderID) AND kind = 'charge'
-            """) == 1
+        return charge.amount == request.amount && charge.currency == request.currency ? nil : .differs
     }
 }

@@ -61,7 +61,7 @@ struct PaymentService: Sendable {
         let order = PaymentStore.ChargeRequest(
             orderID: request.orderID, amount: request.amount, currency: request.currency,
             cardTokenDigest: Secrets.digest(request.cardToken), fencingToken: token.value)
-        let begun = try await store.begin(order, now: clock.milliseconds)
+        let begun = try await store.begin(.init(request: order, now: clock.milliseconds))
         guard case .ask(let card) = begun else { return try Self.charge(order, begun) }
         return try await askingBank {
             let start = time.now()
@@ -70,10 +70,9 @@ struct PaymentService: Sendable {
                 logger.warning(
                     "the bank was slow to answer", metadata: ["milliseconds": "\(took.nanoseconds / 1_000_000)"])
             }
-            return try Self.charge(
-                order,
-                try await store.settle(
-                    order, verdict: verdict, ledgerID: Identifiers.next(at: clock), now: clock.milliseconds))
+            let settlement = PaymentStore.Settlement(
+                request: order, verdict: verdict, ledgerID: Identifiers.next(at: clock), now: clock.milliseconds)
+            return try Self.charge(order, try await store.settle(settlement))
         }
     }
 
@@ -81,7 +80,7 @@ struct PaymentService: Sendable {
     func refund(orderID: String, token: ClaimToken) async throws -> Charge {
         guard Identifiers.isRecordID(orderID) else { throw FieldErrors.fail("order_id", "must be an identifier") }
         let outcome = try await store.refund(
-            orderID: orderID, token: token.value, ledgerID: Identifiers.next(at: clock), now: clock.milliseconds)
+            .init(orderID: orderID, token: token.value, ledgerID: Identifiers.next(at: clock), now: clock.milliseconds))
         switch outcome {
         case .settled(let charge): return charge
         case .superseded(let highest): throw Problem.staleFencingToken(given: token.value, highest: highest)
@@ -147,7 +146,7 @@ struct PaymentService: Sendable {
     }
 
     private static func charge(_ request: PaymentStore.ChargeRequest, _ outcome: ChargeOutcome) throws -> Charge {
-        let order: [String: JSONValue] = ["order_id": .string(request.orderID)]
+        var order: [String: JSONValue] { ["order_id": .string(request.orderID)] }
         switch outcome {
         case .settled(let charge) where charge.state == .approved: return charge
         case .settled(let charge):

@@ -28,29 +28,6 @@ extension PaymentStore {
         let fencingToken: Int64
     }
 
-    /// Writes down that the bank is about to be asked, before it is.
-    func begin(_ request: ChargeRequest, now: Int64) async throws -> ChargeOutcome {
-        try await database.transaction { connection in
-            let book = ChargeBook(connection: connection, now: now)
-            let found = try book.find(request.orderID)
-            if let found, let refusal = book.refusal(of: request, against: found) { return refusal }
-            if let charge = found?.charge, charge.state != .pending { return .settled(charge) }
-            guard let card = try book.card(request.cardTokenDigest) else {
-                // The bank may have taken the money before the card expired, with only its response lost.
-                guard let found, try book.hasCharged(request.orderID) else { return .unknownCard }
-                let approved = found.charge.with(state: .approved)
-                try book.save(approved, token: request.fencingToken, isNew: false)
-                return .settled(approved)
-            }
-            try book.save(
-                Charge(
-                    orderID: request.orderID, state: .pending, amount: request.amount, currency: request.currency,
-                    lastFour: card.lastFour, cardFingerprint: card.fingerprint, silences: found?.charge.silences ?? 0),
-                token: request.fencingToken, isNew: found == nil)
-            return .ask(card)
-        }
-    }
-
     /// What the bank makes of a charge that was begun.
     enum Verdict: Hashable, Sendable {
         case approve
@@ -59,61 +36,115 @@ extension PaymentStore {
         case loseAnswer(times: Int)
     }
 
-    /// Carries out the bank's verdict, unless the charge has been called off or taken over meanwhile.
-    func settle(
-        _ request: ChargeRequest, verdict: Verdict, ledgerID: String, now: Int64
-    ) async throws -> ChargeOutcome {
-        try await database.transaction { connection in
-            let book = ChargeBook(connection: connection, now: now)
-            guard let found = try book.find(request.orderID) else { return .calledOff }
-            if let refusal = book.refusal(of: request, against: found) { return refusal }
-            guard found.charge.state == .pending else { return .settled(found.charge) }
-            if verdict != .decline { try book.enterCharge(found.charge, ledgerID: ledgerID) }
-            if case .loseAnswer(let times) = verdict, found.charge.silences < times {
-                try book.save(
-                    found.charge.with(state: .pending, silences: found.charge.silences + 1),
-                    token: request.fencingToken, isNew: false)
-                return .silent
-            }
-            let settled = found.charge.with(state: verdict == .decline ? .declined : .approved)
-            try book.save(settled, token: request.fencingToken, isNew: false)
-            try book.forgetCard(request.cardTokenDigest)
-            return .settled(settled)
-        }
+    /// The input of `begin`. Here and below, `now` is in milliseconds since 1970.
+    struct Beginning: Sendable {
+        let request: ChargeRequest
+        let now: Int64
     }
 
-    /// Gives back what was taken, and refuses what may still arrive for this order.
-    func refund(orderID: String, token: Int64, ledgerID: String, now: Int64) async throws -> ChargeOutcome {
-        try await database.transaction { connection in
-            let book = ChargeBook(connection: connection, now: now)
-            guard let found = try book.find(orderID) else {
+    /// The input of `settle`.
+    struct Settlement: Sendable {
+        let request: ChargeRequest
+        let verdict: Verdict
+        let ledgerID: String
+        let now: Int64
+    }
+
+    /// The input of `refund`.
+    struct Refund: Sendable {
+        let orderID: String
+        let token: Int64
+        let ledgerID: String
+        let now: Int64
+    }
+
+    @Sendable static func begin(each inputs: [Beginning], in connection: any SQLConnection) throws -> [ChargeOutcome] {
+        var book = ChargeBook(connection)
+        let found = try book.findWithCards(inputs.map(\.request))
+        let outcomes = try zip(inputs, found).map { input, found -> ChargeOutcome in
+            let (request, record) = (input.request, found.record)
+            if let rejection = record?.rejection(of: request) { return rejection }
+            if let charge = record?.charge, charge.state != .pending { return .settled(charge) }
+            guard let card = found.card, card.expiresAt > input.now else {
+                // The bank may have taken the money before the card expired, with only its response lost.
+                guard let record, try !book.charged([request.orderID]).isEmpty else { return .unknownCard }
+                let approved = record.charge.with(state: .approved)
+                book.save(approved, token: request.fencingToken, isNew: false, now: input.now)
+                return .settled(approved)
+            }
+            let pending = Charge(
+                orderID: request.orderID, state: .pending, amount: request.amount, currency: request.currency,
+                lastFour: card.lastFour, cardFingerprint: card.fingerprint, silences: record?.charge.silences ?? 0)
+            book.save(pending, token: request.fencingToken, isNew: record == nil, now: input.now)
+            return .ask(card)
+        }
+        try book.write()
+        return outcomes
+    }
+
+    @Sendable static func settle(each inputs: [Settlement], in connection: any SQLConnection) throws -> [ChargeOutcome]
+    {
+        var book = ChargeBook(connection)
+        let records = try book.find(inputs.map(\.request.orderID))
+        let outcomes = zip(inputs, records).map { input, record -> ChargeOutcome in
+            guard let record else { return .calledOff }
+            let (request, charge) = (input.request, record.charge)
+            if let rejection = record.rejection(of: request) { return rejection }
+            guard charge.state == .pending else { return .settled(charge) }
+            if input.verdict != .decline {
+                book.enter(charge.amount, charge.currency, of: charge.orderID, ledgerID: input.ledgerID, now: input.now)
+            }
+            if case .loseAnswer(let times) = input.verdict, charge.silences < times {
+                let silent = charge.with(state: .pending, silences: charge.silences + 1)
+                book.save(silent, token: request.fencingToken, isNew: false, now: input.now)
+                return .silent
+            }
+            let settled = charge.with(state: input.verdict == .decline ? .declined : .approved)
+            book.save(settled, token: request.fencingToken, isNew: false, now: input.now)
+            book.forgetCard(request.cardTokenDigest)
+            return .settled(settled)
+        }
+        try book.write()
+        return outcomes
+    }
+
+    @Sendable static func refund(each inputs: [Refund], in connection: any SQLConnection) throws -> [ChargeOutcome] {
+        var book = ChargeBook(connection)
+        let records = try book.find(inputs.map(\.orderID))
+        let charged = try book.charged(
+            records.compactMap { $0?.charge.mayHoldMoney == true ? $0?.charge.orderID : nil })
+        let outcomes = zip(inputs, records).map { input, record -> ChargeOutcome in
+            guard let record else {
                 let tombstone = Charge(
-                    orderID: orderID, state: .cancelled, amount: .zero, currency: Money.currency, lastFour: "",
+                    orderID: input.orderID, state: .cancelled, amount: .zero, currency: Money.currency, lastFour: "",
                     cardFingerprint: "", silences: 0)
-                try book.save(tombstone, token: token, isNew: true)
+                book.save(tombstone, token: input.token, isNew: true, now: input.now)
                 return .settled(tombstone)
             }
-            if found.token > token { return .superseded(by: found.token) }
-            var charge = found.charge
-            switch charge.state {
-            case .pending, .approved:
-                let given = try book.enterRefund(orderID: orderID, ledgerID: ledgerID)
-                charge = charge.with(state: given ? .refunded : .cancelled)
-            case .declined, .refunded, .cancelled: break
+            if record.token > input.token { return .superseded(by: record.token) }
+            var charge = record.charge
+            if let taken = charged[input.orderID] {
+                let amount = Money(-taken.amount.minorUnits)
+                book.enter(amount, taken.currency, of: input.orderID, ledgerID: input.ledgerID, now: input.now)
+                charge = charge.with(state: .refunded)
+            } else if charge.mayHoldMoney {
+                charge = charge.with(state: .cancelled)
             }
-            try book.save(charge, token: token, isNew: false)
+            book.save(charge, token: input.token, isNew: false, now: input.now)
             return .settled(charge)
         }
+        try book.write()
+        return outcomes
     }
 
     func charge(orderID: String) async throws -> Charge? {
-        try await database.read { connection in
-            try ChargeBook(connection: connection, now: 0).find(orderID)?.charge
-        }
+        try await database.read { try ChargeBook($0).find([orderID])[0]?.charge }
     }
 }
 
 extension Charge {
+    fileprivate var mayHoldMoney: Bool { state == .pending || state == .approved }
+
     func with(state: State, silences: Int? = nil) -> Charge {
         Charge(
             orderID: orderID, state: state, amount: amount, currency: currency, lastFour: lastFour,

@@ -7,6 +7,22 @@ import ApusSecurity
 /// for an order, so its sum is the money that the shop has.
 struct PaymentStore: Sendable {
     let database: any SQLDatabase
+    /// Stores a card.
+    let keep: SQLBatch<StoredCard, Void>
+    /// Records that the bank is about to be asked, before it is.
+    let begin: SQLBatch<Beginning, ChargeOutcome>
+    /// Carries out the bank's verdict, unless the charge has been cancelled or taken over in the meantime.
+    let settle: SQLBatch<Settlement, ChargeOutcome>
+    /// Gives back what was taken, and rejects any charge that still arrives for the order.
+    let refund: SQLBatch<Refund, ChargeOutcome>
+
+    init(database: any SQLDatabase) {
+        self.database = database
+        keep = database.batched(Self.keep(each:in:))
+        begin = database.batched(key: { $0.request.orderID }, Self.begin(each:in:))
+        settle = database.batched(key: { $0.request.orderID }, Self.settle(each:in:))
+        refund = database.batched(key: { $0.orderID }, Self.refund(each:in:))
+    }
 
     static let migrations = [
         SQLMigration(
@@ -66,13 +82,14 @@ extension PaymentStore {
         let expiresAt: Int64
     }
 
-    func keep(_ card: StoredCard) async throws {
-        try await database.execute(
+    @Sendable static func keep(each cards: [StoredCard], in connection: any SQLConnection) throws -> [Void] {
+        try connection.execute(each: cards) {
             """
             INSERT INTO cards (token_digest, sealed_number, last_four, fingerprint, expires_at)
-            VALUES (\(card.tokenDigest), \(card.sealedNumber), \(card.lastFour), \(card.fingerprint),
-                \(card.expiresAt))
-            """)
+            VALUES (\($0.tokenDigest), \($0.sealedNumber), \($0.lastFour), \($0.fingerprint), \($0.expiresAt))
+            """
+        }
+        return Array(repeating: (), count: cards.count)
     }
 
     /// Makes the cards that would be kept beyond `latest`, as after the clock was set back, expire then.

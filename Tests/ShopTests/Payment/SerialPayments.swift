@@ -1,0 +1,167 @@
+import ApusSQL
+
+@testable import shop
+
+/// The payment operations for one input at a time, a statement for each step: the oracle of the batched bodies.
+struct SerialPayments {
+    struct Found {
+        let charge: Charge
+        let token: Int64
+    }
+
+    let connection: any SQLConnection
+    /// Milliseconds since 1970.
+    let now: Int64
+
+    func keep(_ card: PaymentStore.StoredCard) throws {
+        try connection.execute(
+            """
+            INSERT INTO cards (token_digest, sealed_number, last_four, fingerprint, expires_at)
+            VALUES (\(card.tokenDigest), \(card.sealedNumber), \(card.lastFour), \(card.fingerprint), \(card.expiresAt))
+            """)
+    }
+
+    func begin(_ request: PaymentStore.ChargeRequest) throws -> ChargeOutcome {
+        let found = try find(request.orderID)
+        if let found, let refusal = self.refusal(of: request, against: found) { return refusal }
+        if let charge = found?.charge, charge.state != .pending { return .settled(charge) }
+        guard let card = try self.card(request.cardTokenDigest) else {
+            // The bank may have taken the money before the card expired, with only its response lost.
+            guard let found, try hasCharged(request.orderID) else { return .unknownCard }
+            let approved = found.charge.with(state: .approved)
+            try save(approved, token: request.fencingToken, isNew: false)
+            return .settled(approved)
+        }
+        try save(
+            Charge(
+                orderID: request.orderID, state: .pending, amount: request.amount, currency: request.currency,
+                lastFour: card.lastFour, cardFingerprint: card.fingerprint, silences: found?.charge.silences ?? 0),
+            token: request.fencingToken, isNew: found == nil)
+        return .ask(card)
+    }
+
+    func settle(_ request: PaymentStore.ChargeRequest, verdict: PaymentStore.Verdict, ledgerID: String) throws
+        -> ChargeOutcome
+    {
+        guard let found = try find(request.orderID) else { return .calledOff }
+        if let refusal = self.refusal(of: request, against: found) { return refusal }
+        guard found.charge.state == .pending else { return .settled(found.charge) }
+        if verdict != .decline { try enterCharge(found.charge, ledgerID: ledgerID) }
+        if case .loseAnswer(let times) = verdict, found.charge.silences < times {
+            try save(
+                found.charge.with(state: .pending, silences: found.charge.silences + 1),
+                token: request.fencingToken, isNew: false)
+            return .silent
+        }
+        let settled = found.charge.with(state: verdict == .decline ? .declined : .approved)
+        try save(settled, token: request.fencingToken, isNew: false)
+        try forgetCard(request.cardTokenDigest)
+        return .settled(settled)
+    }
+
+    func refund(orderID: String, token: Int64, ledgerID: String) throws -> ChargeOutcome {
+        guard let found = try find(orderID) else {
+            let tombstone = Charge(
+                orderID: orderID, state: .cancelled, amount: .zero, currency: Money.currency, lastFour: "",
+                cardFingerprint: "", silences: 0)
+            try save(tombstone, token: token, isNew: true)
+            return .settled(tombstone)
+        }
+        if found.token > token { return .superseded(by: found.token) }
+        var charge = found.charge
+        switch charge.state {
+        case .pending, .approved:
+            let given = try enterRefund(orderID: orderID, ledgerID: ledgerID)
+            charge = charge.with(state: given ? .refunded : .cancelled)
+        case .declined, .refunded, .cancelled: break
+        }
+        try save(charge, token: token, isNew: false)
+        return .settled(charge)
+    }
+
+    private func find(_ orderID: String) throws -> Found? {
+        let row = try connection.queryOne(
+            """
+            SELECT state, amount, currency, last_four, card_fingerprint, silences, fencing_token
+            FROM charges WHERE order_id = \(orderID)
+            """)
+        guard let row else { return nil }
+        let charge = Charge(
+            orderID: orderID, state: try row.decode("state"), amount: try row.decode("amount"),
+            currency: try row.decode("currency"), lastFour: try row.decode("last_four"),
+            cardFingerprint: try row.decode("card_fingerprint"), silences: try row.decode("silences"))
+        return Found(charge: charge, token: try row.decode("fencing_token"))
+    }
+
+    /// Why `request` may not go on from what is there; nil when it may.
+    private func refusal(of request: PaymentStore.ChargeRequest, against found: Found) -> ChargeOutcome? {
+        if found.token > request.fencingToken { return .superseded(by: found.token) }
+        switch found.charge.state {
+        case .refunded, .cancelled: return .calledOff
+        case .pending, .approved, .declined: break
+        }
+        guard found.charge.amount == request.amount, found.charge.currency == request.currency else { return .differs }
+        return nil
+    }
+
+    private func card(_ tokenDigest: String) throws -> PaymentStore.StoredCard? {
+        let row = try connection.queryOne(
+            """
+            SELECT sealed_number, last_four, fingerprint, expires_at FROM cards
+            WHERE token_digest = \(tokenDigest) AND expires_at > \(now)
+            """)
+        guard let row else { return nil }
+        return PaymentStore.StoredCard(
+            tokenDigest: tokenDigest, sealedNumber: try row.decode("sealed_number"),
+            lastFour: try row.decode("last_four"), fingerprint: try row.decode("fingerprint"),
+            expiresAt: try row.decode("expires_at"))
+    }
+
+    private func forgetCard(_ tokenDigest: String) throws {
+        try connection.execute("DELETE FROM cards WHERE token_digest = \(tokenDigest)")
+    }
+
+    private func save(_ charge: Charge, token: Int64, isNew: Bool) throws {
+        guard isNew else {
+            try connection.execute(
+                """
+                UPDATE charges SET state = \(charge.state), silences = \(charge.silences), fencing_token = \(token),
+                    updated_at = \(now) WHERE order_id = \(charge.orderID)
+                """)
+            return
+        }
+        try connection.execute(
+            """
+            INSERT INTO charges (order_id, state, amount, currency, last_four, card_fingerprint, silences,
+                fencing_token, created_at, updated_at)
+            VALUES (\(charge.orderID), \(charge.state), \(charge.amount), \(charge.currency), \(charge.lastFour),
+                \(charge.cardFingerprint), \(charge.silences), \(token), \(now), \(now))
+            """)
+    }
+
+    /// Takes the money; once for an order, however often it is asked.
+    private func enterCharge(_ charge: Charge, ledgerID: String) throws {
+        try connection.execute(
+            """
+            INSERT INTO ledger (id, order_id, kind, amount, currency, created_at)
+            VALUES (\(ledgerID), \(charge.orderID), 'charge', \(charge.amount), \(charge.currency), \(now))
+            ON CONFLICT (order_id, kind) DO NOTHING
+            """)
+    }
+
+    private func hasCharged(_ orderID: String) throws -> Bool {
+        try connection.queryOne("SELECT 1 FROM ledger WHERE order_id = \(orderID) AND kind = 'charge'") != nil
+    }
+
+    /// Gives back what was taken.
+    ///
+    /// - Returns: false when nothing had been taken.
+    private func enterRefund(orderID: String, ledgerID: String) throws -> Bool {
+        try connection.execute(
+            """
+            INSERT INTO ledger (id, order_id, kind, amount, currency, created_at)
+            SELECT \(ledgerID), order_id, 'refund', -amount, currency, \(now) FROM ledger
+            WHERE order_id = \(orderID) AND kind = 'charge'
+            """) == 1
+    }
+}
