@@ -1,3 +1,4 @@
+import ApusSecurity
 import Testing
 
 @testable import shop
@@ -16,5 +17,10 @@ struct CardFingerprintTests {
         #expect(fingerprint(card) == fingerprint(card))
         #expect(fingerprint(card) != fingerprint(other))
         #expect(fingerprint(card) != CardFingerprint(key: Array(1..<33))(card))
+    }
+
+    @Test func `a fingerprint stays comparable with the stored ones`() {
+        let fingerprint = CardFingerprint(key: Array(0..<32))
+        #expect(Base64URL.encode(fingerprint(card)) == "KtmyJNrXxh0nsbFItCHBs3kVjVyBVAUFxnKuG65WRoY")
     }
 }

@@ -6,13 +6,17 @@ import Foundation
 /// A plain hash would not do, as there are few enough card numbers to try them all. The key stays out of the database,
 /// so that a copy of the database alone gives no card away.
 struct CardFingerprint: Sendable {
-    private let key: SymmetricKey
+    /// Already keyed, and past the prefix; each fingerprint continues a copy.
+    private var code: HMAC<SHA256>
 
     init(key: [UInt8]) {
-        self.key = SymmetricKey(data: key)
+        code = HMAC(key: SymmetricKey(data: key))
+        code.update(data: Array("card:".utf8))
     }
 
     func callAsFunction(_ card: CardNumber) -> [UInt8] {
-        Array(HMAC<SHA256>.authenticationCode(for: Array("card:\(card.digits)".utf8), using: key))
+        var code = code
+        code.update(data: Array(card.digits.utf8))
+        return code.finalize().withUnsafeBytes { Array($0) }
     }
 }
