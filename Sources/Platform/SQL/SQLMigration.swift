@@ -32,7 +32,25 @@ extension SQLDatabase {
     }
 }
 
+/// A connection that remembers which migrations it has found applied, because a lookup costs it a round trip.
+package protocol SQLMigrationCache {
+    /// Returns the remembered result, or that of `lookUp`.
+    func isApplied(_ migration: SQLMigration, lookUp: () throws -> Bool) throws -> Bool
+}
+
 extension SQLMigration {
+    /// Returns whether a database that has been migrated has this migration.
+    ///
+    /// Only "yes" is cached, so all processes see the migration from the same point in the order of commits.
+    package func isApplied(in connection: any SQLConnection) throws -> Bool {
+        func lookUp() throws -> Bool {
+            try !connection.query(#"SELECT 1 FROM apus_migrations WHERE "group" = \#(group) AND name = \#(name)"#)
+                .isEmpty
+        }
+        guard let cache = connection as? any SQLMigrationCache else { return try lookUp() }
+        return try cache.isApplied(self, lookUp: lookUp)
+    }
+
     /// With a busy timeout of five seconds: a minute.
     static let maxAttempts = 12
 

@@ -1,8 +1,10 @@
 import ApusSQL
 
 /// The connection handed to one body; useless once the body has ended.
-final class PostgresConnection: SQLConnection {
+final class PostgresConnection: SQLConnection, SQLMigrationCache {
     private var session: PostgresSession?
+    /// Whether this body may have applied a migration, which a rollback would undo.
+    private var hasChangedSchema = false
 
     /// - Throws: also the error of a statement that `body` has swallowed.
     static func lend<T>(_ session: PostgresSession, to body: (any SQLConnection) throws -> T) throws -> T {
@@ -49,6 +51,20 @@ final class PostgresConnection: SQLConnection {
         if !rows.isEmpty { try session.copy(rows, by: command.sql) }
     }
 
+    func isApplied(_ migration: SQLMigration, lookUp: () throws -> Bool) throws -> Bool {
+        guard let session else { throw SQLError.usedTooLate }
+        if session.appliedMigrations.contains(where: { $0 == (migration.group, migration.name) }) { return true }
+        guard try lookUp() else { return false }
+        if !hasChangedSchema { session.appliedMigrations.append((migration.group, migration.name)) }
+        return true
+    }
+
+    private func schemaChanged(in session: PostgresSession) throws {
+        hasChangedSchema = true
+        session.appliedMigrations = []
+        try session.forgetStatements()
+    }
+
     private func queue(each queries: [SQLQuery]) throws -> PostgresSession.Replies {
         guard let session else { throw SQLError.usedTooLate }
         var (rest, replies): (_, PostgresSession.Replies) = (queries[...], [])
@@ -57,7 +73,7 @@ final class PostgresConnection: SQLConnection {
             let same = rest.prefix { $0.hasText(of: first) }
             for query in same.dropFirst() { try query.validate() }
             replies += try session.queue(each: same)
-            if word.isSchemaChange { try session.forgetStatements() }
+            if word.isSchemaChange { try schemaChanged(in: session) }
             rest.removeFirst(same.count)
         }
         return replies
@@ -67,7 +83,7 @@ final class PostgresConnection: SQLConnection {
         guard let session else { throw SQLError.usedTooLate }
         let first = try Self.admit(query, afterFailure: session.failure != nil)
         let reply = try session.run(query)
-        if first.isSchemaChange { try session.forgetStatements() }
+        if first.isSchemaChange { try schemaChanged(in: session) }
         return reply
     }
 }

@@ -13,6 +13,8 @@ final class PostgresSession {
     let handle: LibPQ.Handle
     var server = ServerFacts()
     var statements = PreparedStatements()
+    /// The migrations that `SQLMigration.isApplied(in:)` has found.
+    var appliedMigrations: [(group: String, name: String)] = []
     var isInTransaction = false
     /// Whether the latest transaction was begun by `beginWriting`.
     var isWriting = false

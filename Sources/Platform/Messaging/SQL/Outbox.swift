@@ -48,7 +48,7 @@ public enum Outbox {
         // The clock only makes the relay fair; the order comes from the positions that are in the table.
         let now = Date().unixTime * 1000
         let insertions =
-            try hasBatches(connection)
+            try batchMigration.isApplied(in: connection)
             ? rows(of: messages).map { $0.insertion(into: topic, at: now) }
             : messages.map { insertion(of: $0, into: topic, at: now) }
         try connection.execute(each: insertions)
@@ -65,13 +65,6 @@ public enum Outbox {
                 try $0 + OutboxRow.count(inLane: $1.decode(at: 0)) * $1.decode(at: 1, as: Int.self)
             }
         }
-    }
-
-    /// Read in each transaction, so that all processes change the format at the same point in the order of commits.
-    private static func hasBatches(_ connection: any SQLConnection) throws -> Bool {
-        try !connection.query(
-            #"SELECT 1 FROM apus_migrations WHERE "group" = \#(batchMigration.group) AND name = \#(batchMigration.name)"#
-        ).isEmpty
     }
 
     private static func rows(of messages: [Message]) -> [OutboxRow] {
