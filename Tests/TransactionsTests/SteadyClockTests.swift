@@ -20,8 +20,8 @@ struct SteadyClockTests {
                 .count
         }
         let record = SagaRecord(id: "1", name: "s", steps: [], state: Array("0".utf8), createdAt: start + 5_000)
-        try await database.transaction { try SagaStore.insert(record, in: $0) }
         let first = coordinator()
+        try await first.starts(first.store.newRow(record, isClaimed: false))
         #expect(try await claims(first) == 0)
         wall.withLock { $0 -= twoHours }
         #expect(first.clock.now() == start)

@@ -1,7 +1,7 @@
 /// Which sagas have one of a coordinator's places: those that run, and new ones on their way to it.
 struct ActiveSagas: Sendable {
     var limit: Int
-    private(set) var ids: Set<String> = []
+    private(set) var sagas: [String: SagaProgress] = [:]
     var isStopping = false
     /// Something may be due in the database.
     var wantsLook = false
@@ -18,6 +18,7 @@ struct ActiveSagas: Sendable {
         self.limit = limit
     }
 
+    var ids: [String: SagaProgress].Keys { sagas.keys }
     var room: Int { limit - ids.count - claiming }
 
     mutating func beginSession() {
@@ -26,23 +27,26 @@ struct ActiveSagas: Sendable {
 
     mutating func endSession() {
         session = (session | 1) + 1
-        ids.subtract(takeReady().map(\.record.id))
+        for saga in takeReady() { sagas[saga.record.id] = nil }
     }
 
     /// Gives a new saga a place, if it need not queue.
     ///
-    /// - Returns: the session, for `hand(over:_:of:)`.
-    mutating func admit(_ id: String) -> Int? {
+    /// - Returns: the session, for `hand(over:isCreated:of:)`.
+    mutating func admit(_ saga: ClaimedSaga) -> Int? {
         if room <= 0 { hasBacklog = true }
-        guard session % 2 == 1, !isStopping, !hasBacklog, ids.insert(id).inserted else { return nil }
+        guard session % 2 == 1, !isStopping, !hasBacklog, sagas[saga.record.id] == nil else { return nil }
+        sagas[saga.record.id] = saga.progress
         return session
     }
 
-    /// - Parameter saga: nil frees the place.
-    mutating func hand(over saga: ClaimedSaga?, _ id: String, of session: Int) {
-        if let saga, session == self.session { return ready.append(saga) }
-        ids.remove(id)
-        wantsLook = wantsLook || hasBacklog
+    /// Queues an admitted saga for its execution, or frees its place if it was not created.
+    ///
+    /// - Returns: whether the coordinator has to be notified.
+    mutating func hand(over saga: ClaimedSaga, isCreated: Bool, of session: Int) -> Bool {
+        guard isCreated, session == self.session else { return leave(saga.record.id, hasEnded: true) }
+        ready.append(saga)
+        return ready.count == 1
     }
 
     mutating func takeReady() -> [ClaimedSaga] { exchange(&ready, with: []) }
@@ -55,13 +59,13 @@ struct ActiveSagas: Sendable {
 
     mutating func claimed(_ sagas: [ClaimedSaga]) {
         claiming = 0
-        ids.formUnion(sagas.map(\.record.id))
+        for saga in sagas { self.sagas[saga.record.id] = saga.progress }
     }
 
     /// - Parameter hasEnded: an end makes nothing due, and looking costs a transaction.
     /// - Returns: whether the coordinator has something to do.
     mutating func leave(_ id: String, hasEnded: Bool) -> Bool {
-        ids.remove(id)
+        sagas[id] = nil
         wantsLook = wantsLook || !hasEnded || hasBacklog
         return wantsLook || isStopping
     }

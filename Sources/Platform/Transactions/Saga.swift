@@ -14,6 +14,8 @@ public struct Saga<State: Codable & Sendable>: Sendable {
     let records: [SagaStepRecord]
     /// For steps that only read the state: it is not coded between them, and their changes to it are dropped.
     public var hasFixedState = false
+    /// When the progress is saved. `decisions` requires `hasFixedState`; `SagaCoordinator.register` traps without it.
+    public var checkpoints = SagaCheckpoints.everyStep
 
     /// - Parameter steps: at least one, with distinct names. A stored saga keeps the list of steps with which it
     ///   started.
@@ -42,6 +44,21 @@ public struct Saga<State: Codable & Sendable>: Sendable {
             }
         }
     }
+}
+
+/// The points at which a saga saves its progress.
+public struct SagaCheckpoints: Hashable, Sendable {
+    private let name: String
+
+    /// Each attempt is saved before it begins.
+    public static let everyStep = SagaCheckpoints(name: "everyStep")
+
+    /// One save marks the coming steps as "may have run", up to the first confirm or other step without a compensation.
+    ///
+    /// The saga saves again before that step, after a failure or a wait, after a step with `SagaContext.atCommit`, at its end,
+    /// and when it is slow (`SagaCoordinator.Settings.maxUnsavedTime`). After a crash it repeats the steps since the last save,
+    /// also those that had succeeded, and if it then fails, it compensates every marked step.
+    public static let decisions = SagaCheckpoints(name: "decisions")
 }
 
 /// One step of a saga: an action in another service, and its compensation.

@@ -34,6 +34,7 @@ public struct SagaContext: Sendable, Hashable {
     /// Increases each time another coordinator takes the saga over: a service can reject a lower one than it has seen.
     public let fencingToken: Int64
     var waiting = Waiting()
+    var writes = SagaWrite.Collector()
 
     public init(sagaID: String, step: String, operation: SagaOperation, attempt: Int = 1, fencingToken: Int64 = 1) {
         self.sagaID = sagaID

@@ -48,13 +48,18 @@ extension SagaCoordinator {
             group.addTask { try await self.renewClaims(hasExpired) }
             group.addTask { await self.keepHouse() }
             var nextLook = time.now()
+            var nextSave = nextLook + settings.pollInterval
             // A child that throws cancels the group, and not this task.
             while !isStopping, !Task.isCancelled, !hasExpired.withLock({ $0 }) {
                 execute(active.withLock { $0.takeReady() }, in: &group)
                 if active.withLock({ exchange(&$0.wantsLook, with: false) }) || time.now() >= nextLook {
                     nextLook = await startDue(in: &group)
                 }
-                await waitForNews(until: nextLook)
+                if time.now() >= nextSave {
+                    nextSave = time.now() + settings.pollInterval
+                    saveSlowSagas(in: &group)
+                }
+                await waitForNews(until: min(nextLook, nextSave))
             }
             await waitForActive(in: &group)
             group.cancelAll()
@@ -67,14 +72,14 @@ extension SagaCoordinator {
     private func startDue(in group: inout ThrowingDiscardingTaskGroup<any Error>) async -> MonotonicTime {
         let now = clock.now()
         let later = time.now() + settings.pollInterval
-        let (ids, room) = active.withLock { active in
+        let (running, room) = active.withLock { active in
             if active.room <= 0 { active.hasBacklog = true }
-            return (active.ids, active.room)
+            return (active.sagas, active.room)
         }
         guard room > 0 else { return later }
         do {
             let found = try await store.claim(
-                names, limit: room, excluding: ids, at: now, until: now + claimMilliseconds
+                names, limit: room, excluding: Set(running.keys), at: now, until: now + claimMilliseconds
             ) {
                 due in self.active.withLock { $0.setAside(due) }
             }
@@ -94,6 +99,16 @@ extension SagaCoordinator {
                 logger.error("cannot query due sagas", metadata: ["error": "\(error)"])
             }
             return later
+        }
+    }
+
+    /// One pass for each poll replaces a timer for each step, and bounds the extra saves when overload makes every saga slow.
+    private func saveSlowSagas(in group: inout ThrowingDiscardingTaskGroup<any Error>) {
+        let limit = clock.now() - settings.maxUnsavedTime.wholeMilliseconds
+        for progress in active.withLock({ Array($0.sagas.values) }) {
+            guard let unsaved = progress.takeUnsaved(since: limit) else { continue }
+            // Nothing depends on this save, and the execution's own next one reports a database that fails.
+            group.addTask { try? await self.store.save(unsaved) }
         }
     }
 
@@ -143,7 +158,8 @@ extension SagaCoordinator {
             let start = time.now()
             do {
                 if start < valid {
-                    try await store.renew(active.withLock { $0.ids.sorted() }, until: clock.now() + claimMilliseconds)
+                    try await store.renew(
+                        active.withLock { Array($0.ids) }.sorted(), until: clock.now() + claimMilliseconds)
                     valid = start + settings.claimTTL
                 }
             } catch {

@@ -1,3 +1,4 @@
+import ApusObservability
 import ApusPrimitives
 public import ApusSQL
 
@@ -8,8 +9,8 @@ extension SagaCoordinator {
     public func enqueue<State>(
         _ saga: Saga<State>, id: String, state: State, in connection: any SQLConnection
     ) throws {
-        try SagaStore.insert(record(of: saga, id: id, state: state), in: connection)
-        traces.remember(id)
+        try insert([store.newRow(record(of: saga, id: id, state: state), isClaimed: false)], in: connection)
+        traces.remember(id, startedIn: SagaTraces.active)
     }
 
     /// Checks for new sagas now instead of at the next poll.
@@ -23,11 +24,14 @@ extension SagaCoordinator {
         wake()
     }
 
-    /// Creates a saga in a transaction of its own.
+    /// Creates a saga, in one statement with all others that are being created.
     ///
     /// - Throws: as `enqueue`.
     public func start<State>(_ saga: Saga<State>, id: String, state: State) async throws {
-        _ = try await start(saga, id: id, state: state) { _ in Never?.none }
+        _ = try await create(saga, id: id, state: state) { row -> Never? in
+            try await starts(row)
+            return nil
+        }
     }
 
     /// Runs `body` and creates a saga in one transaction. If nothing waits for this coordinator, the same commit claims the saga
@@ -40,32 +44,45 @@ extension SagaCoordinator {
         _ saga: Saga<State>, id: String, state: State,
         unless body: @escaping @Sendable (any SQLConnection) throws -> Reason?
     ) async throws -> Reason? {
+        try await create(saga, id: id, state: state) { row in
+            try await store.database.transaction { [self] connection -> Reason? in
+                if let reason = try body(connection) { return reason }
+                try insert([row], in: connection)
+                return nil
+            }
+        }
+    }
+
+    /// Prepares a saga, and runs it from memory once `commit` has inserted its row and returned nil.
+    func create<State, Reason>(
+        _ saga: Saga<State>, id: String, state: State, commit: (SagaStore.NewRow) async throws -> Reason?
+    ) async throws -> Reason? {
         let record = try record(of: saga, id: id, state: state)
-        let begun = begin(record, fixedState: saga.hasFixedState ? state : nil)
-        let session = begun == nil ? nil : active.withLock { $0.admit(id) }
-        let claimed = session == nil ? nil : begun
+        let trace = SagaTraces.active
         var isCreated = false
-        let isRemembered = traces.remember(id)
+        if let claimed = begin(record, fixedState: saga.hasFixedState ? state : nil, trace: trace),
+            let session = active.withLock({ $0.admit(claimed) })
+        {
+            defer {
+                if active.withLock({ $0.hand(over: claimed, isCreated: isCreated, of: session) }) { announceNews() }
+            }
+            let stored = claimed.begun?.machine.recordToSave ?? record
+            let reason = try await commit(store.newRow(stored, isClaimed: true))
+            isCreated = reason == nil
+            if isCreated { claimed.progress.saved(claimed.record) }
+            return reason
+        }
+        let isRemembered = traces.remember(id, startedIn: trace)
         defer {
-            if isRemembered, !isCreated { traces.forget(id) }
-            if let session {
-                active.withLock { $0.hand(over: isCreated ? claimed : nil, id, of: session) }
-                announceNews()
-            } else if isCreated {
-                wake()
-            }
+            if isCreated { wake() } else if isRemembered { traces.forget(id) }
         }
-        let reason = try await store.database.transaction { [self] connection -> Reason? in
-            if let reason = try body(connection) { return reason }
-            if let claimed {
-                try store.insert(claimed, until: clock.now() + claimMilliseconds, in: connection)
-            } else {
-                try SagaStore.insert(record, in: connection)
-            }
-            return nil
-        }
+        let reason = try await commit(store.newRow(record, isClaimed: false))
         isCreated = reason == nil
         return reason
+    }
+
+    func insert(_ rows: [SagaStore.NewRow], in connection: any SQLConnection) throws {
+        try store.insert(rows, claimedFor: settings.claimTTL, in: connection)
     }
 
     private func record<State>(of saga: Saga<State>, id: String, state: State) throws -> SagaRecord {
@@ -76,14 +93,15 @@ extension SagaCoordinator {
     }
 
     /// Nil unless a saga with these steps is registered.
-    private func begin(_ record: SagaRecord, fixedState: (any Sendable)?) -> ClaimedSaga? {
-        var machine = machine(for: record, plans: definitions.withLock { $0[record.name]?.plans } ?? [:])
+    private func begin(_ record: SagaRecord, fixedState: (any Sendable)?, trace: TraceContext?) -> ClaimedSaga? {
+        guard let definition = definitions.withLock({ $0[record.name] }) else { return nil }
+        var machine = machine(for: record, of: definition)
         var random = SystemRandomNumberGenerator()
         guard case .save(let revision, .kept) = machine.step(.claimed(), at: clock.now(), using: &random).first else {
             return nil
         }
         return ClaimedSaga(
             record: machine.record, fencingToken: 1,
-            begun: .init(machine: machine, revision: revision, fixedState: fixedState))
+            begun: .init(machine: machine, revision: revision, fixedState: fixedState, trace: trace))
     }
 }

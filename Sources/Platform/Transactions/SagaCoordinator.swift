@@ -8,7 +8,7 @@ public import ServiceLifecycle
 
 /// Runs sagas to completion, and resumes them after a crash.
 ///
-/// A saga is a row in the service's own database, written in the transaction that requires it. Each change of its state
+/// A saga is a row in the service's own database, written in the transaction that requires it. By default each change
 /// is committed before the next side effect begins, so after a crash the interrupted step is known, and runs again with
 /// the same idempotency key.
 ///
@@ -36,6 +36,9 @@ public final class SagaCoordinator: Service {
         /// A compensation, cancel or confirm that is still being retried this long after its first attempt is overdue: it is
         /// reported, and listed for an operator. The retries go on.
         public var overdueAfter: Duration = .seconds(60)
+        /// Progress whose save was skipped (`Saga.checkpoints`) is saved at the first poll after this time, so that the stored
+        /// status of a slow saga shows the step that it is waiting for.
+        public var maxUnsavedTime: Duration = .milliseconds(500)
 
         public init() {}
     }
@@ -43,12 +46,19 @@ public final class SagaCoordinator: Service {
     /// Apply them with `SQLDatabase.migrate` first; they have their own group.
     public static let migrations: [SQLMigration] = SagaStore.migrations
 
+    /// An optional migration, after `migrations`, by which sagas store their progress compactly and need fewer index entries.
+    ///
+    /// Apply it to a new database, or once every program that uses the database has it: the others can neither migrate the
+    /// database nor read such sagas. It rebuilds an index, and blocks writes meanwhile.
+    public static let compactMigration: SQLMigration = SagaStore.compactMigration
+
     public let owner: String
     let settings: Settings
     let time: TimeSource
     let clock: SteadyClock
     let logger: Logger
     let store: SagaStore
+    let starts: SQLBatch<SagaStore.NewRow, Void>
     let metrics = SagaMetrics()
     let traces = SagaTraces()
     /// That there may be something to do: said several times before it is heard, it counts once.
@@ -87,6 +97,10 @@ public final class SagaCoordinator: Service {
         var random = SystemRandomNumberGenerator()
         let run = ULID(unixMilliseconds: UInt64(max(0, wallClock())), using: &random)
         store = SagaStore(database: database, owner: owner, run: run.description, clock: clock)
+        starts = database.batched { [store] rows, connection in
+            try store.insert(rows, claimedFor: settings.claimTTL, in: connection)
+            return rows.map { _ in }
+        }
     }
 
     /// The machine's clock, in milliseconds since 1970.
@@ -125,8 +139,10 @@ public final class SagaCoordinator: Service {
         self.overdueAfter.withLock { $0 = overdueAfter }
     }
 
-    func machine(for record: SagaRecord, plans: [String: SagaMachine.Plan]) -> SagaMachine {
-        SagaMachine(record: record, plans: plans, overdueAfter: overdueAfter.withLock { $0 })
+    func machine(for record: SagaRecord, of definition: SagaDefinition) -> SagaMachine {
+        SagaMachine(
+            record: record, plans: definition.plans, overdueAfter: overdueAfter.withLock { $0 },
+            skipping: definition.skipping)
     }
 
     /// Whether a new saga would have to queue here.
@@ -135,6 +151,14 @@ public final class SagaCoordinator: Service {
     /// Nil when there is no such saga, or it was purged.
     public func status(of id: String) async throws -> SagaStatus? {
         try await store.status(of: id, known: Set(names), at: clock.now())
+    }
+
+    /// Returns the status of a saga that this coordinator is running, without a query; nil for all others, such as one that queues,
+    /// waits for a retry or has ended.
+    ///
+    /// It includes steps whose save was skipped, and which would run again after a crash. A final phase is always on disk.
+    public func runningStatus(of id: String) -> SagaStatus? {
+        active.withLock { $0.sagas[id] }?.status(owner: owner)
     }
 
     /// The newest sagas first.

@@ -2,7 +2,7 @@ import ApusPrimitives
 import ApusResilience
 
 /// A saga without the type of its state: the state is JSON between steps, as it is on disk.
-struct SagaDefinition: Sendable {
+final class SagaDefinition: Sendable {
     /// The state of one saga, as its steps get it.
     struct Held: Sendable {
         var json: [UInt8]
@@ -14,13 +14,20 @@ struct SagaDefinition: Sendable {
     let plans: [String: SagaMachine.Plan]
     /// The name of the try, by that of its confirm.
     let branches: [String: String]
+    let skipping: SagaMachine.Skipping
+    /// Returns the outcome of an attempt that has failed with an error.
+    let failure: @Sendable (_ step: String, any Error) -> SagaMachine.Outcome
     /// Runs one attempt. Throws `CancellationError` only when the task was cancelled.
     let attempt:
         @Sendable (_ step: String, inout Held, SagaContext, TimeSource) async throws(CancellationError) ->
             SagaMachine.Outcome
 
     init<State>(_ saga: Saga<State>) {
+        precondition(
+            saga.hasFixedState || saga.checkpoints == .everyStep,
+            "the saga \(saga.name) needs hasFixedState to save only at decisions")
         name = saga.name
+        skipping = saga.checkpoints == .decisions ? .steps : saga.hasFixedState ? .branches : .nothing
         let byName = Dictionary(uniqueKeysWithValues: saga.stages.joined().map { ($0.name, $0) })
         plans = byName.mapValues { step in
             SagaMachine.Plan(
@@ -30,7 +37,11 @@ struct SagaDefinition: Sendable {
         }
         branches = byName.compactMapValues(\.branch)
         let merges = saga.stages.contains { $0.count > 1 } || byName.values.contains { $0.role == .try }
-        attempt = { name, held, context, time throws(CancellationError) in
+        failure = { name, error in
+            let decision = error is SagaAbort ? .stop : byName[name]?.classify(error) ?? .retry
+            return .failed(message: SagaState.message(of: error), decision: decision)
+        }
+        attempt = { [failure] name, held, context, time throws(CancellationError) in
             let isCompensation = context.operation == .compensation || context.operation == .cancel
             guard let step = byName[name], let body = isCompensation ? step.compensation : step.action else {
                 return .unreadable(message: "the saga \(saga.name) has no step \(name)")
@@ -38,7 +49,7 @@ struct SagaDefinition: Sendable {
             let decoded: State
             do {
                 decoded = try held.value.flatMap { $0 as? State } ?? SagaState.decode(held.json)
-                if saga.hasFixedState { held.value = decoded }
+                if saga.hasFixedState, held.value == nil { held.value = decoded }
             } catch {
                 return .unreadable(
                     message:
@@ -68,7 +79,7 @@ struct SagaDefinition: Sendable {
                 return .failed(message: "cancelled", decision: .retry)
             } catch {
                 if Task.isCancelled { throw CancellationError() }
-                return .failed(message: SagaState.message(of: error), decision: step.classify(error))
+                return failure(name, error)
             }
         }
     }

@@ -3,100 +3,25 @@ import ApusResilience
 
 /// The state machine of a saga: a value that turns events into actions.
 ///
-/// It guarantees, for events in any order: an attempt is saved before it is made; only the steps of one stage run at a
-/// time, and no compensation while an action does; and a late, duplicate or outdated event changes nothing.
+/// It guarantees, for events in any order: an attempt, or a mark for it, is saved before it is made; only the steps of one
+/// stage run at a time, and no compensation while an action does; and a late, duplicate or outdated event changes
+/// nothing.
 struct SagaMachine: Sendable {
-    /// The definition of a step.
-    struct Plan: Sendable {
-        let hasCompensation: Bool
-        let retry: RetryPolicy
-        let compensationRetry: RetryPolicy
-        /// Counted from the first attempt of the action; no attempt is scheduled later.
-        var deadline: Duration?
-        var role: SagaStepRole?
-        /// Of a try: the step that confirms it.
-        var confirmStep: String?
-
-        /// Plain actions may go on as a try and its confirm, if the saga has both.
-        func fits(_ step: SagaStepRecord, of record: SagaRecord) -> Bool {
-            if let confirmStep, !record.steps.contains(where: { $0.name == confirmStep }) { return false }
-            return step.role == role || step.role == nil && (role == .try || role == .confirm)
-        }
-    }
-
-    /// One attempt at a step or at its compensation.
-    struct Work: Hashable, Sendable {
-        let index: Int
-        let isCompensation: Bool
-        let attempt: Int
-        /// Unique within this machine.
-        let ticket: Int
-        /// The state that it starts from.
-        let state: [UInt8]
-    }
-
-    enum Outcome: Hashable, Sendable {
-        case succeeded(state: [UInt8])
-        case aborted(reason: String, isFinal: Bool? = nil)
-        /// It may have taken effect.
-        case failed(message: String, decision: RetryDecision)
-        /// The step asks to be run again after `pause`.
-        case waits(reason: String, pause: Duration)
-        /// The stored state does not decode; nothing was tried.
-        case unreadable(message: String)
-    }
-
-    enum Event: Hashable, Sendable {
-        /// The record was read and claimed. `postponed` has those of `dueSteps` for which the retry budget allows no attempt,
-        /// and for at least how long.
-        case claimed(postponed: [Int: Duration] = [:])
-        /// The time of a `wake` has come.
-        case woke(postponed: [Int: Duration] = [:])
-        /// The record of the `save` with this revision is on disk.
-        case saved(revision: Int)
-        case finished(ticket: Int, Outcome)
-        /// Stop at the next durable point.
-        case stopRequested
-        /// Another coordinator has the saga.
-        case claimLost
-    }
-
-    enum Action: Hashable, Sendable {
-        /// Write `SagaMachine.record`, and keep or release the claim.
-        case save(revision: Int, Claim)
-        case run(Work)
-        /// A step is due at this time, while others run.
-        case wake(at: Int64)
-        /// This step has become overdue.
-        case alert(index: Int)
-        /// The last action.
-        case leave(Departure)
-    }
-
-    enum Claim: Hashable, Sendable {
-        case kept
-        case released(due: Int64)
-    }
-
-    enum Departure: Hashable, Sendable {
-        case ended
-        case waiting(until: Int64)
-        case stopped
-        case stuck
-        case claimLost
-    }
-
     private enum Stage: Hashable, Sendable {
         /// To `saving`, by `claimed`.
         case idle
         /// To `working` or `left`, by `saved`.
         case saving(revision: Int, next: [Action])
-        /// To `saving`, by `finished` or `woke`.
+        /// To `saving`, by `woke`, or by `finished` unless the save is skipped.
         case working
         case left
     }
 
     private(set) var record: SagaRecord
+    /// The steps before this index may begin without a save: the last one has marked them.
+    private(set) var markedSteps = 0
+    private(set) var hasUnsavedProgress = false
+    private let skipping: Skipping
     private let plans: [String: Plan]
     private let overdueAfter: Duration
     private var stage = Stage.idle
@@ -104,13 +29,20 @@ struct SagaMachine: Sendable {
     /// What finished during a save, which must write the record as it was.
     private var unheard: [(work: Work, outcome: Outcome)] = []
     private var isStopping = false
+    private var isSaveRequested = false
     private var counter = 0
 
-    init(record: SagaRecord, plans: [String: Plan], overdueAfter: Duration = .seconds(60)) {
+    init(
+        record: SagaRecord, plans: [String: Plan], overdueAfter: Duration = .seconds(60), skipping: Skipping = .nothing
+    ) {
+        self.skipping = skipping
         self.overdueAfter = overdueAfter
         self.record = record
         self.plans = plans
     }
+
+    /// The marks are only on disk: this machine knows which steps have not begun, and need not compensate those.
+    var recordToSave: SagaRecord { record.marking(first: markedSteps) }
 
     /// - Parameter now: milliseconds since 1970.
     mutating func step(_ event: Event, at now: Int64, using random: inout some RandomNumberGenerator) -> [Action] {
@@ -121,6 +53,9 @@ struct SagaMachine: Sendable {
         case (.stopRequested, _):
             isStopping = true
             return []
+        case (.saveRequested, _):
+            isSaveRequested = true
+            return []
         case (.claimed(let postponed), .idle):
             return resume() ?? retry(unless: postponed, at: now, using: &random)
         case (.woke(let postponed), .working):
@@ -130,9 +65,7 @@ struct SagaMachine: Sendable {
                 stage = .left
                 return next
             }
-            stage = .working
-            for case .run(let work) in next { running.append(work) }
-            return next + hear(at: now, using: &random)
+            return proceed(with: next) + hear(at: now, using: &random)
         case (.finished(let ticket, let outcome), .working), (.finished(let ticket, let outcome), .saving):
             guard let position = running.firstIndex(where: { $0.ticket == ticket }) else { return [] }
             unheard.append((running.remove(at: position), outcome))
@@ -145,6 +78,12 @@ struct SagaMachine: Sendable {
     /// The steps that wait for an attempt whose time has come. A signal may have come at any time.
     func dueSteps(at now: Int64) -> [Int] {
         record.openSteps.filter { record.steps[$0].retryAt ?? .max <= now || record.steps[$0].awaitsSignal }
+    }
+
+    /// Returns whether this outcome would end its step now. A success does not if another branch has changed the same state.
+    func isSuccess(_ outcome: Outcome, of work: Work) -> Bool {
+        guard case .succeeded(let changed) = outcome else { return false }
+        return SagaState.merge(changed, from: work.state, into: record.state) != nil
     }
 
     /// - Returns: nil if the saga can go on.
@@ -189,15 +128,17 @@ struct SagaMachine: Sendable {
     private mutating func hear(at now: Int64, using random: inout some RandomNumberGenerator) -> [Action] {
         guard !unheard.isEmpty else { return [] }
         var damage: String?
+        var maySkip = skipping != .nothing && !isSaveRequested && !isStopping
         for (work, outcome) in exchange(&unheard, with: []) {
             if case .unreadable(let message) = outcome { damage = message }
+            if case .succeeded = outcome {} else { maySkip = false }
             finish(work, outcome, at: now, using: &random)
         }
-        return damage.map { stick($0) } ?? advance(at: now)
+        return damage.map { stick($0) } ?? advance(maySkip: maySkip, at: now)
     }
 
     /// Saves what comes next, then does it.
-    private mutating func advance(retrying: [Int] = [], at now: Int64) -> [Action] {
+    private mutating func advance(retrying: [Int] = [], maySkip: Bool = false, at now: Int64) -> [Action] {
         for index in record.steps.indices where record.steps[index].role == .try && !isRunning(index) {
             if record.phase == .running, isTooLate(now, for: index) {
                 fail(index, because: "the try did not succeed in time", at: now)
@@ -224,9 +165,24 @@ struct SagaMachine: Sendable {
                 due = min(due ?? .max, retryAt ?? now)
             }
         }
-        guard let due else { return save(.kept, then: next) }
+        guard let due else {
+            guard maySkip, !isCompensation, next.allSatisfy(isMarkedWork) else { return save(.kept, then: next) }
+            hasUnsavedProgress = true
+            return proceed(with: next)
+        }
         if isBusy { return save(.kept, then: isStopping ? next : next + [.wake(at: due)]) }
         return save(.released(due: due), then: next + [.leave(isStopping ? .stopped : .waiting(until: due))])
+    }
+
+    private func isMarkedWork(_ action: Action) -> Bool {
+        guard case .run(let work) = action else { return false }
+        return work.index < markedSteps
+    }
+
+    private mutating func proceed(with next: [Action]) -> [Action] {
+        stage = .working
+        for case .run(let work) in next { running.append(work) }
+        return next
     }
 
     private mutating func begin(_ index: Int, isCompensation: Bool, at now: Int64) -> Work {
@@ -348,6 +304,9 @@ struct SagaMachine: Sendable {
     }
 
     private mutating func save(_ claim: Claim, then next: [Action]) -> [Action] {
+        markedSteps = skipping == .steps && claim == .kept && record.phase == .running ? record.stepsBeforeDecision : 0
+        hasUnsavedProgress = false
+        isSaveRequested = false
         counter += 1
         stage = .saving(revision: counter, next: next)
         return [.save(revision: counter, claim)]

@@ -17,6 +17,21 @@ extension SagaRecord {
         return start..<(steps[(index + 1)...].firstIndex { $0.isParallel != true } ?? steps.count)
     }
 
+    /// Returns how many steps lie before the next decision, which is the first pending step that cannot be undone.
+    var stepsBeforeDecision: Int {
+        steps.firstIndex { $0.phase == .pending && !$0.hasCompensation } ?? steps.count
+    }
+
+    /// Returns the record in which the pending ones of the first `count` steps are marked as "may have run".
+    func marking(first count: Int) -> SagaRecord {
+        var record = self
+        for index in 0..<count where steps[index].phase == .pending {
+            record.steps[index].phase = .failed
+            record.steps[index].isUncertain = true
+        }
+        return record
+    }
+
     /// Since when a step that has not ended is overdue.
     var overdueAt: Int64? { steps.lazy.filter(\.mustEnd).compactMap(\.overdueAt).min() }
 
@@ -45,6 +60,12 @@ extension SagaRecord {
 extension SagaStepRecord {
     /// A compensation, cancel or confirm that has begun: there is no giving up on it.
     var mustEnd: Bool { phase == .compensating || phase == .running && role == .confirm }
+
+    /// Whether it may have run although no attempt was saved.
+    ///
+    /// The mark is a failure with an unknown outcome and without an attempt. Releases that know no marks also run such a step in
+    /// its turn, and compensate it if the saga fails.
+    var isMarked: Bool { phase == .failed && attempts == 0 && startedAt == nil }
 
     /// It has looked for its signal, and found none.
     var awaitsSignal: Bool { role == .signal && phase == .running && retryAt != nil && attempts == 0 }

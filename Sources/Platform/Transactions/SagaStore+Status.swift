@@ -32,7 +32,8 @@ extension SagaStore {
             try connection.queryValue(
                 """
                 SELECT (SELECT COUNT(*) FROM apus_sagas WHERE phase = 'stuck')
-                    + (SELECT COUNT(*) FROM apus_sagas WHERE due_at_ms <= \(now) AND name NOT IN (\(list: known)))
+                    + (SELECT COUNT(*) FROM apus_sagas
+                        WHERE due_at_ms <= \(now) AND ended_at_ms IS NULL AND name NOT IN (\(list: known)))
                 """) ?? 0
         }
     }
@@ -48,7 +49,7 @@ extension SagaStatus {
         self.name = name
         phase = isOrphan ? .stuck : stored
         // A damaged row is shown without its steps, rather than hiding the others.
-        let records = try? SagaState.decode(Array(row.decode("steps", as: String.self).utf8)) as [SagaStepRecord]
+        let records = try? [SagaStepRecord](stored: row.decode("steps"))
         steps = (records ?? []).map { SagaStepStatus($0) }
         error = isOrphan ? "no saga \(name) is registered" : try row.decode("error")
         owner = try row.decode("owner")
@@ -57,10 +58,10 @@ extension SagaStatus {
         endedAt = try row.decode("ended_at_ms", as: Int64?.self).map { Date(milliseconds: $0) }
     }
 
-    init(_ record: SagaRecord, fencingToken: Int64) {
+    init(_ record: SagaRecord, fencingToken: Int64, owner: String? = nil) {
         self.init(
             id: record.id, name: record.name, phase: record.phase, steps: record.steps.map { SagaStepStatus($0) },
-            error: record.error, owner: nil, fencingToken: fencingToken,
+            error: record.error, owner: owner, fencingToken: fencingToken,
             startedAt: Date(milliseconds: record.createdAt),
             endedAt: record.endedAt.map { Date(milliseconds: $0) })
     }
@@ -69,7 +70,7 @@ extension SagaStatus {
 extension SagaStepStatus {
     init(_ step: SagaStepRecord) {
         name = step.name
-        phase = step.phase
+        phase = step.isMarked ? .pending : step.phase
         attempts = step.attempts
         compensationAttempts = step.compensationAttempts
         error = step.error

@@ -1,26 +1,36 @@
+import ApusObservability
+import ApusPrimitives
 import ApusSQL
-import Foundation
 
 /// A saga that this run of a coordinator has claimed.
 struct ClaimedSaga: Sendable {
-    let record: SagaRecord
-    let fencingToken: Int64
-    /// Set when its first step was saved with its row.
-    var begun: Begun?
-
+    /// The part of a saga that begins in the commit that creates it, and so is never read back.
     struct Begun: Sendable {
         let machine: SagaMachine
         let revision: Int
         let fixedState: (any Sendable)?
+        let trace: TraceContext?
+    }
+
+    let record: SagaRecord
+    let fencingToken: Int64
+    let begun: Begun?
+    let progress: SagaProgress
+
+    init(record: SagaRecord, fencingToken: Int64, begun: Begun? = nil) {
+        self.record = record
+        self.fencingToken = fencingToken
+        self.begun = begun
+        progress = SagaProgress(fencingToken: fencingToken)
     }
 }
 
 /// The rows of sagas. `due_at_ms` says from when on anybody may claim one: at once, when its next attempt is due, when
-/// its claim expires, or never (the largest number) once it has ended or is stuck.
+/// its claim expires, or never (the largest number) once it has ended or is stuck. A search by it says
+/// `ended_at_ms IS NULL`, which is the condition of its index after `compactMigration`.
 struct SagaStore: Sendable {
     static let never = Int64.max
     static let clockTable = "apus_saga_clock"
-    private static let maxListLength = 32
 
     let database: any SQLDatabase
     /// The instance, the same after a restart.
@@ -28,7 +38,10 @@ struct SagaStore: Sendable {
     /// This run of it.
     let run: String
     /// Synchronized by `takeOver` and `claim`.
-    var clock: SteadyClock?
+    let clock: SteadyClock
+    let saves: SQLBatch<Save, Bool>
+    /// Whether the database had `compactMigration` at the last `takeOver` or `claim`.
+    private let isCompact = Locked(false)
 
     static let migrations = [
         SQLMigration(
@@ -61,24 +74,30 @@ struct SagaStore: Sendable {
         SteadyClock.migration(table: clockTable),
     ]
 
-    static func insert(_ record: SagaRecord, in connection: any SQLConnection) throws {
-        try connection.execute(
-            """
-            INSERT INTO apus_sagas (id, name, phase, state, steps, token, due_at_ms, created_at_ms)
-            VALUES (\(record.id), \(record.name), \(record.phase.rawValue), \(Self.text(record.state)),
-                \(record.steps.json()), 0, \(record.createdAt), \(record.createdAt))
-            """)
+    /// Dropping the owners' index costs `takeOver` and `release` a scan of the open sagas, and spares each saga two index writes.
+    static let compactMigration = SQLMigration(
+        "3 compact progress", group: "apus.transactions",
+        statements: [
+            "DROP INDEX apus_sagas_due", "DROP INDEX apus_sagas_owner",
+            "CREATE INDEX apus_sagas_due ON apus_sagas (due_at_ms) WHERE ended_at_ms IS NULL",
+        ])
+
+    init(database: any SQLDatabase, owner: String, run: String, clock: SteadyClock) {
+        self.database = database
+        self.owner = owner
+        self.run = run
+        self.clock = clock
+        saves = database.batched { try Self.write($0, of: run, in: $1) }
     }
 
-    /// Inserts a saga that this run has claimed from the beginning.
-    func insert(_ saga: ClaimedSaga, until expiry: Int64, in connection: any SQLConnection) throws {
-        let record = saga.record
-        try connection.execute(
-            """
-            INSERT INTO apus_sagas (id, name, phase, state, steps, owner, run, token, due_at_ms, created_at_ms)
-            VALUES (\(record.id), \(record.name), \(record.phase.rawValue), \(Self.text(record.state)),
-                \(record.steps.json()), \(owner), \(run), \(saga.fencingToken), \(expiry), \(record.createdAt))
-            """)
+    /// Returns the steps in the most compact format that all programs on this database can read.
+    func text(of steps: [SagaStepRecord]) throws -> String {
+        try (isCompact.withLock { $0 } ? steps.compactText() : nil) ?? steps.json()
+    }
+
+    private func readFormat(in connection: any SQLConnection) throws {
+        let isApplied = try Self.compactMigration.isApplied(in: connection)
+        isCompact.withLock { $0 = isApplied }
     }
 
     /// Claims up to `limit` due sagas of these names, apart from those in `excluding`, oldest first.
@@ -90,25 +109,26 @@ struct SagaStore: Sendable {
         room: @escaping @Sendable (Int) -> Int = { $0 }
     ) async throws -> (sagas: [ClaimedSaga], nextDue: Int64?) {
         try await database.transaction { connection in
+            if !isCompact.withLock({ $0 }) { try readFormat(in: connection) }
             let due = try connection.query(
                 """
-                SELECT id FROM apus_sagas WHERE due_at_ms <= \(now) AND name IN (\(list: names))
+                SELECT id FROM apus_sagas WHERE due_at_ms <= \(now) AND ended_at_ms IS NULL AND name IN (\(list: names))
                 ORDER BY due_at_ms LIMIT \(limit + active.count)
                 """)
             let ids = try due.map { try $0.decode("id", as: String.self) }.filter { !active.contains($0) }
             let count = room(min(ids.count, limit))
             let claimed = try claim(ids.prefix(count), until: expiry, in: connection)
             if ids.count > count {
-                try clock?.synchronize(in: connection, isNeeded: true)
+                try clock.synchronize(in: connection, isNeeded: true)
                 return (claimed, now)
             }
             let next: Int64? = try connection.queryValue(
                 """
                 SELECT due_at_ms FROM apus_sagas
-                WHERE due_at_ms > \(now) AND due_at_ms < \(Self.never) AND name IN (\(list: names))
+                WHERE due_at_ms > \(now) AND due_at_ms < \(Self.never) AND ended_at_ms IS NULL AND name IN (\(list: names))
                 ORDER BY due_at_ms LIMIT 1
                 """)
-            try clock?.synchronize(in: connection, isNeeded: next != nil)
+            try clock.synchronize(in: connection, isNeeded: next != nil)
             return (claimed, next)
         }
     }
@@ -116,20 +136,16 @@ struct SagaStore: Sendable {
     private func claim(_ ids: ArraySlice<String>, until expiry: Int64, in connection: any SQLConnection) throws
         -> [ClaimedSaga]
     {
-        try Self.lists(of: ids).flatMap { ids in
-            let rows = try connection.query(
-                """
-                UPDATE apus_sagas SET owner = \(owner), run = \(run), token = token + 1, due_at_ms = \(expiry)
-                WHERE id IN (\(list: ids)) RETURNING *
-                """)
-            return try rows.compactMap { try claimed($0, in: connection) }
-                .sorted { ids.firstIndex(of: $0.record.id) ?? 0 < ids.firstIndex(of: $1.record.id) ?? 0 }
+        try connection.execute(each: ids) {
+            "UPDATE apus_sagas SET owner = \(owner), run = \(run), token = token + 1, due_at_ms = \(expiry) WHERE id = \($0)"
         }
-    }
-
-    /// Each length of a list is a prepared statement of its own.
-    private static func lists(of ids: ArraySlice<String>) -> [ArraySlice<String>] {
-        stride(from: 0, to: ids.count, by: maxListLength).map { ids.dropFirst($0).prefix(maxListLength) }
+        let rows = try connection.query(each: ids) {
+            """
+            SELECT id, name, phase, stuck_phase, state, steps, error, token, created_at_ms, ended_at_ms
+            FROM apus_sagas WHERE id = \($0)
+            """
+        }
+        return try rows.joined().compactMap { try claimed($0, in: connection) }
     }
 
     private func claimed(_ row: SQLRow, in connection: any SQLConnection) throws -> ClaimedSaga? {
@@ -148,60 +164,11 @@ struct SagaStore: Sendable {
         }
     }
 
-    /// Writes `record` if the claim still holds.
-    ///
-    /// - Returns: false when another run has claimed the saga since.
-    func save(_ record: SagaRecord, token: Int64, claim: SagaMachine.Claim) async throws -> Bool {
-        let (state, steps) = (Self.text(record.state), try record.steps.json())
-        let isPlain = record.steps.allSatisfy { $0.overdueAt == nil && !$0.awaitsSignal }
-        let query: SQLQuery
-        // It sets no more than can have changed, since each column costs its index: `renew` keeps the claim. The usual
-        // statements are literals, which need not be put together and looked up each time.
-        switch (claim, isPlain) {
-        case (.kept, true):
-            query = """
-                UPDATE apus_sagas SET phase = \(record.phase.rawValue), state = \(state), steps = \(steps),
-                    error = \(record.error)
-                WHERE id = \(record.id) AND token = \(token) AND run = \(run)
-                """
-        case (.released(let due), true):
-            query = """
-                UPDATE apus_sagas SET phase = \(record.phase.rawValue), stuck_phase = \(record.stuckPhase?.rawValue),
-                    state = \(state), steps = \(steps), error = \(record.error), ended_at_ms = \(record.endedAt),
-                    owner = NULL, run = NULL, due_at_ms = \(due)
-                WHERE id = \(record.id) AND token = \(token) AND run = \(run)
-                """
-        case (_, false):
-            var release: SQLQuery = ""
-            if case .released(let due) = claim {
-                release = ", owner = NULL, run = NULL, due_at_ms = \(Self.due(due, of: record))"
-            }
-            query = """
-                UPDATE apus_sagas SET phase = \(record.phase.rawValue), stuck_phase = \(record.stuckPhase?.rawValue),
-                    state = \(state), steps = \(steps), error = \(record.error), ended_at_ms = \(record.endedAt),
-                    overdue_at_ms = \(record.overdueAt)\(release)
-                WHERE id = \(record.id) AND token = \(token) AND run = \(run)
-                """
-        }
-        return try await database.execute(query) == 1
-    }
-
-    /// At once if a signal has come since its step looked: its sender saw a claimed saga, and left it alone.
-    private static func due(_ due: Int64, of record: SagaRecord) -> SQLQuery {
-        let awaited = record.steps.filter(\.awaitsSignal).map(\.name)
-        guard record.phase == .running, !awaited.isEmpty else { return "\(due)" }
-        return """
-            CASE WHEN EXISTS (SELECT 1 FROM apus_saga_signals WHERE saga_id = \(record.id) AND name IN (\(list: awaited)))
-                THEN created_at_ms ELSE \(due) END
-            """
-    }
-
     /// Puts off the expiry of these claims. Others of this run were committed without an answer, and are left to expire.
     func renew(_ ids: [String], until expiry: Int64) async throws {
         try await database.transaction { connection in
-            for ids in Self.lists(of: ids[...]) {
-                try connection.execute(
-                    "UPDATE apus_sagas SET due_at_ms = \(expiry) WHERE run = \(run) AND id IN (\(list: ids))")
+            try connection.execute(each: ids) {
+                "UPDATE apus_sagas SET due_at_ms = \(expiry) WHERE id = \($0) AND run = \(run)"
             }
         }
     }
@@ -212,7 +179,7 @@ struct SagaStore: Sendable {
             try connection.execute(
                 """
                 UPDATE apus_sagas SET owner = NULL, run = NULL, due_at_ms = \(now)
-                WHERE owner = \(owner) AND run = \(run)
+                WHERE owner = \(owner) AND run = \(run) AND due_at_ms < \(Self.never) AND ended_at_ms IS NULL
                 """)
         }
     }
@@ -223,11 +190,12 @@ struct SagaStore: Sendable {
     /// - Returns: how many claims and how many stuck sagas that were.
     func takeOver(_ names: [String], at now: Int64) async throws -> (claims: Int, stuck: Int) {
         try await database.transaction { connection in
-            try clock?.synchronize(in: connection, isNeeded: false)
+            try clock.synchronize(in: connection, isNeeded: false)
+            try readFormat(in: connection)
             let claims = try connection.execute(
                 """
                 UPDATE apus_sagas SET owner = NULL, run = NULL, due_at_ms = \(now)
-                WHERE owner = \(owner)
+                WHERE owner = \(owner) AND due_at_ms < \(Self.never) AND ended_at_ms IS NULL
                 """)
             let stuck = try connection.execute(
                 """
@@ -259,7 +227,7 @@ extension SagaRecord {
         phase = try Self.phase(row.decode("phase"))
         stuckPhase = try row.decode("stuck_phase", as: String?.self).map(Self.phase)
         state = Array(try row.decode("state", as: String.self).utf8)
-        steps = try SagaState.decode(Array(try row.decode("steps", as: String.self).utf8))
+        steps = try [SagaStepRecord](stored: row.decode("steps"))
         error = try row.decode("error")
         createdAt = try row.decode("created_at_ms")
         endedAt = try row.decode("ended_at_ms")

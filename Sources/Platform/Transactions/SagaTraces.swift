@@ -9,10 +9,12 @@ struct SagaTraces: Sendable {
 
     private let known = Locked((young: [String: TraceContext](), old: [String: TraceContext]()))
 
-    /// - Returns: false if it does not, or knows the id already.
+    static var active: TraceContext? { TelemetryRecorder.isOn ? TraceContext.active : nil }
+
+    /// - Returns: false if there is no span, or the id is known already.
     @discardableResult
-    func remember(_ id: String) -> Bool {
-        guard TelemetryRecorder.isOn, let span = TraceContext.active else { return false }
+    func remember(_ id: String, startedIn span: TraceContext?) -> Bool {
+        guard let span else { return false }
         return known.withLock { known in
             guard known.young[id] == nil, known.old[id] == nil else { return false }
             if known.young.count >= Self.capacity { known = ([:], known.young) }

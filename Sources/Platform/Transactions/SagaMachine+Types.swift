@@ -1,0 +1,94 @@
+import ApusResilience
+
+extension SagaMachine {
+    /// The definition of a step.
+    struct Plan: Sendable {
+        let hasCompensation: Bool
+        let retry: RetryPolicy
+        let compensationRetry: RetryPolicy
+        /// Counted from the first attempt of the action; no attempt is scheduled later.
+        var deadline: Duration?
+        var role: SagaStepRole?
+        /// Of a try: the step that confirms it.
+        var confirmStep: String?
+
+        /// Plain actions may go on as a try and its confirm, if the saga has both.
+        func fits(_ step: SagaStepRecord, of record: SagaRecord) -> Bool {
+            if let confirmStep, !record.steps.contains(where: { $0.name == confirmStep }) { return false }
+            return step.role == role || step.role == nil && (role == .try || role == .confirm)
+        }
+    }
+
+    /// One attempt at a step or at its compensation.
+    struct Work: Hashable, Sendable {
+        let index: Int
+        let isCompensation: Bool
+        let attempt: Int
+        /// Unique within this machine.
+        let ticket: Int
+        /// The state that it starts from.
+        let state: [UInt8]
+    }
+
+    enum Outcome: Hashable, Sendable {
+        case succeeded(state: [UInt8])
+        case aborted(reason: String, isFinal: Bool? = nil)
+        /// It may have taken effect.
+        case failed(message: String, decision: RetryDecision)
+        /// The step asks to be run again after `pause`.
+        case waits(reason: String, pause: Duration)
+        /// The stored state does not decode; nothing was tried.
+        case unreadable(message: String)
+    }
+
+    enum Event: Hashable, Sendable {
+        /// The record was read and claimed. `postponed` has those of `dueSteps` for which the retry budget allows no attempt,
+        /// and for at least how long.
+        case claimed(postponed: [Int: Duration] = [:])
+        /// The time of a `wake` has come.
+        case woke(postponed: [Int: Duration] = [:])
+        /// The record of the `save` with this revision is on disk.
+        case saved(revision: Int)
+        case finished(ticket: Int, Outcome)
+        /// Stop at the next durable point.
+        case stopRequested
+        /// Save the next outcome, even if that could be skipped.
+        case saveRequested
+        /// Another coordinator has the saga.
+        case claimLost
+    }
+
+    enum Action: Hashable, Sendable {
+        /// Write `recordToSave`, and keep or release the claim.
+        case save(revision: Int, Claim)
+        case run(Work)
+        /// A step is due at this time, while others run.
+        case wake(at: Int64)
+        /// This step has become overdue.
+        case alert(index: Int)
+        /// The last action.
+        case leave(Departure)
+    }
+
+    enum Claim: Hashable, Sendable {
+        case kept
+        case released(due: Int64)
+    }
+
+    enum Departure: Hashable, Sendable {
+        case ended
+        case waiting(until: Int64)
+        case stopped
+        case stuck
+        case claimLost
+    }
+
+    /// The successes that need no save of their own. All but `nothing` require a fixed state.
+    enum Skipping: Sendable {
+        case nothing
+        /// Those of a branch after which no step begins, because others of its stage still run.
+        case branches
+        /// Also those after which only marked steps begin.
+        case steps
+    }
+}

@@ -1,0 +1,63 @@
+import ApusPrimitives
+
+/// The progress of a saga that runs here, for readers other than its execution.
+struct SagaProgress: Sendable {
+    /// Progress that is not on disk, in the form in which it may be stored.
+    struct Unsaved: Sendable {
+        let record: SagaRecord
+        let fencingToken: Int64
+        /// Returns true once the execution has begun a save of its own, which this one must not overwrite.
+        let isOutdated: @Sendable () -> Bool
+    }
+
+    private struct State {
+        /// Nil until the saga's row is committed.
+        var record: SagaRecord?
+        var markedSteps = 0
+        var unsavedSince: Int64?
+        var saves = 0
+    }
+
+    private let fencingToken: Int64
+    private let state = Locked(State())
+
+    init(fencingToken: Int64) {
+        self.fencingToken = fencingToken
+    }
+
+    func beginSave() {
+        state.withLock { state in
+            state.saves += 1
+            state.unsavedSince = nil
+        }
+    }
+
+    func saved(_ record: SagaRecord) {
+        state.withLock { $0.record = record }
+    }
+
+    func skippedSave(of machine: SagaMachine, at now: Int64) {
+        state.withLock { state in
+            state.record = machine.record
+            state.markedSteps = machine.markedSteps
+            state.unsavedSince = state.unsavedSince ?? now
+        }
+    }
+
+    /// Returns the progress if it has been unsaved since `time` or longer; only once, unless the saga gets further.
+    func takeUnsaved(since time: Int64) -> Unsaved? {
+        state.withLock { [shared = state] state in
+            guard let since = state.unsavedSince, since <= time, let record = state.record else { return nil }
+            state.unsavedSince = nil
+            return Unsaved(record: record.marking(first: state.markedSteps), fencingToken: fencingToken) {
+                [saves = state.saves] in shared.withLock { $0.saves != saves }
+            }
+        }
+    }
+
+    func status(owner: String) -> SagaStatus? {
+        state.withLock { $0.record }.map {
+            SagaStatus($0, fencingToken: fencingToken, owner: $0.phase.isFinal ? nil : owner)
+        }
+    }
+}

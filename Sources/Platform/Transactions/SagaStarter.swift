@@ -1,0 +1,50 @@
+public import ApusSQL
+
+extension SagaCoordinator {
+    /// Returns a function that does what `start(_:id:state:unless:)` does, with one call of `body` for all callers that wait.
+    ///
+    ///     let accept = coordinator.batchedStart(saga, key: \Order.userID) { orders, connection in … }
+    ///     let rejection = try await accept(id: order.id, state: state, order)
+    ///
+    /// Keep the result: it holds the waiting inputs.
+    ///
+    /// - Parameters:
+    ///   - key: two inputs with the same key are never passed to one call of `body`.
+    ///   - body: the callers' own writes, as for `SQLDatabase.batched(key:_:)`. For each input it returns nil, or a reason to
+    ///     commit its writes without a saga.
+    public func batchedStart<State, Input: Sendable, Key: Hashable & Sendable, Reason: Sendable>(
+        _ saga: Saga<State>, key: @escaping @Sendable (Input) -> Key,
+        _ body: @escaping @Sendable ([Input], any SQLConnection) throws -> [Reason?]
+    ) -> SagaStarter<State, Input, Reason> {
+        typealias Call = SagaStarter<State, Input, Reason>.Call
+        let batch: SQLBatch<Call, Reason?> = store.database.batched(key: { (call: Call) in key(call.input) }) {
+            calls, connection in
+            let reasons = try body(calls.map { $0.input }, connection)
+            var rows: [SagaStore.NewRow] = []
+            for (call, reason) in zip(calls, reasons) where reason == nil { rows.append(call.row) }
+            try self.insert(rows, in: connection)
+            return reasons
+        }
+        return SagaStarter(coordinator: self, saga: saga, batch: batch)
+    }
+}
+
+/// Creates sagas in batches, together with their callers' own writes. See `SagaCoordinator.batchedStart(_:key:_:)`.
+public struct SagaStarter<State: Codable & Sendable, Input: Sendable, Reason: Sendable>: Sendable {
+    struct Call: Sendable {
+        let input: Input
+        let row: SagaStore.NewRow
+    }
+
+    let coordinator: SagaCoordinator
+    let saga: Saga<State>
+    let batch: SQLBatch<Call, Reason?>
+
+    /// Runs the body for `input` and creates a saga, in one transaction.
+    ///
+    /// - Returns: nil if the saga was created, else the reason that the body returned.
+    /// - Throws: as `SagaCoordinator.enqueue`, or what the body throws for this input.
+    public func callAsFunction(id: String, state: State, _ input: Input) async throws -> Reason? {
+        try await coordinator.create(saga, id: id, state: state) { try await batch(Call(input: input, row: $0)) }
+    }
+}

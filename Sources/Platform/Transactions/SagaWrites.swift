@@ -1,0 +1,97 @@
+import ApusPrimitives
+public import ApusSQL
+
+/// Writes of a step that run once for all sagas of a commit. Create it once, and pass it to `SagaContext.atCommit(_:_:)`.
+public struct SagaWrites<Input: Sendable>: Sendable {
+    let body: SagaWrite.Body
+
+    /// - Parameter body: gets 1 to 256 inputs, each of another saga. If it throws, the inputs are halved until the one at
+    ///   fault is alone, and only the step of that one fails.
+    public init(_ body: @escaping @Sendable ([Input], any SQLConnection) throws -> Void) {
+        self.body = SagaWrite.Body { inputs, connection in try body(inputs.compactMap { $0 as? Input }, connection) }
+    }
+}
+
+extension SagaContext {
+    /// Runs `body` on the coordinator's database, in the commit that stores the success of this attempt.
+    ///
+    /// Either the writes and the success are both stored, or neither is. Nothing is written if the attempt throws or times
+    /// out, or if the coordinator has lost its claim. If `body` throws, the attempt counts as failed with that error and an
+    /// unknown outcome. A step with writes is saved before the next one begins, whatever `Saga.checkpoints` says.
+    ///
+    /// Call it before the step returns, and only on a context that a coordinator has passed to a step.
+    ///
+    /// - Parameter body: may run again like the body of any transaction, and sees no task-local values. Several bodies of one
+    ///   attempt run in the order of the calls.
+    public func atCommit(_ body: @escaping @Sendable (any SQLConnection) throws -> Void) {
+        atCommit(SagaWrite.single, SagaWrite.Single(run: body))
+    }
+
+    /// Passes `input` to `writes`, together with those of the other sagas in the commit. Otherwise like `atCommit(_:)`.
+    public func atCommit<Input>(_ writes: SagaWrites<Input>, _ input: Input) {
+        guard let list = self.writes.list else {
+            preconditionFailure("atCommit needs the context that a coordinator has passed to the step")
+        }
+        let write = SagaWrite(body: writes.body, input: input)
+        list.withLock { $0.append(write) }
+    }
+}
+
+/// One call of `SagaContext.atCommit`.
+struct SagaWrite: Sendable {
+    /// A `SagaWrites` without its type. Inputs are grouped by its identity.
+    final class Body: Sendable {
+        let run: @Sendable ([any Sendable], any SQLConnection) throws -> Void
+
+        init(_ run: @escaping @Sendable ([any Sendable], any SQLConnection) throws -> Void) {
+            self.run = run
+        }
+    }
+
+    /// Collects the writes of one attempt. It takes no part in the comparison of contexts.
+    struct Collector: Hashable, Sendable {
+        var list: Locked<[SagaWrite]>?
+
+        static func == (_: Self, _: Self) -> Bool { true }
+        func hash(into _: inout Hasher) {}
+    }
+
+    fileprivate struct Single: Sendable {
+        let run: @Sendable (any SQLConnection) throws -> Void
+    }
+
+    fileprivate static let single = SagaWrites<Single> { writes, connection in
+        for write in writes { try write.run(connection) }
+    }
+
+    let body: Body
+    let input: any Sendable
+
+    /// Runs the writes of several attempts: the first of each, then the second of each, so that each attempt's keep their order.
+    static func run(_ attempts: [[SagaWrite]], in connection: any SQLConnection) throws {
+        for position in 0..<(attempts.map(\.count).max() ?? 0) {
+            var groups: [(body: Body, inputs: [any Sendable])] = []
+            var places: [ObjectIdentifier: Int] = [:]
+            for writes in attempts where position < writes.count {
+                let write = writes[position]
+                if let place = places[ObjectIdentifier(write.body)] {
+                    groups[place].inputs.append(write.input)
+                } else {
+                    places[ObjectIdentifier(write.body)] = groups.count
+                    groups.append((write.body, [write.input]))
+                }
+            }
+            do {
+                for group in groups { try group.body.run(group.inputs, connection) }
+            } catch let error where !(error is SQLError || error is CancellationError) {
+                // The engine must still recognize its own errors, to repeat the transaction after a conflict.
+                throw SagaWriteError(cause: error)
+            }
+        }
+    }
+}
+
+/// The writes of a step have failed, and the save that they belonged to was rolled back.
+struct SagaWriteError: Error {
+    let cause: any Error
+}
