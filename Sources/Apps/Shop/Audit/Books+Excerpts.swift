@@ -4,8 +4,6 @@ import ApusSQL
 extension Books {
     /// The most orders in one excerpt.
     static let maxExcerpt = 2_048
-    /// All lists have this length, so that they share one prepared statement.
-    private static let listLength = 32
 
     /// Those of `ids` that have ended, and for each that shares its Idempotency-Key a finding.
     static func endedOrders(of ids: [String], in database: any SQLDatabase) async throws -> ([Order], [Discrepancy]) {
@@ -14,7 +12,7 @@ extension Books {
             SELECT id, user_id, status, orders.total, currency, product_id, quantity,
                 (SELECT MIN(twin.id) FROM orders AS twin WHERE twin.user_id = orders.user_id
                     AND twin.idempotency_key = orders.idempotency_key AND twin.id <> orders.id)
-            FROM orders LEFT JOIN order_lines ON order_id = id WHERE id IN (\(list: $0)) AND status <> 'pending' ORDER BY id
+            FROM orders LEFT JOIN order_lines ON order_id = id WHERE id = \($0) AND status <> 'pending'
             """
         }
         var (orders, twins) = ([Order](), [Discrepancy]())
@@ -41,7 +39,7 @@ extension Books {
         let rows = try await rows(of: ids, in: database) {
             """
             SELECT reservations.order_id, state, product_id, quantity FROM reservations LEFT JOIN reservation_lines USING (order_id)
-            WHERE reservations.order_id IN (\(list: $0)) ORDER BY reservations.order_id
+            WHERE reservations.order_id = \($0)
             """
         }
         var found: [Reservation] = []
@@ -59,21 +57,19 @@ extension Books {
 
     static func ledger(of ids: [String], in database: any SQLDatabase) async throws -> [LedgerEntry] {
         try await rows(of: ids, in: database) {
-            "SELECT order_id, amount, currency FROM ledger WHERE order_id IN (\(list: $0))"
+            "SELECT order_id, amount, currency FROM ledger WHERE order_id = \($0)"
         }.map(LedgerEntry.init)
     }
 
+    /// Returns the rows of one ID after the other.
+    ///
     /// - Throws: `Problem` 422.
     private static func rows(
-        of ids: [String], in database: any SQLDatabase, _ query: @escaping @Sendable ([String]) -> SQLQuery
+        of ids: [String], in database: any SQLDatabase, _ query: @escaping @Sendable (String) -> SQLQuery
     ) async throws -> [SQLRow] {
         guard ids.count <= maxExcerpt, ids.allSatisfy(Identifiers.isRecordID) else {
             throw FieldErrors.fail("ids", "must be at most \(maxExcerpt) identifiers")
         }
-        return try await database.read { connection in
-            try stride(from: 0, to: ids.count, by: listLength).flatMap { start in
-                try connection.query(query((start..<start + listLength).map { ids[min($0, ids.count - 1)] }))
-            }
-        }
+        return Array(try await database.read { try $0.query(each: ids, query) }.joined())
     }
 }

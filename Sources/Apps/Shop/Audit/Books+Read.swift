@@ -148,8 +148,8 @@ extension Books {
 }
 
 extension Books.LedgerEntry {
+    /// - Parameter row: the columns `order_id`, `amount` and `currency`, in this order.
     init(_ row: SQLRow) throws {
-        self.init(
-            orderID: try row.decode("order_id"), amount: try row.decode("amount"), currency: try row.decode("currency"))
+        self.init(orderID: try row.decode(at: 0), amount: try row.decode(at: 1), currency: try row.decode(at: 2))
     }
 }

@@ -96,7 +96,7 @@ final class LiveAuditor: Sendable {
         let before = Set(next.findings.map(\.subject))
         let breaches = findings.filter { before.contains($0.subject) }
         report(breaches, after: next.status.breaches)
-        next.suspects = Set(batches.joined()).sorted().filter { id in findings.contains { $0.subject.hasSuffix(id) } }
+        next.suspects = Set(batches.joined().filter { id in findings.contains { $0.subject.hasSuffix(id) } }).sorted()
         next.findings = findings
         next.status = Status(
             rounds: next.status.rounds + 1, orders: next.status.orders + freshCount, checkedAt: clock.milliseconds,
