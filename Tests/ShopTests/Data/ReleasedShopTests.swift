@@ -25,12 +25,13 @@ struct ReleasedShopTests {
     @Test(
         .timeLimit(.minutes(5)),
         arguments: [
-            ("format-1/shop-data", nil), ("format-2/shop-data", 14), ("format-2/shop-shards", 38),
-            ("format-2/shop-postgres", 14), ("format-2/shop-backup", nil),
-        ] as [(String, Int?)])
-    func `a released shop opens whole`(sample: String, mails: Int?) async throws {
+            ("format-1/shop-data", nil, false), ("format-2/shop-data", 14, false), ("format-2/shop-shards", 38, false),
+            ("format-2/shop-postgres", 14, false), ("format-2/shop-backup", nil, false),
+            ("format-2/shop-shards", 38, true), ("format-2/shop-postgres", 14, true),
+        ] as [(String, Int?, Bool)])
+    func `a released shop opens whole`(sample: String, mails: Int?, upgrading: Bool) async throws {
         let (isFirst, hasShards) = (sample.hasPrefix("format-1"), sample.hasSuffix("shards"))
-        let shop = try await open(sample)
+        let shop = try await open(sample, upgrading: upgrading)
         try await shop.start()
         let names = ["ada", "bo", "zoe"] + (hasShards ? ["buyer1", "buyer6"] : [])
         var buyers: [Customer] = []
@@ -63,7 +64,7 @@ struct ReleasedShopTests {
         #expect(try await shop.stop() == 0, "\(shop.log)")
     }
 
-    private func open(_ sample: String) async throws -> LiveShop {
+    private func open(_ sample: String, upgrading: Bool) async throws -> LiveShop {
         var (source, environment) = (folder.file("sample"), [String: String]())
         try await LiveShop.unpack(sample, to: source)
         if sample.hasSuffix("shards") { environment["SHOP_CARTS"] = "crdt" }
@@ -81,7 +82,7 @@ struct ReleasedShopTests {
         }
         environment["APUS_CLOCK_FILE"] = folder.file("clock")
         environment["LD_PRELOAD"] = try BuiltProgram.url("libAttackClock.so").path
-        let shop = try await LiveShop(environment: environment)
+        let shop = try await LiveShop(arguments: upgrading ? ["--upgrade-data"] : [], environment: environment)
         if sample.hasSuffix("backup") {
             try await LiveShop.expect(0, "verified", "restore", "--from", source, "--data", shop.data)
         } else {

@@ -68,9 +68,24 @@ extension DataSite {
         return site
     }
 
-    /// Brings the schema up to date, with that of shards if it has them.
-    func migrate() async throws {
+    /// Brings the schema up to date, with that of shards and the current formats if it has them.
+    ///
+    /// - Parameters:
+    ///   - asShard: adds the schema of shards.
+    ///   - upgradingFormats: adds `ShopPart.formatMigrations`.
+    func migrate(asShard: Bool = false, upgradingFormats: Bool = false) async throws {
         let isShard = try await database.read { try self.tables($0).contains("order_shards") }
-        try await database.migrate(part.migrations + (isShard ? OrderShards.migrations : []))
+        let hasFormats = try await hasCurrentFormats()
+        try await database.migrate(
+            part.migrations + (asShard || isShard ? OrderShards.migrations : [])
+                + (upgradingFormats || hasFormats ? part.formatMigrations : []))
+    }
+
+    /// Returns whether it has the `ShopPart.formatMigrations`, which are applied together.
+    func hasCurrentFormats() async throws -> Bool {
+        guard let migration = part.formatMigrations.first else { return false }
+        return try await database.read {
+            try self.tables($0).contains("apus_migrations") && migration.isApplied(in: $0)
+        }
     }
 }

@@ -9,6 +9,7 @@ struct DatabaseOptions: ParsableArguments {
         var replicas: [String] = []
         var keys: String?
         var orderShards: String?
+        var upgradeData = false
     }
 
     @Option(
@@ -39,7 +40,18 @@ struct DatabaseOptions: ParsableArguments {
             valueName: "count"))
     var orderShards: String?
 
-    var given: Given { Given(database: database, replicas: replica, keys: keys, orderShards: orderShards) }
+    @Flag(
+        help: ArgumentHelp(
+            "Switch existing data to the current, faster formats; earlier releases cannot use it afterwards.",
+            discussion: """
+                Use it once all processes of the shop run this release. A new shop has these formats from the start. \
+                Environment: SHOP_UPGRADE_DATA=1.
+                """))
+    var upgradeData = false
+
+    var given: Given {
+        Given(database: database, replicas: replica, keys: keys, orderShards: orderShards, upgradeData: upgradeData)
+    }
 }
 
 /// The flags of a command that works on the data of a shop.
@@ -55,6 +67,9 @@ struct DataOptions: ParsableArguments {
         guard database.orderShards == nil else {
             throw ValidationError(
                 "--order-shards: only `shop run` and `shop cluster` set it; the data says how many it has")
+        }
+        guard !database.upgradeData else {
+            throw ValidationError("--upgrade-data: only `shop run` and `shop cluster` upgrade the data")
         }
         return try RunSettings(
             flags: .init(data: data, database: database.given),

@@ -52,7 +52,7 @@ struct OrderShards: Sendable {
     ) async throws {
         var found = try await site.checkedShardPlan()
         if found == nil, let wanted, wanted > 1 {
-            try await first.migrate(site.part.migrations + Self.migrations)
+            try await site.migrate(asShard: true)
             found = try await first.transaction { try Self.begin(wanted, at: site, $0) }
         }
         guard let plan = found else { return nil }
@@ -60,13 +60,15 @@ struct OrderShards: Sendable {
             throw DataFailure(
                 "--order-shards: the orders of this shop are on \(plan.count) shards, which cannot be changed")
         }
+        // The first shard decides for all, also for new ones, which an earlier release may have to open.
+        let hasCurrentFormats = try await site.hasCurrentFormats()
         var further: [ServiceDatabase] = []
         do {
             for number in 2...plan.count {
                 let next = try await site.shard(number, creates: !plan.isComplete)
                 further.append(ServiceDatabase(next, logger: logger))
                 if plan.isComplete { try await installation.check(next) }
-                try await next.database.migrate(site.part.migrations + Self.migrations)
+                try await next.migrate(asShard: true, upgradingFormats: hasCurrentFormats)
                 try await installation.adoptIfGivenUp(next)
             }
             set = try await Self.open([first] + further, as: plan, logger: logger)

@@ -1,3 +1,4 @@
+import ApusCoordination
 import ApusPostgres
 import ArgumentParser
 import Foundation
@@ -10,7 +11,7 @@ extension RunSettings {
     var databaseEnvironment: [String: String] {
         [
             "SHOP_DATABASE": database?.secretURL, "SHOP_KEYS": keys?.path(percentEncoded: false),
-            "SHOP_ORDER_SHARDS": orderShards.map(String.init),
+            "SHOP_ORDER_SHARDS": orderShards.map(String.init), "SHOP_UPGRADE_DATA": upgradesData ? "1" : nil,
             "SHOP_REPLICAS": replicas.isEmpty ? nil : replicas.map(\.secretURL).joined(separator: " "),
         ].compactMapValues { $0 }
     }
@@ -29,6 +30,14 @@ extension RunSettings {
                     "\(name): '\(text)' is not a number of shards; use 1 to \(OrderShards.counts.upperBound)")
             }
             orderShards = count
+        }
+        if let (text, name) = Self.pick(
+            flags.upgradeData ? "1" : nil, "--upgrade-data", environment, "SHOP_UPGRADE_DATA")
+        {
+            guard case .bool(let isOn)? = SettingValue(text, like: false) else {
+                throw ValidationError("\(name): '\(text)' is neither 1 (upgrade the data) nor 0")
+            }
+            upgradesData = isOn
         }
         if let (text, name) = Self.pick(flags.keys, "--keys", environment, "SHOP_KEYS", exactly: true) {
             guard !text.isEmpty else { throw ValidationError("\(name): the path of a folder is missing") }

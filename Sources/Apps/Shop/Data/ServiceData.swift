@@ -84,9 +84,10 @@ struct ServiceData: Sendable {
         _ site: DataSite, _ settings: RunSettings, _ installation: ShopInstallation, logger: Logger
     ) async throws -> ServiceData {
         do {
+            let isNew = try await site.database.read { try site.isVacant($0) }
             let keyFile = site.part.hasKey ? KeyFile(of: site.part, in: settings.keyFolder) : nil
             let key = try await keyFile?.key(for: site, in: installation) ?? []
-            try await site.migrate()
+            try await site.migrate(upgradingFormats: isNew || settings.upgradesData)
             try await SiteMark.check(site, against: settings.site)
             try await keyFile?.record(key, at: site, in: installation)
             try await installation.adoptIfGivenUp(site)

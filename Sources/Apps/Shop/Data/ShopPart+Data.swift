@@ -1,3 +1,4 @@
+import ApusMessaging
 import ApusSQL
 import ApusTransactions
 
@@ -6,6 +7,12 @@ extension ShopPart {
     static let stored = allCases.filter { !$0.ownMigrations.isEmpty }
 
     var migrations: [SQLMigration] { ownMigrations + [DatabaseMark.migration] }
+
+    /// The migrations, after `migrations`, that switch to formats which earlier releases cannot read. A new database gets them
+    /// immediately, and an existing one with `--upgrade-data`.
+    var formatMigrations: [SQLMigration] {
+        self == .order ? [Outbox.batchMigration, SagaCoordinator.compactMigration] : []
+    }
 
     private var ownMigrations: [SQLMigration] {
         switch self {

@@ -20,6 +20,8 @@ struct RunSettings: Sendable, Equatable {
     var replicas: [PostgresAddress] = []
     /// Nil leaves the orders on as many databases as they have.
     var orderShards: Int?
+    /// Whether existing databases are switched to the current formats.
+    var upgradesData = false
     /// Nil keeps the key files in the data folder.
     var keys: URL?
     /// The URL of RabbitMQ, with its password; nil gives each mail instance a log in the data folder.

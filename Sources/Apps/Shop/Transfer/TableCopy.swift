@@ -30,7 +30,7 @@ struct TableCopy: Sendable {
     /// - Parameter source: the copy gets the version of its schema, which may be an earlier one.
     init(of part: ShopPart, in source: any SQLDatabase) async throws {
         let applied = try await source.query(Self.versionQuery).map(\.values)
-        migrations = (part.migrations + OrderShards.migrations + part.siteMigrations).filter {
+        migrations = (part.migrations + part.formatMigrations + OrderShards.migrations + part.siteMigrations).filter {
             applied.contains([.text($0.group), .text($0.name)])
         }
         let model = try SQLiteDatabase.inMemory()
