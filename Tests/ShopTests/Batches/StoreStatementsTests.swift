@@ -8,31 +8,6 @@ import Testing
     private static let migrations = CartStore.migrations + InventoryStore.migrations
     private static let lines = [Reservation.Line(productID: "sky-notebook", quantity: 1)]
 
-    /// Keeps the statements of each call.
-    private final class Recorder: SQLConnection {
-        let connection: any SQLConnection
-        var calls: [[SQLQuery]] = []
-
-        init(_ connection: any SQLConnection) { self.connection = connection }
-
-        func query(_ query: SQLQuery) throws -> [SQLRow] { try self.query(each: [query])[0] }
-
-        func execute(_ query: SQLQuery) throws -> Int {
-            calls.append([query])
-            return try connection.execute(query)
-        }
-
-        func query(each queries: [SQLQuery]) throws -> [[SQLRow]] {
-            if !queries.isEmpty { calls.append(queries) }
-            return try connection.query(each: queries)
-        }
-
-        func execute(each queries: [SQLQuery]) throws {
-            if !queries.isEmpty { calls.append(queries) }
-            try connection.execute(each: queries)
-        }
-    }
-
     /// Fills a cart for each ID, and takes it through an order with the same ID.
     private static func buy(_ ids: [String], _ connection: any SQLConnection) throws {
         _ = try InventoryStore.lookUp(ids.map { _ in ["sky-notebook"] }, connection)
@@ -72,7 +47,7 @@ import Testing
     @Test(arguments: [1, 50])
     func `the number of statements does not depend on the number of orders`(count: Int) async throws {
         let calls = try await Fixtures.database(Self.migrations).transaction { connection in
-            let (recorder, ids) = (Recorder(connection), (0..<count).map { "o\($0)" })
+            let (recorder, ids) = (StatementRecorder(connection), (0..<count).map { "o\($0)" })
             try Self.buy(ids, recorder)
             let bought = recorder.calls
             recorder.calls = []
@@ -89,7 +64,7 @@ import Testing
 
     @Test func `SQLite neither scans nor sorts a table`() async throws {
         let steps = try await Fixtures.database(Self.migrations).transaction { connection in
-            let recorder = Recorder(connection)
+            let recorder = StatementRecorder(connection)
             try Self.runAll("a", recorder)
             return try recorder.calls.flatMap { try connection.query("EXPLAIN QUERY PLAN \($0[0])") }
                 .map { try $0.decode("detail", as: String.self) }

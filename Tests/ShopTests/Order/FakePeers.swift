@@ -86,7 +86,13 @@ final class FakePeers: Sendable {
             cart: { _ in throw Lost() }, tokenize: { _ in throw Lost() },
             checkOut: { _, _ in try self.call(Self.checkOut) }, restoreCart: { _, _ in try self.call(Self.restore) },
             reserve: { _, _ in try self.call(Self.reserve) }, release: { _, _ in try self.call(Self.release) },
-            charge: { _, _ in try self.call(Self.charge) }, refund: { _, _ in try self.call(Self.refund) },
+            charge: { _, _ in try self.call(Self.charge) },
+            refund: { _, _ in
+                try self.call(Self.refund)
+                return self.state.withLock {
+                    $0.money == .calledOff ? .cancelled : $0.money == .declined ? .declined : .refunded
+                }
+            },
             commit: { _, _ in try self.call(Self.commit) })
     }
 

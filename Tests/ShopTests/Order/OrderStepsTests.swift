@@ -55,7 +55,8 @@ struct OrderStepsTests {
                     try await step.forward(run.state, call)
                     isDone = true
                     break attempts
-                } catch is OrderRefusal {
+                } catch let refusal as OrderRefusal {
+                    if !refusal.isUndone { isUncertain = true }
                     break attempts
                 } catch is FakePeers.Lost {
                     isUncertain = true
@@ -64,6 +65,7 @@ struct OrderStepsTests {
             if isDone || isUncertain, let undo = step.undo { undone.append(undo) }
             if !isDone { return try await compensate(undone, run) }
         }
+        try await run.store.confirm("A", at: 0)
     }
 
     private func compensate(_ undone: [Body], _ run: Run) async throws {

@@ -20,11 +20,7 @@ struct OrderStoreTests {
 
     private static func insert(_ order: Order, key: String? = nil, into store: OrderStore) async throws -> Bool {
         let attempt = key.flatMap(IdempotencyKey.init).map { OrderStore.Attempt(key: $0, fingerprint: [1]) }
-        let insertion = try await store.database.transaction {
-            try OrderStore.insert(order, attempt: attempt, in: $0)
-        }
-        if case .inserted = insertion { return true }
-        return false
+        return try await store.database.transaction { try OrderStore.insert(order, attempt: attempt, in: $0) }
     }
 
     @Test func anOrderComesBackAsItWasWritten() async throws {

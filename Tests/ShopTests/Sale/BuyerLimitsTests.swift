@@ -18,9 +18,11 @@ struct BuyerLimitsTests {
             id: id, userID: user, status: .pending, reason: nil, total: mugs, currency: "EUR", lines: [line],
             createdAt: second * 1000)
         return try await store.database.transaction { connection in
-            if let refusal = try limits.refusal(of: order, in: connection) { return refusal }
-            _ = try OrderStore.insert(order, attempt: nil, in: connection)
-            return nil
+            guard
+                case .rejected(let problem) = try OrderStore.accept(
+                    [.init(order: order, limits: limits)], in: connection)[0]
+            else { return nil }
+            return problem
         }
     }
 

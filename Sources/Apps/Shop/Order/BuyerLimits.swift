@@ -33,14 +33,53 @@ struct BuyerLimits: Sendable, Equatable {
         return (limits, flaw)
     }
 
-    /// Part of the transaction that would insert `order`, so that parallel requests gain nothing.
-    func refusal(of order: Order, in connection: any SQLConnection) throws -> Problem? {
-        let (user, now) = (order.userID, order.createdAt)
-        for line in order.lines {
-            guard let limit = pieces[line.productID] else { continue }
-            let bought = try OrderStore.pieces(of: line.productID, orderedBy: user, in: connection)
-            guard bought + line.quantity > limit else { continue }
-            return Problem(
+    /// Returns for each order the first of its limits that it would exceed.
+    ///
+    /// Part of the transaction that would insert the orders, so that parallel requests gain nothing.
+    ///
+    /// - Parameter orders: at most one of each user.
+    static func rejections(of orders: [OrderStore.NewOrder], in connection: any SQLConnection) throws -> [Problem?] {
+        var found = try purchaseRejections(of: orders, in: connection)
+        func check(
+            _ limit: (BuyerLimits) -> Int, reading read: ([OrderStore.NewOrder], any SQLConnection) throws -> [Int64?],
+            _ rejection: (_ limit: Int, _ number: Int64, _ now: Int64) -> Problem?
+        ) throws {
+            let open = orders.indices.filter { found[$0] == nil && limit(orders[$0].limits) > 0 }
+            for (index, number) in zip(open, try read(open.map { orders[$0] }, connection)) {
+                guard let number else { continue }
+                found[index] = rejection(limit(orders[index].limits), number, orders[index].order.createdAt)
+            }
+        }
+        try check(\.maxUnpaidPerHour, reading: OrderStore.timesOfUnpaid) { limit, time, now in
+            guard now - time < 3_600_000 else { return nil }
+            return rejection("max_unpaid_per_hour", "\(limit) unpaid orders an hour", wait: time + 3_600_000 - now)
+        }
+        try check(\.maxPerMinute, reading: OrderStore.timesOfOrders) { limit, time, now in
+            guard now - time < 60_000 else { return nil }
+            return rejection("max_orders_per_minute", "\(limit) orders a minute", wait: time + 60_000 - now)
+        }
+        try check(\.maxOpen, reading: OrderStore.openCounts) { limit, count, _ in
+            count < limit ? nil : rejection("max_open_per_buyer", "\(limit) open orders", wait: 1000)
+        }
+        return found
+    }
+
+    private static func purchaseRejections(of orders: [OrderStore.NewOrder], in connection: any SQLConnection) throws
+        -> [Problem?]
+    {
+        var limited: [(index: Int, line: OrderLine, limit: Int64)] = []
+        for (index, new) in orders.enumerated() {
+            for line in new.order.lines {
+                if let limit = new.limits.pieces[line.productID] { limited.append((index, line, limit)) }
+            }
+        }
+        let units = try OrderStore.units(
+            of: limited.map { (orders[$0.index].order.userID, $0.line.productID) }, in: connection)
+        var found = [Problem?](repeating: nil, count: orders.count)
+        for ((index, line, limit), units) in zip(limited, units) {
+            let bought = units ?? 0
+            guard found[index] == nil, bought + line.quantity > limit else { continue }
+            found[index] = Problem(
                 "purchase-limit", status: 422, title: "Purchase Limit",
                 detail:
                     "“\(line.productID)” is limited to \(limit) for each buyer: you have ordered \(bought), and the cart has \(line.quantity).",
@@ -48,25 +87,10 @@ struct BuyerLimits: Sendable, Equatable {
                     "product_id": .string(line.productID), "limit": .integer(limit), "ordered": .integer(bought),
                 ])
         }
-        if maxUnpaidPerHour > 0,
-            let time = try OrderStore.timeOfUnpaid(maxUnpaidPerHour, of: user, now: now, in: connection),
-            now - time < 3_600_000
-        {
-            return Self.refusal(
-                "max_unpaid_per_hour", "\(maxUnpaidPerHour) unpaid orders an hour", wait: time + 3_600_000 - now)
-        }
-        if maxPerMinute > 0, let time = try OrderStore.timeOfOrder(maxPerMinute, of: user, now: now, in: connection),
-            now - time < 60_000
-        {
-            return Self.refusal("max_orders_per_minute", "\(maxPerMinute) orders a minute", wait: time + 60_000 - now)
-        }
-        if maxOpen > 0, try OrderStore.openCount(of: user, in: connection) >= maxOpen {
-            return Self.refusal("max_open_per_buyer", "\(maxOpen) open orders", wait: 1000)
-        }
-        return nil
+        return found
     }
 
-    private static func refusal(_ setting: String, _ limit: String, wait milliseconds: Int64) -> Problem {
+    private static func rejection(_ setting: String, _ limit: String, wait milliseconds: Int64) -> Problem {
         Problem(
             "buyer-limit", status: 429, title: "Buyer Limit", detail: "You have reached the limit of \(limit).",
             extensions: ["policy": .string("order.\(setting)")]

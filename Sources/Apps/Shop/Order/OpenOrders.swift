@@ -4,11 +4,27 @@ import ApusResilience
 import ApusTransactions
 
 /// What an instance knows of the orders that have not ended: their queue, and who waits for the end of which.
+///
+/// It also remembers the orders that it has just accepted, because their buyers ask for the outcome next.
 final class OpenOrders: Sendable {
+    struct Remembered: Sendable {
+        /// The order as it was accepted.
+        let order: Order
+        /// Sent if this instance ends the order.
+        let end: Signal<SagaStatus>
+    }
+
+    /// The size of each of the two generations of remembered orders.
+    static let maxRemembered = 2_048
+
     private struct State {
         var queue: OrderQueue
         var isReading = false
         var watchers: [String: (end: Signal<SagaStatus>, count: Int)] = [:]
+        var newer: [String: Remembered] = [:]
+        var older: [String: Remembered] = [:]
+
+        func remembered(_ id: String) -> Remembered? { newer[id] ?? older[id] }
     }
 
     private let store: OrderStore
@@ -34,17 +50,34 @@ final class OpenOrders: Sendable {
         }
     }
 
-    var counts: OrderQueue.Counts { state.withLock { $0.queue.counts } }
-
     func update(concurrency: Int) { state.withLock { $0.queue.concurrency = concurrency } }
 
     func accepted() { state.withLock { $0.queue.counts.accepted += 1 } }
 
     func ended(_ saga: SagaStatus) {
-        state.withLock { state in
+        let (remembered, watched) = state.withLock { state in
             state.queue.counts.ended += 1
-            return state.watchers[saga.id]?.end
-        }?.send(saga)
+            return (state.remembered(saga.id)?.end, state.watchers[saga.id]?.end)
+        }
+        remembered?.send(saga)
+        watched?.send(saga)
+    }
+
+    func remember(_ order: Order) {
+        let remembered = Remembered(order: order, end: Signal())
+        // The dropped generation is released outside the lock.
+        _ = state.withLock { state -> [String: Remembered]? in
+            state.newer[order.id] = remembered
+            guard state.newer.count >= Self.maxRemembered else { return nil }
+            let full = exchange(&state.newer, with: [:])
+            return exchange(&state.older, with: full)
+        }
+    }
+
+    func remembered(_ id: String) -> Remembered? { state.withLock { $0.remembered(id) } }
+
+    func forget(_ id: String) {
+        _ = state.withLock { $0.newer.removeValue(forKey: id) ?? $0.older.removeValue(forKey: id) }
     }
 
     /// `body` gets a signal for the case that this instance ends the order meanwhile.

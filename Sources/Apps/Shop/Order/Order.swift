@@ -30,9 +30,12 @@ struct OrderLine: Codable, Sendable, Equatable {
     let quantity: Int64
     let total: Int64
 
+    /// In the order of their names, which saves the encoder from sorting them.
     enum CodingKeys: String, CodingKey {
-        case name, quantity, total
+        case name
         case productID = "product_id"
+        case quantity
+        case total
         case unitPrice = "unit_price"
     }
 

@@ -22,7 +22,7 @@ struct OrderDesk: Sendable {
         for row in try latest.complete() {
             let service = try service(of: row.decode("user_id"))
             guard let order = try await service.store.order(row.decode("id")) else { continue }
-            orders.append(RecentOrder(order, saga: try await service.coordinator.status(of: order.id)))
+            orders.append(RecentOrder(order, saga: try await service.sagaStatus(of: order)))
         }
         return RecentOrders(orders: orders)
     }

@@ -65,6 +65,8 @@ enum OrderHost {
         let saga = OrderSaga.definition(OrderSteps(peers: peers, store: store, clock: platform.clock))
         var settings = SagaCoordinator.Settings()
         settings.retention = sagaRetention
+        let current = OrderSettings.reader(of: config, sharedAmong: count)
+        settings.maxConcurrent = current().maxRunning
         let coordinator = SagaCoordinator(
             database: database, owner: platform.instance.id, settings: settings,
             wallClock: { [clock = platform.clock] in clock.milliseconds }, logger: platform.logger)
@@ -73,8 +75,9 @@ enum OrderHost {
         coordinator.onEnd(open.ended)
         return OrderService(
             store: store, open: open, peers: peers, coordinator: coordinator, saga: saga,
+            starter: coordinator.batchedStart(saga, key: { $0.order.userID }, OrderStore.accept),
             fingerprint: CardFingerprint(key: platform.data.key), clock: platform.clock,
-            settings: { OrderSettings(config).shared(among: count) }, shards: platform.data.shards)
+            settings: current, shards: platform.data.shards)
     }
 
     /// Follows the settings `max_running` and `overdue_seconds`.

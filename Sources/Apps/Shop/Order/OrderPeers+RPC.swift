@@ -61,11 +61,12 @@ private struct StepCaller {
     /// One call of a saga's step.
     ///
     /// - Throws: `OrderRefusal` for a no, `OrderClaimLost`, `SagaWait`, or whatever leaves open what has happened.
+    @discardableResult
     func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, of part: ShopPart)
-        async throws
+        async throws -> Output
     {
         do {
-            _ = try await client.call(method, input, of: part)
+            return try await client.call(method, input, of: part)
         } catch let problem as Problem {
             if problem.isUnexpectedRejection {
                 logger.warning(

@@ -21,7 +21,8 @@ struct OrderPeers: Sendable {
     var reserve: @Sendable (OrderSagaState, Call) async throws -> Void
     var release: @Sendable (OrderSagaState, Call) async throws -> Void
     var charge: @Sendable (OrderSagaState, Call) async throws -> Void
-    var refund: @Sendable (OrderSagaState, Call) async throws -> Void
+    /// Returns the state of the charge afterwards, which is `cancelled` if the bank never decided on it.
+    var refund: @Sendable (OrderSagaState, Call) async throws -> Charge.State
     var commit: @Sendable (OrderSagaState, Call) async throws -> Void
 }
 

@@ -9,6 +9,7 @@ struct OrderRoutes: Sendable {
     static let maxRecent = 50
     /// The longest `wait_ms`: less than a request may take.
     static let maxWaitMilliseconds = 8_000
+    private static let idempotencyKeyField = HTTPField.Name(IdempotencyKey.headerName)!
 
     let desk: OrderDesk
     let door: WaitingRoom
@@ -76,8 +77,7 @@ struct OrderRoutes: Sendable {
     }
 
     private static func idempotencyKey(of request: Request) throws -> IdempotencyKey? {
-        guard let name = HTTPField.Name(IdempotencyKey.headerName) else { return nil }
-        let values = request.headers[values: name]
+        let values = request.headers[values: idempotencyKeyField]
         guard let text = values.first else { return nil }
         guard values.count == 1, let key = IdempotencyKey(text) else {
             throw Problem.badRequest(

@@ -1,5 +1,6 @@
 import ApusRPC
 import ApusResilience
+import ApusSecurity
 import ApusTransactions
 
 /// The saga of an order: create → reserve → charge → confirm, and back again when a step is refused.
@@ -16,6 +17,11 @@ enum OrderSaga {
     static let peers = [ShopPart.cart, .inventory, .payment]
 
     static func definition(_ steps: OrderSteps) -> Saga<OrderSagaState> {
+        let (sell, confirmations) = (body(steps.confirm), SagaWrites<OrderStore.Ending>(OrderStore.confirm))
+        let confirm: SagaStep<OrderSagaState>.Body = { state, context in
+            try await sell(&state, context)
+            context.atCommit(confirmations, OrderStore.Ending(id: state.orderID, time: steps.clock.milliseconds))
+        }
         var saga = Saga(
             "order",
             steps: [
@@ -23,11 +29,12 @@ enum OrderSaga {
                 .tcc(
                     Step.reserve.rawValue, retry: retry, deadline: patience, endRetry: untilAnswered,
                     classify: classify,
-                    confirmStep: Step.confirm.rawValue, try: body(steps.reserve), confirm: body(steps.confirm),
+                    confirmStep: Step.confirm.rawValue, try: body(steps.reserve), confirm: confirm,
                     cancel: body(steps.unreserve)),
-                step(.charge, timeout: .seconds(20), steps.charge, undo: steps.uncharge),
+                step(.charge, steps.charge, undo: steps.uncharge),
             ])
         saga.hasFixedState = true
+        saga.checkpoints = .decisions
         return saga
     }
 
@@ -44,11 +51,10 @@ enum OrderSaga {
 
     private typealias Body = @Sendable (OrderSagaState, OrderPeers.Call) async throws -> Void
 
-    private static func step(
-        _ name: Step, timeout: Duration = .seconds(10), _ action: @escaping Body, undo: @escaping Body
-    ) -> SagaStep<OrderSagaState> {
+    /// The default timeout is that of a call, which therefore needs no task and no timer of its own.
+    private static func step(_ name: Step, _ action: @escaping Body, undo: @escaping Body) -> SagaStep<OrderSagaState> {
         SagaStep(
-            name.rawValue, retry: retry, timeout: timeout, deadline: patience, compensationRetry: untilAnswered,
+            name.rawValue, retry: retry, deadline: patience, compensationRetry: untilAnswered,
             classify: classify, action: body(action), compensation: body(undo))
     }
 
@@ -61,8 +67,7 @@ enum OrderSaga {
                 // Money and goods depend on it: it takes precedence over calls for display.
                 try await RequestPriority.$current.withValue(.critical) { [state] in try await body(state, call) }
             } catch let refusal as OrderRefusal {
-                // `OrderSteps` has made the service reject a duplicate too.
-                throw SagaAbort(refusal.reason, isFinal: true)
+                throw SagaAbort(refusal.reason, isFinal: refusal.isUndone)
             }
         }
     }

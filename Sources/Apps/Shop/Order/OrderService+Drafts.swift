@@ -21,12 +21,13 @@ extension OrderService {
             throw Problem.badGateway(
                 "It is not known yet whether the order was placed. Retry with the same Idempotency-Key.")
         }
-        let (order, place) = (draft.order, try await nextPlace())
-        let slot = try shards?.place(of: order.userID).slot
-        let wasSettled = try await coordinator.start(saga, id: order.id, state: draft.state) { connection -> Bool? in
+        let new = OrderStore.NewOrder(
+            order: draft.order, attempt: draft.attempt, slot: try shards?.place(of: draft.order.userID).slot,
+            place: try await nextPlace())
+        let wasSettled = try await coordinator.start(saga, id: new.order.id, state: draft.state) {
+            connection -> Bool? in
             guard try draft.delete(in: connection) else { return true }
-            _ = try OrderStore.insert(order, attempt: draft.attempt, slot: slot, in: connection)
-            if let place { try OrderStore.insert(place, of: order.id, in: connection) }
+            try OrderStore.insert([new], in: connection)
             return nil
         }
         if wasSettled == nil { open.accepted() }

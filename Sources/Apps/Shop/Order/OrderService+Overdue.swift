@@ -36,7 +36,7 @@ extension OrderService {
                     // These two steps would also have ended the order, and nobody can do that by hand.
                     switch OrderSaga.Step(rawValue: asked.step) {
                     case .create: try OrderStore.cancel(id, reason: OrderSteps.unknownReason, at: now, in: $0)
-                    case .confirm: try OrderStore.confirm(id, at: now, in: $0)
+                    case .confirm: try OrderStore.confirm([.init(id: id, time: now)], in: $0)
                     case .reserve, .charge, nil: break
                     }
                 }

@@ -2,6 +2,7 @@ import ApusChannels
 import ApusPrimitives
 import ApusRPC
 import ApusResilience
+import ApusSecurity
 import ApusTransactions
 
 extension OrderService {
@@ -39,6 +40,29 @@ extension OrderService {
     /// - Parameter wait: how long to hold the answer back while the order is pending.
     /// - Throws: `Problem` 404, also for another user's order, so as not to reveal that it exists.
     func order(_ id: String, of user: String, waiting wait: Duration = .zero) async throws -> OrderView {
+        guard wait > .zero, let known = open.remembered(id), known.order.userID == user,
+            (0..<Self.maxRememberedAge).contains(clock.milliseconds - known.order.createdAt)
+        else { return try await storedOrder(id, of: user, waiting: wait) }
+        let time = TimeSource.continuous
+        let limit = time.now() + wait
+        let saga = try? await Deadline.within(min(wait, Self.maxWaitInMemory)) { try await known.end.value }
+        try Task.checkCancellation()
+        open.forget(id)
+        guard let saga, saga.phase == .succeeded else {
+            return try await storedOrder(id, of: user, waiting: max(.zero, limit - time.now()))
+        }
+        var order = known.order
+        order.status = .confirmed
+        return OrderView(order, steps: saga.steps.map(OrderStep.init))
+    }
+
+    /// The age in milliseconds up to which an order that this instance accepted is taken to be still running here.
+    private static let maxRememberedAge: Int64 = 2_000
+    /// The longest wait for such an order before the database is read. After a failed step, another instance may end it.
+    private static let maxWaitInMemory = Duration.milliseconds(500)
+
+    /// Does what `order(_:of:waiting:)` does, but always reads the database.
+    func storedOrder(_ id: String, of user: String, waiting wait: Duration) async throws -> OrderView {
         let time = TimeSource.continuous
         let limit = time.now() + wait
         return try await open.watching(id) { end in
@@ -47,9 +71,9 @@ extension OrderService {
                 guard var order = try await store.order(id, of: user) else {
                     throw Problem.notFound("There is no such order.")
                 }
-                guard order.status == .pending else { return OrderView(order, steps: try await steps(of: id)) }
+                guard order.status == .pending else { return OrderView(order, steps: try await steps(of: order)) }
                 guard time.now() < limit else {
-                    let steps = try await steps(of: id)
+                    let steps = try await steps(of: order)
                     let isQueued = steps.first?.phase == SagaStepPhase.pending.rawValue
                     return OrderView(order, steps: steps, queue: isQueued ? try await open.queue().place(of: id) : nil)
                 }
@@ -77,12 +101,18 @@ extension OrderService {
     func recent(limit: Int) async throws -> RecentOrders {
         var recent: [RecentOrder] = []
         for order in try await store.recent(limit: limit) {
-            recent.append(RecentOrder(order, saga: try await coordinator.status(of: order.id)))
+            recent.append(RecentOrder(order, saga: try await sagaStatus(of: order)))
         }
         return RecentOrders(orders: recent)
     }
 
-    private func steps(of id: String) async throws -> [OrderStep] {
-        try await coordinator.status(of: id)?.steps.map(OrderStep.init) ?? []
+    /// The coordinator that runs an order knows of progress that it has not saved.
+    func sagaStatus(of order: Order) async throws -> SagaStatus? {
+        if order.status == .pending, let running = coordinator.runningStatus(of: order.id) { return running }
+        return try await coordinator.status(of: order.id)
+    }
+
+    private func steps(of order: Order) async throws -> [OrderStep] {
+        try await sagaStatus(of: order)?.steps.map(OrderStep.init) ?? []
     }
 }

@@ -11,6 +11,7 @@ struct OrderService: Sendable {
     let peers: OrderPeers
     let coordinator: SagaCoordinator
     let saga: Saga<OrderSagaState>
+    let starter: SagaStarter<OrderSagaState, OrderStore.NewOrder, OrderStore.Obstacle>
     let fingerprint: CardFingerprint
     let clock: WallClock
     let settings: @Sendable () -> OrderSettings
@@ -25,12 +26,6 @@ struct OrderService: Sendable {
         let place: OrderQueue.Place?
     }
 
-    private enum Obstacle: Sendable {
-        case exists(Order, fingerprint: [UInt8])
-        case refused(Problem)
-        case draft(OrderDraft)
-    }
-
     /// How often a request starts again because of concurrent requests of the same user.
     private static let maxRounds = 8
 
@@ -43,27 +38,31 @@ struct OrderService: Sendable {
         -> Placement
     {
         let attempt = key.map { OrderStore.Attempt(key: $0, fingerprint: fingerprint(card)) }
-        for _ in 0..<Self.maxRounds {
-            if let placed = try await placeOnce(user, card, attempt, condition) { return placed }
+        do {
+            for _ in 0..<Self.maxRounds {
+                if let placed = try await placeOnce(user, card, attempt, condition) { return placed }
+            }
+            throw Problem.busy("Your cart keeps changing.", policy: "order.cart", retryAfterSeconds: 1)
+        } catch let problem as Problem {
+            // A repetition gets its order whatever would keep a new one out; most often, that order has emptied the cart.
+            guard let attempt, let found = try await store.order(of: user, key: attempt.key) else { throw problem }
+            return try await repeated(found.order, found.fingerprint, attempt)
         }
-        throw Problem.busy("Your cart keeps changing.", policy: "order.cart", retryAfterSeconds: 1)
     }
 
     /// Returns nil if the cart has to be read again.
     private func placeOnce(
         _ user: String, _ card: CardNumber, _ attempt: OrderStore.Attempt?, _ condition: CartCondition?
     ) async throws -> Placement? {
-        if let placed = try await find(attempt, of: user) { return placed }
         let settings = settings()
         try await checkCapacity(settings)
         let cart = try await Self.needing("cart") { try await peers.cart(user) }
         let rejection = condition?.rejection(of: cart)
         guard rejection == nil, !cart.lines.isEmpty else {
-            // The first of two equal requests may have taken the cart since this one looked for its order.
+            // The first of two equal requests may have taken the cart, and not be an order yet.
             if let draft = try await store.database.read({ try OrderDraft.find(of: user, in: $0) }) {
                 try await settle(draft)
             }
-            if let placed = try await find(attempt, of: user) { return placed }
             throw rejection
                 ?? Problem(
                     "empty-cart", status: 422, title: "Empty Cart", detail: "The cart is empty.")
@@ -86,19 +85,13 @@ struct OrderService: Sendable {
             orderID: order.id, userID: user, cartVersion: cart.version,
             lines: cart.lines.map { .init(productID: $0.productID, quantity: $0.quantity) }, total: order.total,
             currency: order.currency, cardToken: cardToken)
-        @Sendable func findObstacle(in connection: any SQLConnection) throws -> Obstacle? {
-            if let draft = try OrderDraft.find(of: user, in: connection) { return .draft(draft) }
-            let refusal = try limits.refusal(of: order, in: connection)
-            guard refusal != nil || takingCartFirst else { return nil }
-            // What is in the way may be this very order.
-            let found = try attempt.flatMap { try OrderStore.find(user: user, key: $0.key, in: connection) }
-            return found.map { .exists($0.order, fingerprint: $0.fingerprint) } ?? refusal.map { .refused($0) }
-        }
+        let new = OrderStore.NewOrder(
+            order: order, attempt: attempt, limits: limits, slot: try shards?.place(of: user).slot, place: place)
         if takingCartFirst {
             let draft = OrderDraft(
                 order: order, state: state, key: attempt?.key.text, fingerprint: attempt?.fingerprint ?? [])
-            let obstacle = try await store.database.transaction { connection -> Obstacle? in
-                if let obstacle = try findObstacle(in: connection) { return obstacle }
+            let obstacle = try await store.database.transaction { connection -> OrderStore.Obstacle? in
+                if let obstacle = try OrderStore.obstacles(to: [new], in: connection)[0] { return obstacle }
                 try draft.insert(in: connection)
                 return nil
             }
@@ -107,27 +100,19 @@ struct OrderService: Sendable {
             guard try await store.order(order.id) != nil else { return nil }
             return Placement(order: order, isNew: true, place: try await store.firstPlace(of: order.id))
         }
-        let slot = try shards?.place(of: user).slot
-        let obstacle = try await coordinator.start(saga, id: order.id, state: state) { connection -> Obstacle? in
-            if let obstacle = try findObstacle(in: connection) { return obstacle }
-            if case .exists(let found, let fingerprint) = try OrderStore.insert(
-                order, attempt: attempt, slot: slot, in: connection)
-            {
-                return .exists(found, fingerprint: fingerprint)
-            }
-            if let place { try OrderStore.insert(place, of: order.id, in: connection) }
-            return nil
-        }
+        // Before the commit, because the saga may end before this task continues. Nobody can know the ID of an order that is not stored.
+        if place == nil { open.remember(order) }
+        let obstacle = try await starter(id: order.id, state: state, new)
         if let obstacle { return try await resolve(obstacle, attempt) }
         open.accepted()
         if place != nil { await takeCartEarly(state) }
         return Placement(order: order, isNew: true, place: place)
     }
 
-    private func resolve(_ obstacle: Obstacle, _ attempt: OrderStore.Attempt?) async throws -> Placement? {
+    private func resolve(_ obstacle: OrderStore.Obstacle, _ attempt: OrderStore.Attempt?) async throws -> Placement? {
         switch obstacle {
         case .exists(let found, let fingerprint): return try await repeated(found, fingerprint, attempt)
-        case .refused(let problem): throw problem
+        case .rejected(let problem): throw problem
         case .draft(let draft):
             try await settle(draft)
             return nil
@@ -144,11 +129,6 @@ struct OrderService: Sendable {
         try? await Deadline.within(.seconds(1)) {
             try await peers.checkOut(state, OrderPeers.Call(fencingToken: 0))
         }
-    }
-
-    private func find(_ attempt: OrderStore.Attempt?, of user: String) async throws -> Placement? {
-        guard let attempt, let found = try await store.order(of: user, key: attempt.key) else { return nil }
-        return try await repeated(found.order, found.fingerprint, attempt)
     }
 
     private func repeated(_ order: Order, _ fingerprint: [UInt8], _ attempt: OrderStore.Attempt?) async throws

@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusPrimitives
 
 /// What an operator may change in the config center while the order service runs, in the namespace `order`.
 struct OrderSettings: Sendable, Equatable {
@@ -7,7 +8,7 @@ struct OrderSettings: Sendable, Equatable {
     /// `max_pending`: the bound of the queue. With so many orders without an end, new ones are refused with 503.
     var maxPending = 20_000
     /// `max_running`: the orders that an instance works on at a time.
-    var maxRunning = 64
+    var maxRunning = WaitingRoom.maxRunning
     /// `max_page`: the most orders on one page of `GET /orders`.
     var maxPage = 100
     /// `max_open_per_buyer`, `max_orders_per_minute`, `max_unpaid_per_hour` and `purchase_limits`.
@@ -33,8 +34,23 @@ struct OrderSettings: Sendable, Equatable {
         ]
     }
 
+    /// Returns a function that gives the current settings of one shard, and parses them only after a change.
+    static func reader(of config: ConfigCenter, sharedAmong shards: Int) -> @Sendable () -> OrderSettings {
+        let last = Locked<(texts: [String: String], settings: OrderSettings)?>(nil)
+        return {
+            // Two references to one dictionary are compared in constant time.
+            let texts = config.texts
+            return last.withLock { last in
+                let settings = last?.texts == texts ? last?.settings : nil
+                let current = settings ?? OrderSettings(config).shared(among: shards)
+                last = (texts, current)
+                return current
+            }
+        }
+    }
+
     /// For one of so many shards, each with its own queue.
-    func shared(among shards: Int) -> OrderSettings {
+    private func shared(among shards: Int) -> OrderSettings {
         var share = self
         (share.maxPending, share.maxRunning) = ((maxPending + shards - 1) / shards, (maxRunning + shards - 1) / shards)
         return share

@@ -7,6 +7,8 @@ import ApusTransactions
 /// on. So a rejected step is undone as well: a duplicate of the call may still arrive, and is then rejected. The rejection
 /// is stored before the undo. Otherwise an undo without a response could be followed by another attempt, and arrive after
 /// it.
+///
+/// After a crash the saga repeats steps that had succeeded, so later steps may have run before any call but the first.
 struct OrderSteps: Sendable {
     let peers: OrderPeers
     let store: OrderStore
@@ -14,7 +16,7 @@ struct OrderSteps: Sendable {
 
     /// Takes the cart, if it is still the one that the order shows.
     func takeCart(_ state: OrderSagaState, _ call: OrderPeers.Call) async throws {
-        try await refusable(state, call) {
+        try await refusable(state, call, undoesItself: call.isFirst) {
             try await peers.checkOut(state, call)
         } undo: {
             // The first step has none before it whose undoing could end the order.
@@ -49,11 +51,12 @@ struct OrderSteps: Sendable {
     }
 
     func uncharge(_ state: OrderSagaState, _ call: OrderPeers.Call) async throws {
-        try await peers.refund(state, call)
+        // A resumed saga also undoes a charge that it never began, which says nothing about the buyer.
+        guard try await peers.refund(state, call) != .cancelled else { return }
         try await store.noteUnpaid(state.orderID, of: state.userID, at: clock.milliseconds)
     }
 
-    /// The point of no return: the goods are sold, and then the order says so.
+    /// The point of no return: the goods are sold. The commit that ends the saga then confirms the order.
     ///
     /// It is retried until there is a response. As a plain action, on a reservation with a lease, it can find the goods out of
     /// stock, which cancels the order (`unreserve` then rejects late calls).
@@ -66,23 +69,24 @@ struct OrderSteps: Sendable {
             } undo: {
             }
         }
-        try await store.confirm(state.orderID, at: clock.milliseconds)
     }
 
+    /// - Parameter undoesItself: false leaves the undo to the saga, which first undoes the later steps.
     private func refusable(
-        _ state: OrderSagaState, _ call: OrderPeers.Call, _ body: () async throws -> Void, undo: () async throws -> Void
+        _ state: OrderSagaState, _ call: OrderPeers.Call, undoesItself: Bool = true, _ body: () async throws -> Void,
+        undo: () async throws -> Void
     ) async throws {
-        var refusal = call.isFirst ? nil : try await store.refusal(of: state.orderID)
-        if refusal == nil {
-            do {
-                return try await body()
-            } catch let new as OrderRefusal {
-                try await store.note(new, for: state.orderID)
-                refusal = new
+        if !call.isFirst, let noted = try await store.refusal(of: state.orderID) { throw noted }
+        do {
+            try await body()
+        } catch var refusal as OrderRefusal {
+            try await store.note(refusal, for: state.orderID)
+            if undoesItself {
+                try await undo()
+                refusal.isUndone = true
             }
+            throw refusal
         }
-        try await undo()
-        if let refusal { throw refusal }
     }
 
     static let unknownReason = "We could not process your order in time. Please order again."
@@ -92,6 +96,8 @@ struct OrderSteps: Sendable {
 struct OrderRefusal: Error, Equatable {
     /// For the customer.
     let reason: String
+    /// Whether the step has been undone already, so that the service rejects a duplicate of its call too.
+    var isUndone = false
 }
 
 /// Another coordinator has taken this saga over: this one must stop working on it.

@@ -30,12 +30,6 @@ extension OrderStore {
         }
     }
 
-    static func insert(_ place: OrderQueue.Place, of id: String, in connection: any SQLConnection) throws {
-        try connection.execute(
-            "INSERT INTO order_places (order_id, position, wait_ms) VALUES (\(id), \(place.position), \(place.waitMilliseconds))"
-        )
-    }
-
     func noteUnpaid(_ id: String, of user: String, at now: Int64) async throws {
         try await database.execute(
             """
@@ -44,40 +38,62 @@ extension OrderStore {
             """)
     }
 
-    /// When the user's last but `count - 1` unpaid order was noted. Times from before the clock was set back become `now`.
-    static func timeOfUnpaid(_ count: Int, of user: String, now: Int64, in connection: any SQLConnection) throws
-        -> Int64?
-    {
-        let time: Int64? = try connection.queryValue(
-            "SELECT noted_at FROM unpaid_orders WHERE user_id = \(user) ORDER BY noted_at DESC LIMIT 1 OFFSET \(count - 1)"
-        )
-        guard let time, time > now + WallClock.toleranceMilliseconds else { return time }
-        try connection.execute(
-            "UPDATE unpaid_orders SET noted_at = \(now) WHERE user_id = \(user) AND noted_at > \(now)")
-        return now
-    }
-
-    /// When the user's last but `count - 1` order was accepted. Orders from before the clock was set back do not count.
-    static func timeOfOrder(_ count: Int, of user: String, now: Int64, in connection: any SQLConnection) throws
-        -> Int64?
-    {
-        try connection.queryValue(
+    /// Returns for each order the time of the oldest of its user's last `maxUnpaidPerHour` unpaid orders. Times from before the
+    /// clock was set back become that of the order.
+    static func timesOfUnpaid(before orders: [NewOrder], in connection: any SQLConnection) throws -> [Int64?] {
+        var times = try numbers(of: orders, in: connection) {
             """
-            SELECT created_at FROM orders WHERE user_id = \(user) AND created_at <= \(now + WallClock.toleranceMilliseconds)
-            ORDER BY id DESC LIMIT 1 OFFSET \(count - 1)
-            """)
-    }
-
-    static func openCount(of user: String, in connection: any SQLConnection) throws -> Int {
-        try connection.queryValue("SELECT COUNT(*) FROM orders WHERE user_id = \(user) AND status = 'pending'") ?? 0
-    }
-
-    static func pieces(of product: String, orderedBy user: String, in connection: any SQLConnection) throws -> Int64 {
-        try connection.queryValue(
+            SELECT noted_at FROM unpaid_orders WHERE user_id = \($0.order.userID)
+            ORDER BY noted_at DESC LIMIT 1 OFFSET \($0.limits.maxUnpaidPerHour - 1)
             """
-            SELECT CAST(COALESCE(SUM(quantity), 0) AS BIGINT) FROM orders JOIN order_lines ON order_id = id
-            WHERE user_id = \(user) AND product_id = \(product) AND status <> 'cancelled'
-            """) ?? 0
+        }
+        for (index, new) in orders.enumerated() {
+            let (user, now) = (new.order.userID, new.order.createdAt)
+            guard let time = times[index], time > now + WallClock.toleranceMilliseconds else { continue }
+            try connection.execute(
+                "UPDATE unpaid_orders SET noted_at = \(now) WHERE user_id = \(user) AND noted_at > \(now)")
+            times[index] = now
+        }
+        return times
+    }
+
+    /// Returns for each order the time of the oldest of its user's last `maxPerMinute` orders. Orders from before the clock was set
+    /// back do not count.
+    static func timesOfOrders(before orders: [NewOrder], in connection: any SQLConnection) throws -> [Int64?] {
+        try numbers(of: orders, in: connection) {
+            """
+            SELECT created_at FROM orders
+            WHERE user_id = \($0.order.userID) AND created_at <= \($0.order.createdAt + WallClock.toleranceMilliseconds)
+            ORDER BY id DESC LIMIT 1 OFFSET \($0.limits.maxPerMinute - 1)
+            """
+        }
+    }
+
+    /// Returns for each order the number of its user's open orders.
+    static func openCounts(before orders: [NewOrder], in connection: any SQLConnection) throws -> [Int64?] {
+        try numbers(of: orders, in: connection) {
+            "SELECT COUNT(*) FROM orders WHERE user_id = \($0.order.userID) AND status = 'pending'"
+        }
+    }
+
+    /// Returns the units of each product in all of the user's orders but the cancelled ones.
+    static func units(of purchases: [(user: String, product: String)], in connection: any SQLConnection) throws
+        -> [Int64?]
+    {
+        try numbers(of: purchases, in: connection) {
+            """
+            SELECT CAST(SUM(quantity) AS BIGINT) FROM orders JOIN order_lines ON order_id = id
+            WHERE user_id = \($0.user) AND product_id = \($0.product) AND status <> 'cancelled'
+            """
+        }
+    }
+
+    private static func numbers<Item>(of items: [Item], in connection: any SQLConnection, _ query: (Item) -> SQLQuery)
+        throws -> [Int64?]
+    {
+        try connection.query(each: items, query).map { rows in
+            try rows.first.flatMap { try $0.decode(at: 0, as: Int64?.self) }
+        }
     }
 
     /// How many orders have ended in the second before `time`.

@@ -1,4 +1,5 @@
 import ApusMessaging
+import ApusObservability
 import ApusSQL
 
 /// The order service's tables. Every statement about orders is here and in its extensions.
@@ -50,55 +51,26 @@ struct OrderStore: Sendable {
         let fingerprint: [UInt8]
     }
 
-    enum Insertion: Sendable {
-        case inserted
-        /// The user's key has an order already.
-        case exists(Order, fingerprint: [UInt8])
+    /// The end of an order.
+    struct Ending: Sendable {
+        let id: String
+        /// Milliseconds since 1970.
+        let time: Int64
+        var trace = TraceContext.active
     }
 
-    /// Writes the order unless its key has one already. Part of the caller's transaction.
+    /// Ends orders as sold. Doing it twice is doing it once.
     ///
-    /// - Parameter slot: nil in a shop without shards, which has no such column.
-    static func insert(_ order: Order, attempt: Attempt?, slot: Int? = nil, in connection: any SQLConnection) throws
-        -> Insertion
-    {
-        let (column, value): (SQLQuery, SQLQuery) = slot == nil ? ("", "") : (", slot", ", \(slot)")
-        let inserted = try connection.execute(
+    /// - Throws: `OrderConflict` for an order that was cancelled.
+    @Sendable static func confirm(_ endings: [Ending], in connection: any SQLConnection) throws {
+        // "status = 'pending'" would let PostgreSQL join by a scan of `orders_pending`, with all its dead entries.
+        try end(endings, as: .confirmed, in: connection) {
             """
-            INSERT INTO orders
-                (id, user_id, status, total, currency, idempotency_key, fingerprint, created_at\(column))
-            VALUES (\(order.id), \(order.userID), \(order.status.rawValue), \(order.total), \(order.currency),
-                \(attempt?.key.text), \(attempt?.fingerprint), \(order.createdAt)\(value))
-            ON CONFLICT (user_id, idempotency_key) DO NOTHING
-            """)
-        guard inserted == 1 else {
-            guard let attempt, let found = try find(user: order.userID, key: attempt.key, in: connection) else {
-                throw SQLError(.uniqueViolation, "an order was rejected as a duplicate, but its key has no order")
-            }
-            return .exists(found.order, fingerprint: found.fingerprint)
+            UPDATE orders SET status = 'confirmed', reason = NULL, ended_at = \($0.time)
+            WHERE id = \($0.id) AND status <> 'confirmed' AND status <> 'cancelled'
+            RETURNING user_id, total, currency, reason
+            """
         }
-        for (position, line) in order.lines.enumerated() {
-            try connection.execute(
-                """
-                INSERT INTO order_lines (order_id, position, product_id, name, unit_price, quantity, total)
-                VALUES (\(order.id), \(position), \(line.productID), \(line.name), \(line.unitPrice),
-                    \(line.quantity), \(line.total))
-                """)
-        }
-        try OrderEvent(
-            kind: .placed, orderID: order.id, userID: order.userID, time: order.createdAt, total: order.total,
-            currency: order.currency, lines: order.lines
-        ).addToOutbox(in: connection)
-        return .inserted
-    }
-
-    /// Ends the order as sold. Doing it twice is doing it once; an order that was cancelled stays so.
-    func confirm(_ id: String, at now: Int64) async throws {
-        try await database.transaction { try Self.confirm(id, at: now, in: $0) }
-    }
-
-    static func confirm(_ id: String, at now: Int64, in connection: any SQLConnection) throws {
-        try end(id, as: .confirmed, reason: "NULL", at: now, in: connection)
     }
 
     /// Ends the order as not sold, for the reason noted before, else for `reason`.
@@ -107,13 +79,23 @@ struct OrderStore: Sendable {
     }
 
     static func cancel(_ id: String, reason: String, at now: Int64, in connection: any SQLConnection) throws {
-        try end(id, as: .cancelled, reason: "COALESCE(reason, \(reason))", at: now, in: connection)
+        try end([Ending(id: id, time: now)], as: .cancelled, in: connection) {
+            """
+            UPDATE orders SET status = 'cancelled', reason = COALESCE(reason, \(reason)), ended_at = \($0.time)
+            WHERE id = \($0.id) AND status = 'pending' RETURNING user_id, total, currency, reason
+            """
+        }
     }
 
     /// Cancels an order that was confirmed, once its money and its goods are back.
     func revoke(_ id: String, reason: String, at now: Int64) async throws {
-        try await database.transaction {
-            try Self.end(id, from: .confirmed, as: .cancelled, reason: "\(reason)", at: now, in: $0)
+        try await database.transaction { connection in
+            try Self.end([Ending(id: id, time: now)], as: .cancelled, in: connection) {
+                """
+                UPDATE orders SET status = 'cancelled', reason = \(reason), ended_at = \($0.time)
+                WHERE id = \($0.id) AND status = 'confirmed' RETURNING user_id, total, currency, reason
+                """
+            }
         }
     }
 
@@ -130,25 +112,28 @@ struct OrderStore: Sendable {
     func refusal(of id: String) async throws -> OrderRefusal? {
         try await database.read { connection in
             try connection.queryOne("SELECT reason FROM orders WHERE id = \(id)")?
-                .decode("reason", as: String?.self).map(OrderRefusal.init)
+                .decode("reason", as: String?.self).map { OrderRefusal(reason: $0) }
         }
     }
 
+    /// - Parameter update: returns the user, total, currency and reason of an order that it has changed.
     private static func end(
-        _ id: String, from earlier: Order.Status = .pending, as status: Order.Status, reason: SQLQuery, at now: Int64,
-        in connection: any SQLConnection
+        _ endings: [Ending], as status: Order.Status, in connection: any SQLConnection, update: (Ending) -> SQLQuery
     ) throws {
-        let ended = try connection.queryOne(
-            """
-            UPDATE orders SET status = \(status.rawValue), reason = \(reason), ended_at = \(now)
-            WHERE id = \(id) AND status = \(earlier.rawValue) RETURNING user_id, total, currency, reason
-            """)
-        guard let ended else { return try expect(status, id, in: connection) }
-        try OrderEvent(
-            kind: status == .confirmed ? .confirmed : .cancelled, orderID: id, userID: ended.decode("user_id"),
-            time: now, total: ended.decode("total"), currency: ended.decode("currency"),
-            reason: ended.decode("reason", as: String?.self)
-        ).addToOutbox(in: connection)
+        var events: [OrderEvent] = []
+        events.reserveCapacity(endings.count)
+        for (ending, rows) in zip(endings, try connection.query(each: endings, update)) {
+            guard let row = rows.first else {
+                try expect(status, ending.id, in: connection)
+                continue
+            }
+            events.append(
+                try OrderEvent(
+                    kind: status == .confirmed ? .confirmed : .cancelled, orderID: ending.id, userID: row.decode(at: 0),
+                    time: ending.time, total: row.decode(at: 1), currency: row.decode(at: 2),
+                    reason: row.decode(at: 3, as: String?.self), trace: ending.trace))
+        }
+        try OrderEvent.addToOutbox(events, in: connection)
     }
 
     private static func expect(_ status: Order.Status, _ id: String, in connection: any SQLConnection) throws {

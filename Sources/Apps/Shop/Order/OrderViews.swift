@@ -23,9 +23,15 @@ struct OrderReceipt: Encodable, Sendable {
     let createdAt: String
     let queue: OrderQueue.Place?
 
+    /// In the order of their names, which saves the encoder from sorting them.
     enum CodingKeys: String, CodingKey {
-        case id, status, total, currency, lines, queue
         case createdAt = "created_at"
+        case currency
+        case id
+        case lines
+        case queue
+        case status
+        case total
     }
 
     init(_ order: Order, queue: OrderQueue.Place?) {
@@ -53,9 +59,18 @@ struct OrderView: Encodable, Sendable {
     /// Its home, if the shop has sites.
     var site: String?
 
+    /// In the order of their names, which saves the encoder from sorting them.
     enum CodingKeys: String, CodingKey {
-        case id, status, reason, total, currency, lines, steps, queue, site
         case createdAt = "created_at"
+        case currency
+        case id
+        case lines
+        case queue
+        case reason
+        case site
+        case status
+        case steps
+        case total
     }
 
     init(_ order: Order, steps: [OrderStep]?, queue: OrderQueue.Place? = nil) {
@@ -100,12 +115,15 @@ struct OrderStep: Codable, Sendable, Equatable {
     /// When it is tried again, while it waits because a service gave no answer.
     let retryAt: String?
 
+    /// In the order of their names, which saves the encoder from sorting them.
     enum CodingKeys: String, CodingKey {
-        case name, phase, attempts
-        case undoAttempts = "undo_attempts"
-        case startedAt = "started_at"
+        case attempts
         case endedAt = "ended_at"
+        case name
+        case phase
         case retryAt = "retry_at"
+        case startedAt = "started_at"
+        case undoAttempts = "undo_attempts"
     }
 
     init(_ status: SagaStepStatus) {

@@ -29,7 +29,8 @@ extension SiteOrders {
             }
             try await time.sleep(for: RowSweep.pause)
         }
-        return try await service.order(id, of: user, waiting: max(.zero, limit - time.now())).at(site.name)
+        // Not from memory: a confirmed order may since have been refunded as a duplicate.
+        return try await service.storedOrder(id, of: user, waiting: max(.zero, limit - time.now())).at(site.name)
     }
 
     private func copy(_ id: String, of user: String) async throws -> OrderCopy? {

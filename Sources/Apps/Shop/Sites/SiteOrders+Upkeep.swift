@@ -116,7 +116,7 @@ extension SiteOrders {
             cardToken: "")
         // Its saga has ended, and no coordinator may come after this.
         let call = OrderPeers.Call(fencingToken: .max)
-        try await service.peers.refund(state, call)
+        _ = try await service.peers.refund(state, call)
         try await service.peers.release(state, call)
         try await service.store.revoke(
             order.id, reason: "\(OrderCopy.duplicateReason)\(original).", at: service.clock.milliseconds)

@@ -1,0 +1,100 @@
+import ApusObservability
+import ApusRPC
+import ApusSQL
+
+/// The statements that accept new orders. Each function takes at most one order of each user.
+extension OrderStore {
+    struct NewOrder: Sendable {
+        let order: Order
+        var attempt: Attempt?
+        var limits = BuyerLimits()
+        /// Nil in a shop without shards, which has no such column.
+        var slot: Int?
+        /// Nil unless it has to queue.
+        var place: OrderQueue.Place?
+        var trace = TraceContext.active
+    }
+
+    /// The reason why a new order is not inserted.
+    enum Obstacle: Sendable {
+        /// The user has a draft, which must be settled first.
+        case draft(OrderDraft)
+        /// The user's key has an order already.
+        case exists(Order, fingerprint: [UInt8])
+        case rejected(Problem)
+    }
+
+    /// Inserts the orders that have no obstacle, and returns the obstacles of the others.
+    @Sendable static func accept(_ orders: [NewOrder], in connection: any SQLConnection) throws -> [Obstacle?] {
+        let found = try obstacles(to: orders, in: connection)
+        try insert(orders.indices.compactMap { found[$0] == nil ? orders[$0] : nil }, in: connection)
+        return found
+    }
+
+    static func obstacles(to orders: [NewOrder], in connection: any SQLConnection) throws -> [Obstacle?] {
+        // No key is empty.
+        let matches = try connection.query(each: orders) {
+            """
+            SELECT 1 FROM order_drafts WHERE user_id = \($0.order.userID) UNION ALL
+            SELECT 1 FROM orders WHERE user_id = \($0.order.userID) AND idempotency_key = \($0.attempt?.key.text ?? "")
+            """
+        }
+        var found = try zip(orders, matches).map { $1.isEmpty ? nil : try predecessor(of: $0, in: connection) }
+        let limited = orders.indices.filter { found[$0] == nil && orders[$0].limits != BuyerLimits() }
+        let rejections = try BuyerLimits.rejections(of: limited.map { orders[$0] }, in: connection)
+        for (index, rejection) in zip(limited, rejections) { found[index] = rejection.map { .rejected($0) } }
+        return found
+    }
+
+    private static func predecessor(of new: NewOrder, in connection: any SQLConnection) throws -> Obstacle? {
+        if let draft = try OrderDraft.find(of: new.order.userID, in: connection) { return .draft(draft) }
+        return try new.attempt.flatMap { try find(user: new.order.userID, key: $0.key, in: connection) }
+            .map { .exists($0.order, fingerprint: $0.fingerprint) }
+    }
+
+    /// Writes orders with their lines, places and events.
+    static func insert(_ orders: [NewOrder], in connection: any SQLConnection) throws {
+        try connection.execute(each: orders, insertion)
+        var lines: [(orderID: String, position: Int, line: OrderLine)] = []
+        var places: [(orderID: String, place: OrderQueue.Place)] = []
+        for new in orders {
+            for (position, line) in new.order.lines.enumerated() { lines.append((new.order.id, position, line)) }
+            if let place = new.place { places.append((new.order.id, place)) }
+        }
+        try connection.execute(each: lines) {
+            """
+            INSERT INTO order_lines (order_id, position, product_id, name, unit_price, quantity, total)
+            VALUES (\($0.orderID), \($0.position), \($0.line.productID), \($0.line.name), \($0.line.unitPrice),
+                \($0.line.quantity), \($0.line.total))
+            """
+        }
+        try connection.execute(each: places) {
+            """
+            INSERT INTO order_places (order_id, position, wait_ms)
+            VALUES (\($0.orderID), \($0.place.position), \($0.place.waitMilliseconds))
+            """
+        }
+        let events = orders.map { new in
+            OrderEvent(
+                kind: .placed, orderID: new.order.id, userID: new.order.userID, time: new.order.createdAt,
+                total: new.order.total, currency: new.order.currency, lines: new.order.lines, trace: new.trace)
+        }
+        try OrderEvent.addToOutbox(events, in: connection)
+    }
+
+    private static func insertion(of new: NewOrder) -> SQLQuery {
+        let order = new.order
+        guard let slot = new.slot else {
+            return """
+                INSERT INTO orders (id, user_id, status, total, currency, idempotency_key, fingerprint, created_at)
+                VALUES (\(order.id), \(order.userID), \(order.status.rawValue), \(order.total), \(order.currency),
+                    \(new.attempt?.key.text), \(new.attempt?.fingerprint), \(order.createdAt))
+                """
+        }
+        return """
+            INSERT INTO orders (id, user_id, status, total, currency, idempotency_key, fingerprint, created_at, slot)
+            VALUES (\(order.id), \(order.userID), \(order.status.rawValue), \(order.total), \(order.currency),
+                \(new.attempt?.key.text), \(new.attempt?.fingerprint), \(order.createdAt), \(slot))
+            """
+    }
+}

@@ -1,0 +1,138 @@
+import ApusMessaging
+import ApusPrimitives
+import ApusRPC
+import ApusSQL
+import Testing
+
+@testable import shop
+
+/// Orders that are accepted and confirmed together.
+struct OrderBatchTests {
+    /// Applies the rules to one order after the other, in memory.
+    private struct Model {
+        var orders: [(order: Order, key: IdempotencyKey?)] = []
+        var unpaid: [(user: String, time: Int64)] = []
+
+        mutating func accept(_ new: OrderStore.NewOrder) -> String {
+            let (limits, now) = (new.limits, new.order.createdAt)
+            let own = orders.filter { $0.order.userID == new.order.userID }
+            if let key = new.attempt?.key, let found = own.first(where: { $0.key == key }) { return found.order.id }
+            let bought = own.filter { $0.order.status != .cancelled }.flatMap(\.order.lines)
+            for line in new.order.lines {
+                let units = bought.filter { $0.productID == line.productID }.reduce(line.quantity) { $0 + $1.quantity }
+                if units > limits.pieces[line.productID] ?? .max { return "purchase-limit" }
+            }
+            let counts = [
+                (
+                    "max_unpaid_per_hour", limits.maxUnpaidPerHour,
+                    unpaid.count { $0.user == new.order.userID && now - $0.time < 3_600_000 }
+                ),
+                ("max_orders_per_minute", limits.maxPerMinute, own.count { now - $0.order.createdAt < 60_000 }),
+                ("max_open_per_buyer", limits.maxOpen, own.count { $0.order.status == .pending }),
+            ]
+            for (name, limit, count) in counts where limit > 0 && count >= limit { return "order.\(name)" }
+            orders.append((new.order, new.attempt?.key))
+            return "accepted"
+        }
+    }
+
+    private static func text(of obstacle: OrderStore.Obstacle?) -> String {
+        switch obstacle {
+        case nil: return "accepted"
+        case .draft: return "draft"
+        case .exists(let order, _): return order.id
+        case .rejected(let problem):
+            if case .string(let policy) = problem.extensions["policy"] { return policy }
+            return problem.slug ?? ""
+        }
+    }
+
+    private static func order(_ number: Int, of user: String, products: [String] = ["mug"]) -> Order {
+        let lines = products.map { OrderLine(productID: $0, name: $0, unitPrice: 1, quantity: 2, total: 2) }
+        return Order(
+            id: "\(10_000 + number)", userID: user, status: .pending, reason: nil, total: 2 * Int64(lines.count),
+            currency: "EUR", lines: lines, createdAt: Int64(number) * 2_000)
+    }
+
+    @Test(arguments: StoreEngine.allCases)
+    func `a batch of orders equals the orders one by one`(engine: StoreEngine) async throws {
+        let store = OrderStore(database: try await engine.database(OrderStore.migrations + [Outbox.batchMigration]))
+        var (random, model, seen, number) = (SeededRandom(seed: 1), Model(), Set<String>(), 0)
+        func pick(_ range: ClosedRange<Int>) -> Int { .random(in: range, using: &random) }
+        for _ in 0..<50 {
+            let batch = (0..<8).filter { _ in pick(0...3) > 0 }.map { user in
+                number += 1
+                let limits = BuyerLimits(
+                    maxOpen: pick(0...2), maxPerMinute: pick(0...3), maxUnpaidPerHour: pick(0...1) * 3,
+                    pieces: pick(0...3) == 0 ? ["cup": Int64(pick(1...12))] : [:])
+                let key = pick(0...1) == 0 ? nil : IdempotencyKey("k\(pick(0...5))")
+                return OrderStore.NewOrder(
+                    order: Self.order(number, of: "u\(user)", products: pick(0...1) == 0 ? ["mug"] : ["mug", "cup"]),
+                    attempt: key.map { .init(key: $0, fingerprint: [1]) }, limits: limits)
+            }
+            let outcomes = try await store.database.transaction { try OrderStore.accept(batch, in: $0) }.map(Self.text)
+            let expected = batch.map { model.accept($0) }
+            try #require(outcomes == expected)
+            seen.formUnion(outcomes.map { Int($0) == nil ? $0 : "exists" })
+
+            var sold: [OrderStore.Ending] = []
+            for index in model.orders.indices where model.orders[index].order.status == .pending && pick(0...1) == 0 {
+                let (order, now) = (model.orders[index].order, Int64(number) * 2_000)
+                guard pick(0...4) == 0 else {
+                    model.orders[index].order.status = .confirmed
+                    sold.append(.init(id: order.id, time: now))
+                    continue
+                }
+                model.orders[index].order.status = .cancelled
+                model.orders[index].order.reason = "declined"
+                model.unpaid.append((order.userID, now))
+                try await store.cancel(order.id, reason: "declined", at: now)
+                try await store.noteUnpaid(order.id, of: order.userID, at: now)
+            }
+            try await store.database.transaction { [sold] in try OrderStore.confirm(sold, in: $0) }
+        }
+        #expect(seen.count == 6, "\(seen)")
+        #expect(try await store.recent(limit: 1_000).reversed() == model.orders.map(\.order))
+        let ended = model.orders.count { $0.order.status != .pending }
+        #expect(try await Outbox.count(in: store.database) == model.orders.count + ended)
+    }
+
+    @Test func `concurrent orders of one buyer cannot pass a key or a limit`() async throws {
+        let database = try await Fixtures.database(OrderStore.migrations)
+        let accept = database.batched(key: { $0.order.userID }, OrderStore.accept)
+        let attempt = IdempotencyKey("k").map { OrderStore.Attempt(key: $0, fingerprint: [1]) }
+        let accepted = try await withThrowingTaskGroup(of: String?.self) { group in
+            for number in 0..<40 {
+                let new =
+                    number.isMultiple(of: 2)
+                    ? OrderStore.NewOrder(order: Self.order(number, of: "ada"), attempt: attempt)
+                    : OrderStore.NewOrder(order: Self.order(number, of: "bob"), limits: BuyerLimits(maxOpen: 2))
+                group.addTask { try await accept(new) == nil ? new.order.userID : nil }
+            }
+            return try await group.reduce(into: [String]()) { if let user = $1 { $0.append(user) } }
+        }
+        #expect(accepted.sorted() == ["ada", "bob", "bob"])
+    }
+
+    @Test(arguments: [1, 50])
+    func `the number of statements does not depend on the number of orders`(count: Int) async throws {
+        let database = try await Fixtures.database(OrderStore.migrations + [Outbox.batchMigration])
+        let orders = (0..<count).map { OrderStore.NewOrder(order: Self.order($0, of: "u\($0)")) }
+        let calls = try await database.transaction { connection in
+            let recorder = StatementRecorder(connection)
+            _ = try OrderStore.accept(orders, in: recorder)
+            try OrderStore.confirm(orders.map { .init(id: $0.order.id, time: 1) }, in: recorder)
+            return recorder.calls.count
+        }
+        // Obstacles, orders, lines and confirmations; and twice the outbox with its format.
+        #expect(calls <= 8)
+    }
+
+    @Test func `remembered orders are bounded`() async throws {
+        let open = OpenOrders(store: OrderStore(database: try await Fixtures.database([])), concurrency: 1)
+        let orders = (0...2 * OpenOrders.maxRemembered).map { Self.order($0, of: "ada") }
+        for order in orders { open.remember(order) }
+        #expect(orders.count { open.remembered($0.id) != nil } == OpenOrders.maxRemembered + 1)
+        #expect(open.remembered(orders[0].id) == nil)
+    }
+}
