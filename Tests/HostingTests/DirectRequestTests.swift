@@ -1,4 +1,5 @@
 import ApusPrimitives
+import ApusResilience
 import Hummingbird
 import NIOCore
 import NIOPosix
@@ -56,6 +57,14 @@ import Testing
                     try await writer.finish(nil)
                 })
         }
+        router.get("/watch") { request, _ in
+            let result = try? await request.body.consumeWithCancellationOnInboundClose { _ in
+                try await latch.wait()
+                return "open"
+            }
+            return result ?? "closed"
+        }
+        router.get("/fields") { request, _ in request.headers.map(\.description).joined(separator: ";") }
         router.get("/broken") { _, _ in
             Response(status: .ok, body: .init(contentLength: 1) { _ in throw CancellationError() })
         }
@@ -158,6 +167,44 @@ import Testing
             latch.open()
             try await bench.waitUntilEnded()
             #expect(handled.withLock { $0 } == 1)
+            await connection.close()
+        }
+    }
+
+    @Test func `watching the connection does not trap, and works for server-sent events`() async throws {
+        try await run { bench in
+            let connection = try await bench.connect()
+            try await connection.send(String(repeating: HostBench.text("GET", "/watch"), count: 2))
+            for _ in 0..<2 { #expect(try await connection.response().bodyText == "closed") }
+            latch.open()
+            try await connection.send(HostBench.text("GET", "/watch", headers: "Accept: text/event-stream\r\n"))
+            #expect(try await connection.response().bodyText == "open")
+            await connection.close()
+        }
+    }
+
+    @Test func `a request has its own fields, whatever the one before it had`() async throws {
+        let lists = [["A: 1", "B: 2"], ["A: 1", "B: 3", "C: "], ["a: 1", "C: 3"], ["a: 12"], [], ["a: 12", "a: 1"]]
+        try await run { bench in
+            let connection = try await bench.connect()
+            for list in lists {
+                try await connection.send(HostBench.text("GET", "/fields", headers: list.map { $0 + "\r\n" }.joined()))
+                #expect(try await connection.response().bodyText == list.joined(separator: ";"))
+            }
+            await connection.close()
+        }
+    }
+
+    @Test func `a missed deadline counts as a failure, and does not cancel the next request`() async throws {
+        try await HostBench.run(
+            changing: { ($0.requestsOnEventLoop, $0.requestTimeout) = (true, .milliseconds(300)) }, routes: addRoutes
+        ) { bench in
+            let connection = try await bench.connect()
+            try await connection.send(HostBench.text("GET", "/wait") + HostBench.text("GET", "/yield"))
+            #expect(try await connection.response().status == 504)
+            #expect(try await connection.response().bodyText == "resumed")
+            let counts = bench.host.policy.snapshot().counts
+            #expect((counts.failed, counts.cancelled) == (1, 0))
             await connection.close()
         }
     }

@@ -20,8 +20,9 @@ public struct HostSettings: Sendable {
     /// Whether an HTTP/1 request that arrives complete begins on the event loop of its connection. That saves the hops
     /// between threads, but a handler that blocks or computes for long before it first waits holds up other connections.
     ///
-    /// Such a handler does not inherit the task-local values of `ServiceHost.run`, and must not call Hummingbird's
-    /// `consumeWithInboundCloseHandler` or `consumeWithCancellationOnInboundClose`, which trap. A response body with a
+    /// Such a handler does not inherit the task-local values of `ServiceHost.run`. Hummingbird's
+    /// `consumeWithInboundCloseHandler` and `consumeWithCancellationOnInboundClose` report a closed connection to it
+    /// immediately; requests that accept `text/event-stream` therefore take the default path. A response body with a
     /// known length of at most 64 KiB is collected before it is sent.
     public var requestsOnEventLoop = false
     /// The host that callers connect to; nil for `host`.

@@ -8,6 +8,9 @@ final class LiveSettings: Sendable {
     /// How long a host waits for its settings before it registers with those it has.
     private static let patience = Duration.seconds(1)
 
+    /// The metadata key from which Hummingbird reads `RequestContext.id`.
+    static let requestIDKey = "hb.request.id"
+
     let fetched = Signal<Void>()
     private let settings: ReadMostly<HostSettings>
     private let level = ReadMostly<Logger.Level?>(nil)
@@ -26,7 +29,7 @@ final class LiveSettings: Sendable {
 
     var requestTimeout: Duration { settings.read { $0.requestTimeout } }
 
-    var logger: Logger { Logger(label: output.read { $0.label }) { _ in Handler(live: self, metadata: metadata) } }
+    var logger: Logger { Logger(label: output.read { $0.label }) { _ in Handler(live: self, shared: metadata) } }
 
     /// The process may choose its log backend after the host was created.
     func beginLogging() {
@@ -46,7 +49,9 @@ final class LiveSettings: Sendable {
     /// A logger is a value and keeps its level, so this one asks each time.
     private struct Handler: LogHandler {
         let live: LiveSettings
-        var metadata: Logger.Metadata
+        var shared: Logger.Metadata
+        /// Kept apart, so that setting it for each request does not copy the dictionary.
+        var requestID: Logger.Metadata.Value?
         var metadataProvider: Logger.MetadataProvider?
         var ownLevel: Logger.Level?
 
@@ -55,9 +60,17 @@ final class LiveSettings: Sendable {
             set { ownLevel = newValue }
         }
 
+        var metadata: Logger.Metadata {
+            get { requestID.map { shared.merging([requestIDKey: $0]) { $1 } } ?? shared }
+            set {
+                shared = newValue
+                requestID = shared.removeValue(forKey: requestIDKey)
+            }
+        }
+
         subscript(metadataKey key: String) -> Logger.Metadata.Value? {
-            get { metadata[key] ?? live.output.read { $0[metadataKey: key] } }
-            set { metadata[key] = newValue }
+            get { (key == requestIDKey ? requestID : shared[key]) ?? live.output.read { $0[metadataKey: key] } }
+            set { if key == requestIDKey { requestID = newValue } else { shared[key] = newValue } }
         }
 
         func log(event: LogEvent) {

@@ -8,6 +8,11 @@ struct RequestMetrics: Sendable {
         let route: String
         let method: String
         let status: Int
+
+        /// Hashing the texts would cost more than comparing the few routes of one length.
+        func hash(into hasher: inout Hasher) {
+            hasher.combine(route.utf8.count << 16 | method.utf8.count << 10 | status)
+        }
     }
 
     let inFlight: Meter

@@ -29,7 +29,7 @@ extension ServiceHost {
 
         let metrics = metrics.registry
         let registry = ServiceRegistry(store: store, leaseTTLSeconds: settings.leaseTTLSeconds, logger: logger)
-        let server = try server(metrics: metrics, logger: logger)
+        let server = try await server(metrics: metrics, logger: logger)
         let rpcPort = hasRPCPort ? try rpcServer(metrics: metrics, logger: logger) : nil
         defer { rpcPort?.local.close() }
         let presence = Presence(host: self, local: rpcPort?.local, registry: registry, logger: logger)
@@ -88,14 +88,16 @@ extension ServiceHost {
         try await ServiceGroup(configuration: configuration).run()
     }
 
-    private func server(metrics: PrometheusRegistry, logger: Logger) throws -> DrainingServer {
+    private func server(metrics: PrometheusRegistry, logger: Logger) async throws -> DrainingServer {
         let requestMetrics = RequestMetrics(origin: origin, registry: metrics)
         recorder.begin(PolicyMetrics(policy.name, logger: logger, factory: metrics))
         let responder = ServiceResponder(self, metrics: requestMetrics)
         let tls = try tlsFront(logger: logger)
+        // Without them, as when no descriptors are left, requests take the default path.
+        let directBodies = settings.requestsOnEventLoop ? await DirectBodies(logger: logger) : nil
         let server = Server(
             childChannelSetup: ServiceChannel(
-                responder: responder, tls: tls, connections: connections, logger: logger),
+                responder: responder, tls: tls, directBodies: directBodies, connections: connections, logger: logger),
             configuration: ServerConfiguration(
                 address: .hostname(settings.host, port: settings.port),
                 availableConnectionsDelegate: .maximum(settings.maxConnections, logger: logger)),

@@ -16,8 +16,8 @@ final class ServiceResponder: Sendable {
         let peer: MutualPeer?
         let rejection: CrossSiteGuard.Rejection?
         let deadline: Deadline
-        /// The caller gave the service hardly any time: that its deadline passes tells nothing about how busy the service is.
         let isHurried: Bool
+        let isDirect: Bool
     }
 
     let router: RouterResponder<ServiceContext>
@@ -53,25 +53,28 @@ final class ServiceResponder: Sendable {
         self.metrics = metrics
     }
 
+    /// Starts the clock of a request.
+    ///
+    /// - Parameter isDirect: see `RequestArrival.isDirect`.
+    func arrival(of head: HTTPRequest, isDirect: Bool) -> RequestArrival {
+        var arrival = RequestArrival(
+            head.headerFields, at: time.now(), timeout: settings.requestTimeout, isDirect: isDirect)
+        arrival.trace.origin = metrics.origin
+        return arrival
+    }
+
     func respond(
-        to request: Request, from source: ApplicationRequestContextSource, control: ConnectionControl, peer: MutualPeer?
+        to request: Request, _ arrival: RequestArrival, from source: ApplicationRequestContextSource,
+        control: ConnectionControl, peer: MutualPeer?
     ) async -> Response {
-        let start = time.now()
-        let said = CallerFields(request.headers)
-        let timeout = settings.requestTimeout
-        let own = Deadline(after: timeout, from: start)
-        let deadline = said.timeout.flatMap { Deadline(headerValue: $0, at: start) }.map { min($0, own) } ?? own
-        var trace = TraceContext.received(traceparent: said.traceparent, tracestate: said.tracestate)
-        trace.origin = metrics.origin
-        let priority = said.priority.flatMap { RequestPriority(headerValue: $0.lowercased()) } ?? .normal
+        let (start, priority) = (arrival.start, arrival.priority)
         let context = ServiceContext(
-            source: source, trace: trace, deadline: deadline, maxUploadSize: control.maxBodyBytes)
+            source: source, trace: arrival.trace, deadline: arrival.deadline, maxUploadSize: control.maxBodyBytes)
         let terms = Terms(
             control: control, peer: peer,
             rejection: peer?.identity == nil ? crossSiteRejection(of: request, on: source.channel) : nil,
-            deadline: deadline,
-            isHurried: deadline.remaining(at: start) < min(Self.fairTime, timeout))
-        let answer = await TraceContext.$current.withValue(trace) {
+            deadline: arrival.deadline, isHurried: arrival.isHurried, isDirect: arrival.isDirect)
+        let answer = await TraceContext.$current.withValue(arrival.trace) {
             // Each binding is copied into the handler's task.
             guard priority != RequestPriority.current else { return await self.answer(request, context, terms) }
             return await RequestPriority.$current.withValue(priority) { await self.answer(request, context, terms) }
@@ -118,7 +121,7 @@ final class ServiceResponder: Sendable {
                     try await admitted(request, context, terms)
                 }
             } else {
-                request = try spelling.respelled(request)
+                if TargetSpelling.hasEscapes(request.head.path ?? "") { request = try spelling.respelled(request) }
                 answer = try await admitted(request, context, terms)
             }
             // A bare error status gets a body; whoever wrote a body of their own keeps it.
@@ -139,9 +142,7 @@ final class ServiceResponder: Sendable {
 
     /// Runs the handler if the policy lets the request in.
     private func admitted(_ request: Request, _ context: ServiceContext, _ terms: Terms) async throws -> Response {
-        guard !Self.unlimitedPaths.contains(request.uri.path) else {
-            return try await handled(request, context, terms)
-        }
+        if Self.unlimitedPaths.contains(request.uri.path) { return try await handled(request, context, terms) }
         do {
             return try await policy.run { _ in
                 metrics.inFlight.increment()
@@ -162,10 +163,19 @@ final class ServiceResponder: Sendable {
     /// Runs the handler so that the deadline and the client's going away cancel it, and nothing but it: the connection's
     /// own task has the answer still to write.
     private func handled(_ request: Request, _ context: ServiceContext, _ terms: Terms) async throws -> Response {
-        try await terms.deadline.run(on: time) {
-            try await terms.control.cancellingWhenGone {
+        let (control, deadline) = (terms.control, terms.deadline)
+        if terms.isDirect {
+            // Registered before the deadline is checked, so that the alarm cannot go off unnoticed between the two.
+            control.beginHandler(until: deadline)
+            defer { control.endHandler() }
+            return try await deadline.runInCurrentTask(on: time) {
                 try await router.respond(to: request, context: context)
             }
+        }
+        return try await deadline.run(on: time) {
+            control.beginHandler(until: deadline)
+            defer { control.endHandler() }
+            return try await router.respond(to: request, context: context)
         }
     }
 
@@ -203,25 +213,5 @@ final class ServiceResponder: Sendable {
             ])
         let response = problem.response
         return request.method == .head ? response.createHeadResponse() : response
-    }
-}
-
-/// What a caller says of its call, found in one pass over the fields.
-private struct CallerFields {
-    var traceparent: [String] = []
-    var tracestate: [String] = []
-    var timeout: String?
-    var priority: String?
-
-    init(_ fields: HTTPFields) {
-        for field in fields {
-            switch field.name.canonicalName {
-            case TraceContext.parentHeader: traceparent.append(field.value)
-            case TraceContext.stateHeader: tracestate.append(field.value)
-            case Deadline.headerName: timeout = timeout ?? field.value
-            case RequestPriority.headerName: priority = priority ?? field.value
-            default: break
-            }
-        }
     }
 }

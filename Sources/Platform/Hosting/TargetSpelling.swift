@@ -31,7 +31,7 @@ struct TargetSpelling: Sendable {
 
     /// Nil when it is spelled so already, which is nearly always.
     private func respelled(_ target: String) throws -> String? {
-        guard target.utf8.contains(where: { $0 == UInt8(ascii: "%") || $0 == UInt8(ascii: "+") }) else { return nil }
+        guard Self.hasEscapes(target) else { return nil }
         let end = target.utf8.firstIndex(of: UInt8(ascii: "?")) ?? target.endIndex
         let path = try target.utf8[..<end].split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false).map {
             let text = try Self.decoded(Substring($0))
@@ -42,6 +42,12 @@ struct TargetSpelling: Sendable {
 
     /// In a query a plus sign is a blank, as forms write it: Hummingbird knows that in some places only. It decodes values, and
     /// looks names up as they are spelled. A percent sign that begins no escape is one, as in `?off=10%`, which browsers send so.
+    /// Returns whether `target` may need another spelling.
+    static func hasEscapes(_ target: String) -> Bool {
+        var target = target
+        return target.withUTF8 { $0.contains { $0 == UInt8(ascii: "%") || $0 == UInt8(ascii: "+") } }
+    }
+
     private func respelled(query: Substring) throws -> String {
         let pairs = try query.utf8.split(separator: UInt8(ascii: "&"), omittingEmptySubsequences: false).map { pair in
             let end = pair.firstIndex(of: UInt8(ascii: "=")) ?? pair.endIndex

@@ -58,6 +58,26 @@ extension Deadline {
         return value
     }
 
+    /// Runs `body` as `run(on:_:)` does, but in the current task, which saves creating another one.
+    ///
+    /// The owner of the task must cancel it when this deadline passes, and `current` must be nil.
+    @inlinable
+    package func runInCurrentTask<Value>(on time: TimeSource, _ body: () async throws -> Value) async throws -> Value {
+        try check(at: time.now())
+        let keeper = DeadlineKeeper()
+        keeper.begin()
+        defer { keeper.end() }
+        let value: Value
+        do {
+            value = try await Self.$current.withValue(Deadline(expires: expires, keeper: keeper)) { try await body() }
+        } catch {
+            try check(at: time.now(), cause: error)
+            throw error
+        }
+        try check(at: time.now())
+        return value
+    }
+
     /// Returns the earlier of this deadline and `current`, and whether it already cancels the current task.
     ///
     /// - Throws: as `check`.

@@ -128,7 +128,8 @@ extension ResiliencePolicy {
         return PolicyState.Failure(
             error: error, lateness: lateness,
             outcome: isHurried ? .ignored : Self.verdict(on: error, lateness, outcome), decision: decision,
-            isCancelled: isCancelled,
+            // `Deadline.runInCurrentTask` in the body cancels this very task, and that is a failure.
+            isCancelled: isCancelled && refusal?.code != .deadlineExceeded,
             isDropped: !isHurried && (lateness != .inTime || ConcurrencyLimit.Outcome.of(error) == .dropped))
     }
 

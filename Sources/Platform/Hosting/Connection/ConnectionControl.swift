@@ -1,4 +1,5 @@
 import ApusPrimitives
+import ApusResilience
 import Hummingbird
 
 /// What the channel of one conversation and the task that serves it know of each other.
@@ -10,6 +11,7 @@ final class ConnectionControl: Sendable {
     private struct State: @unchecked Sendable {
         var isGone = false
         var task: UnsafeCurrentTask?
+        var deadline = MonotonicTime.distantFuture
         var directTask: Task<Void, Never>?
         var response: Response?
     }
@@ -35,14 +37,20 @@ final class ConnectionControl: Sendable {
 
     func takeResponse() -> Response? { state.withLock { $0.response.take() } }
 
-    /// While `body` runs, the current task is cancelled when the client goes away; at once when it has gone.
-    func cancellingWhenGone<Value>(_ body: () async throws -> Value) async rethrows -> Value {
+    /// Until `endHandler`, the current task is cancelled when the client goes away; immediately if it has gone.
+    func beginHandler(until deadline: Deadline) {
         state.withLock { state in
             state.task = withUnsafeCurrentTask { $0 }
+            state.deadline = deadline.expires
             if state.isGone { state.task?.cancel() }
         }
-        defer { state.withLock { $0.task = nil } }
-        return try await body()
+    }
+
+    func endHandler() { state.withLock { $0.task = nil } }
+
+    /// Cancels the handler that has this deadline. An alarm that goes off late must not cancel that of the next request.
+    func deadlinePassed(_ deadline: MonotonicTime) {
+        state.withLock { if $0.deadline == deadline { $0.task?.cancel() } }
     }
 
     func clientWentAway() {

@@ -1,12 +1,16 @@
 import ApusHTTP
 import ApusRPC
+import Foundation
 import HTTPTypes
 import NIOCore
 import NIOHTTP1
 
 /// Makes a request of a head of either version, or says what is wrong with it before anybody looks at what it asks for.
 enum HeadCheck {
-    static func request(_ head: RequestHead, scheme: String) throws(Problem) -> HTTPRequest {
+    /// - Parameter previous: the fields of the connection's last request. A client repeats most names and values in the
+    ///   same order, and comparing them is cheaper than validating and copying them again.
+    static func request(_ head: RequestHead, scheme: String, after previous: HTTPFields) throws(Problem) -> HTTPRequest
+    {
         try head.bytes.withUnsafeReadableBytes { bytes in
             Result { () throws(Problem) in
                 var fields = HTTPFields()
@@ -15,6 +19,11 @@ enum HeadCheck {
                 for field in head.fields {
                     if case .host = field.kind {
                         host = try authority(bytes[field.value].text)
+                    } else if fields.count < previous.count, hasName(previous[fields.count], bytes[field.name]) {
+                        var known = previous[fields.count]
+                        let value = bytes[field.value]
+                        if !known.withUnsafeBytesOfValue({ isEqual($0, value) }) { known.value = value.text }
+                        fields.append(known)
                     } else if let name = HTTPField.Name(bytes[field.name].text) {
                         fields.append(HTTPField(name: name, value: bytes[field.value].text))
                     }
@@ -51,6 +60,17 @@ enum HeadCheck {
             method: method, scheme: scheme,
             authority: try (head.string(.authority) ?? head.string(.host)).map(authority),
             path: head.withValue(of: .path, escaped), headerFields: fields)
+    }
+
+    private static func hasName(_ field: HTTPField, _ name: UnsafeRawBufferPointer) -> Bool {
+        var known = field.name.rawName
+        return known.withUTF8 { isEqual($0, name) }
+    }
+
+    private static func isEqual(_ left: UnsafeBufferPointer<UInt8>, _ right: UnsafeRawBufferPointer) -> Bool {
+        guard left.count == right.count else { return false }
+        guard let first = left.baseAddress, let second = right.baseAddress else { return true }
+        return memcmp(first, second, left.count) == 0
     }
 
     /// What the reader of HTTP/1.1 checks and the codec of HTTP/2 does not.

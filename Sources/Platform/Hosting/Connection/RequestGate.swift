@@ -1,5 +1,6 @@
 import ApusHTTP
 import ApusRPC
+import ApusResilience
 import HTTPTypes
 import NIOCore
 import NIOHTTPTypes
@@ -74,8 +75,8 @@ final class RequestGate: ChannelDuplexHandler {
         case starting
         /// Its handler returned without waiting.
         case finished(DirectReply)
-        /// Its handler has left the event loop.
-        case waiting
+        /// Its handler has left the event loop, and is cancelled by the alarm.
+        case waiting(TimeSource.Alarm)
     }
 
     let service: ServiceChannel
@@ -85,6 +86,7 @@ final class RequestGate: ChannelDuplexHandler {
     let output: Output
     var date = DateText()
     private var reader: RequestReader
+    private var previousFields = HTTPFields()
 
     var reading = Reading.idle
     var exchange: Exchange?
@@ -157,10 +159,11 @@ final class RequestGate: ChannelDuplexHandler {
     private func begin(_ head: RequestHead, _ context: ChannelHandlerContext) {
         let request: HTTPRequest
         do {
-            request = try HeadCheck.request(head, scheme: service.scheme)
+            request = try HeadCheck.request(head, scheme: service.scheme, after: previousFields)
         } catch {
             return refuse(error, context)
         }
+        previousFields = request.headerFields
         reading = .body
         exchange = Exchange(
             isHead: head.method == .head, isOld: head.isHTTP10, isReusable: head.keepAlive,
@@ -169,7 +172,7 @@ final class RequestGate: ChannelDuplexHandler {
             output.append { $0.writeStaticString("HTTP/1.1 100 Continue\r\n\r\n") }
             output.flush(to: context)
         }
-        if isDirect(head, bufferedBytes: reader.bufferedBytes, context) {
+        if isDirect(head, request, bufferedBytes: reader.bufferedBytes, context) {
             direct = .reading(request, body: nil)
         } else {
             context.fireChannelRead(wrapInboundOut(.head(request)))

@@ -11,7 +11,7 @@ import NIOSSL
 /// How the connections of a service are set up and served.
 ///
 /// Requests reach their handlers through Hummingbird's own loop over a channel, because only the bodies that it makes support all
-/// of its API: `consumeWithInboundCloseHandler` traps on any other. With `HostSettings.requestsOnEventLoop`, `RequestGate`
+/// of its API: see `DirectBodies`. With `HostSettings.requestsOnEventLoop`, `RequestGate`
 /// bypasses that loop for the requests that arrive complete.
 final class ServiceChannel: ServerChildChannel {
     /// Requests that follow one another: an HTTP/1.1 connection, or a stream of HTTP/2.
@@ -40,17 +40,18 @@ final class ServiceChannel: ServerChildChannel {
 
     let responder: ServiceResponder
     let tls: TLSFront?
-    let requestsOnEventLoop: Bool
+    /// Nil without `HostSettings.requestsOnEventLoop`.
+    let directBodies: DirectBodies?
     private let connections: OpenConnections
     private let logger: Logger
 
     init(
-        responder: ServiceResponder, tls: TLSFront?, connections: OpenConnections,
+        responder: ServiceResponder, tls: TLSFront?, directBodies: DirectBodies?, connections: OpenConnections,
         logger: Logger
     ) {
         self.responder = responder
         self.tls = tls
-        requestsOnEventLoop = responder.settings.current.requestsOnEventLoop
+        self.directBodies = directBodies
         self.connections = connections
         self.logger = logger
     }
@@ -94,7 +95,8 @@ final class ServiceChannel: ServerChildChannel {
         let control = conversation.control
         let loop = HTTP1Channel { [self] request, writer, channel in
             if let response = control.takeResponse() { return try await Self.write(response, to: writer) }
-            let response = await respond(to: request, on: channel, control: control, peer: peer)
+            let arrival = responder.arrival(of: request.head, isDirect: false)
+            let response = await respond(to: request, arrival, on: channel, control: control, peer: peer)
             try await Self.write(response, to: writer)
         }
         await loop.handle(value: conversation.parts, logger: logger)
@@ -107,13 +109,14 @@ final class ServiceChannel: ServerChildChannel {
     }
 
     func respond(
-        to request: Request, on channel: any Channel, control: ConnectionControl, peer: MutualPeer?
+        to request: Request, _ arrival: RequestArrival, on channel: any Channel, control: ConnectionControl,
+        peer: MutualPeer?
     ) async -> Response {
         var logger = logger
-        logger[metadataKey: "hb.request.id"] = .stringConvertible(RequestID())
+        logger[metadataKey: LiveSettings.requestIDKey] = .stringConvertible(RequestID())
         return await withLogger(logger) { logger in
             await responder.respond(
-                to: request, from: ApplicationRequestContextSource(channel: channel, logger: logger),
+                to: request, arrival, from: ApplicationRequestContextSource(channel: channel, logger: logger),
                 control: control, peer: peer)
         }
     }

@@ -1,0 +1,41 @@
+import ApusObservability
+import ApusPrimitives
+import ApusResilience
+import HTTPTypes
+
+/// The start time, deadline, trace and priority of a request, read from its header fields in one pass.
+struct RequestArrival: Sendable {
+    let start: MonotonicTime
+    let deadline: Deadline
+    /// The caller gave the service hardly any time, so a missed deadline says nothing about the service's load.
+    let isHurried: Bool
+    /// The request has a task of its own, and `RequestGate` sets the alarm for its deadline.
+    let isDirect: Bool
+    let priority: RequestPriority
+    var trace: TraceContext
+
+    /// - Parameter timeout: the longest time that the host gives a request.
+    init(_ fields: HTTPFields, at start: MonotonicTime, timeout: Duration, isDirect: Bool) {
+        var (parent, parents, states) = ("", 0, [String]())
+        var (milliseconds, priority) = (String?.none, String?.none)
+        for field in fields {
+            switch field.name.canonicalName {
+            case TraceContext.parentHeader:
+                parent = field.value
+                parents += 1
+            case TraceContext.stateHeader: states.append(field.value)
+            case Deadline.headerName: milliseconds = milliseconds ?? field.value
+            case RequestPriority.headerName: priority = priority ?? field.value
+            default: break
+            }
+        }
+        let own = Deadline(after: timeout, from: start)
+        self.start = start
+        deadline = milliseconds.flatMap { Deadline(headerValue: $0, at: start) }.map { min($0, own) } ?? own
+        isHurried = deadline.remaining(at: start) < min(ServiceResponder.fairTime, timeout)
+        self.isDirect = isDirect
+        self.priority = priority.flatMap { RequestPriority(headerValue: $0.lowercased()) } ?? .normal
+        // As `TraceContext.received`, without an array.
+        trace = (parents == 1 ? TraceContext(traceparent: parent, tracestate: states)?.child() : nil) ?? .root()
+    }
+}
