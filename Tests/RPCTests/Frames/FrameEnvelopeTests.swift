@@ -91,6 +91,28 @@ import Testing
         }
     }
 
+    @Test func `a deadline ends only its own call in an envelope`() async throws {
+        let gate = Signal<Void>()
+        try await run(adding: { service in
+            service.on(Self.echo) { number in
+                try await gate.value
+                return number
+            }
+        }) { tap in
+            try await tap.waitForServer()
+            let calls = [Duration.milliseconds(500), .seconds(3_600)].map { timeout in
+                Deadline.$current.withValue(Deadline(after: timeout, from: TimeSource.continuous.now())) {
+                    tap.begin(Self.echo, 1)
+                }
+            }
+            try await tap.greet()
+            #expect(await #expect(throws: Problem.self) { try await calls[0].value }?.status == 504)
+            gate.send()
+            #expect(try await calls[1].value == 1)
+            #expect(tap.writes.first == [.envelope])
+        }
+    }
+
     @Test func `a batch handler gets an envelope in one run, with the context of each call`() async throws {
         let batches = Locked<[[RPCCall<Int>]]>([])
         try await run(adding: { service in

@@ -45,6 +45,9 @@ struct FrameTap: Sendable {
         Task.immediate { try await client.call(method, input) }
     }
 
+    /// Returns when `greet` would not have to wait.
+    func waitForServer() async throws { _ = try await handler.greeting.value }
+
     /// - Parameter asEarlierRelease: removes the announcement of envelopes.
     func greet(asEarlierRelease: Bool = false) async throws {
         let (hello, channel) = try await handler.greeting.value
