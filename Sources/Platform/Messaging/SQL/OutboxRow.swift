@@ -7,7 +7,9 @@ import ApusSQL
 struct OutboxRow {
     /// A lane that begins with this byte belongs to no key, because UTF-8 lacks it.
     static let lanePrefix: [UInt8] = [0xFF]
-    /// Bounds the number of different lanes, by which `Outbox.count` groups.
+    /// The length of the prefix and the number of messages, with which a lane begins. The row's ID follows.
+    static let laneHeadBytes = 3
+    /// Bounds the number of different heads of lanes, by which `Outbox.count` groups.
     static let maxMessages = 1000
     /// In the place of the length of a message's ID, so that a relay of an earlier release fails instead of misreading.
     private static let marker = -1
@@ -31,23 +33,26 @@ struct OutboxRow {
 
     /// Returns the statement that puts the row behind all others of its topic.
     ///
-    /// Its subquery makes concurrent writers of the topic conflict, which orders them.
+    /// Its subquery makes concurrent writers of the topic conflict, which orders them. They may compute the same position,
+    /// so each row has its own lane: PostgreSQL would report a duplicate key instead of the conflict, and that is not retried.
     func insertion(into topic: String, at now: Int) -> SQLQuery {
+        let id = Array(Message.uniqueID().utf8)
         var lane = ByteWriter()
         lane.write(raw: Self.lanePrefix)
-        lane.pack(count, topic)
+        lane.write(UInt16(count))
+        lane.write(raw: id)
         return """
             INSERT INTO apus_outbox (lane, position, topic, id, bytes, message) VALUES (
                 \(lane.bytes),
                 COALESCE((SELECT MAX(position) + 1 FROM apus_outbox WHERE topic = \(topic) AND position >= \(now)), \(now)),
-                \(topic), \(Array(Message.uniqueID().utf8)), \(bytes), \(writer.bytes))
+                \(topic), \(id), \(bytes), \(writer.bytes))
             """
     }
 
-    /// Returns the number of messages in each row of a lane with the `lanePrefix`.
+    /// Returns the number of messages in a row whose lane begins with these `laneHeadBytes`.
     static func count(inLane lane: [UInt8]) throws -> Int {
         var reader = ByteReader(lane.dropFirst(lanePrefix.count))
-        return try reader.unpack()
+        return Int(try reader.read(UInt16.self))
     }
 
     /// Reads the column `message` of either kind of row.
