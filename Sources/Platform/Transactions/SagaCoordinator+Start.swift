@@ -9,7 +9,9 @@ extension SagaCoordinator {
     public func enqueue<State>(
         _ saga: Saga<State>, id: String, state: State, in connection: any SQLConnection
     ) throws {
-        try insert([store.newRow(record(of: saga, id: id, state: state), isClaimed: false)], in: connection)
+        let row = try store.newRow(record(of: saga, id: id, state: state), isClaimed: false)
+        // Not deferred like `insert`: the caller's body expects the error here.
+        try connection.execute(store.insertion(of: row, due: row.createdAt))
         traces.remember(id, startedIn: SagaTraces.active)
     }
 

@@ -201,8 +201,11 @@ final class SagaExecution: Sendable {
             coordinator.metrics.ended(record)
             let status = SagaStatus(record, fencingToken: saga.fencingToken)
             for observer in coordinator.observers.withLock({ $0 }) { observer.ended?(status) }
-            guard coordinator.logger.logLevel <= .info else { return }
-            logger.info("the saga ended", metadata: ["phase": "\(record.phase)", "error": "\(record.error ?? "none")"])
+            let level: Logger.Level = record.phase == .succeeded ? .debug : .info
+            guard coordinator.logger.logLevel <= level else { return }
+            logger.log(
+                level: level, "the saga ended",
+                metadata: ["phase": "\(record.phase)", "error": "\(record.error ?? "none")"])
         case .stuck:
             logger.error("the saga is stuck", metadata: ["error": "\(record.error ?? "unknown")"])
         case .claimLost:

@@ -35,16 +35,18 @@ extension SagaStore {
             createdAt: record.createdAt, isClaimed: isClaimed)
     }
 
+    /// On PostgreSQL, a later statement or the commit throws the error for a duplicate ID.
     func insert(_ rows: [NewRow], claimedFor claimTTL: Duration, in connection: any SQLConnection) throws {
         let expiry = clock.now() + claimTTL.wholeMilliseconds
-        try connection.execute(each: rows) { row in
-            """
-            INSERT INTO apus_sagas (id, name, phase, state, steps, owner, run, token, due_at_ms, created_at_ms)
-            VALUES (\(row.id), \(row.name), 'running', \(row.state), \(row.steps), \(row.isClaimed ? owner : nil),
-                \(row.isClaimed ? run : nil), \(row.isClaimed ? 1 : 0), \(row.isClaimed ? expiry : row.createdAt),
-                \(row.createdAt))
-            """
-        }
+        try connection.execute(each: rows) { insertion(of: $0, due: $0.isClaimed ? expiry : $0.createdAt) }
+    }
+
+    func insertion(of row: NewRow, due: Int64) -> SQLQuery {
+        """
+        INSERT INTO apus_sagas (id, name, phase, state, steps, owner, run, token, due_at_ms, created_at_ms)
+        VALUES (\(row.id), \(row.name), 'running', \(row.state), \(row.steps), \(row.isClaimed ? owner : nil),
+            \(row.isClaimed ? run : nil), \(row.isClaimed ? 1 : 0), \(due), \(row.createdAt))
+        """
     }
 
     /// Writes `record` if the claim still holds.
