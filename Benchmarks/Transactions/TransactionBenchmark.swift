@@ -67,7 +67,7 @@ struct TransactionBenchmark {
         var definition = definition(kind)
         definition.hasFixedState = true
         let saga = definition
-        try await log.migrate(SagaCoordinator.migrations)
+        try await log.migrate(SagaCoordinator.migrations + [SagaCoordinator.compactMigration])
         var settings = SagaCoordinator.Settings()
         settings.maxConcurrent = 2 * clients
         let coordinator = SagaCoordinator(database: log, owner: "bench", settings: settings)
