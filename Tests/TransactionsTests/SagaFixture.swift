@@ -1,3 +1,4 @@
+import ApusPostgres
 import ApusPrimitives
 import ApusResilience
 import ApusSQL
@@ -72,6 +73,19 @@ final class World: Sendable {
 
 struct Broken: Error, CustomStringConvertible {
     var description: String { "broken" }
+}
+
+enum Engine: CaseIterable {
+    case sqlite, postgres
+
+    func open(_ migrations: [SQLMigration] = SagaCoordinator.migrations) async throws -> any SQLDatabase {
+        let database: any SQLDatabase =
+            self == .sqlite
+            ? try SQLiteDatabase.inMemory()
+            : try await PostgresDatabase(PostgresAddress(PostgresServer.shared.newDatabase()))
+        try await database.migrate(migrations)
+        return database
+    }
 }
 
 /// A coordinator on a database of its own, on a clock moved by hand.

@@ -1,4 +1,3 @@
-import ApusPostgres
 import ApusPrimitives
 import ApusResilience
 import ApusSQL
@@ -10,19 +9,6 @@ import Testing
 
 /// Signals, timers and operators.
 struct SagaOutsideTests {
-    enum Engine: CaseIterable {
-        case sqlite, postgres
-
-        func open(_ migrations: [SQLMigration] = SagaCoordinator.migrations) async throws -> any SQLDatabase {
-            let database: any SQLDatabase =
-                self == .sqlite
-                ? try SQLiteDatabase.inMemory()
-                : try await PostgresDatabase(PostgresAddress(PostgresServer.shared.newDatabase()))
-            try await database.migrate(migrations)
-            return database
-        }
-    }
-
     private let approval = SagaSignal<Int>("approval")
     private let seen = Locked([Int]())
 

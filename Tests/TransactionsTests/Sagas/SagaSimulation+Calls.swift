@@ -93,6 +93,7 @@ extension SagaSimulation {
     }
 
     private func changed(_ json: [UInt8], by branch: SimulatedBranch) -> [UInt8] {
+        guard skipping == .nothing else { return json }
         var state: [String: Int] = (try? SagaState.decode(json)) ?? [:]
         state[branch.name] = 1
         if branch.counts { state["count", default: 0] += 1 }
@@ -106,10 +107,12 @@ extension SagaSimulation {
         check(
             !sent.contains(.confirm) || sent.isDisjoint(with: [.cancel, .compensation]),
             "one step was confirmed, and one undone")
-        if isClaimed, execution.token == token {
-            let isUndo = operation == .cancel || operation == .compensation
+        // The bugs about marks are to be found by the harm that they do.
+        if isClaimed, execution.token == token, bug?.needsSkipping != true {
+            let (step, isUndo) = (disk.steps[index], operation == .cancel || operation == .compensation)
+            let isMarked = skipping == .steps && step.isMarked && (operation == .action || operation == .try)
             check(
-                disk.steps[index].phase == (isUndo ? .compensating : .running) && disk.steps[index].retryAt == nil,
+                isMarked || step.phase == (isUndo ? .compensating : .running) && step.retryAt == nil,
                 "the \(operation) of \(branch.name) began before it was on disk")
         }
         switch operation {
@@ -129,13 +132,14 @@ extension SagaSimulation {
     func audit() -> [String] {
         guard disk.phase.isFinal else { return ["it never ended: \(disk.steps)"] }
         let state: [String: Int] = (try? SagaState.decode(disk.state)) ?? [:]
+        let hasChanges = disk.phase == .succeeded && skipping == .nothing
         for branch in branches {
             let books = [branch.done, branch.undone, branch.confirmed]
             let right = disk.phase == .succeeded ? [[1, 0, branch.isTCC ? 1 : 0]] : [[0, 0, 0], [1, 1, 0]]
             check(right.contains(books), "\(disk.phase), but \(branch.name) was done, undone, confirmed \(books) times")
-            check(disk.phase != .succeeded || state[branch.name] == 1, "the change of \(branch.name) is lost")
+            check(!hasChanges || state[branch.name] == 1, "the change of \(branch.name) is lost")
         }
-        check(disk.phase != .succeeded || state["count"] ?? 0 == branches.count(where: \.counts), "a count is lost")
+        check(!hasChanges || state["count"] ?? 0 == branches.count(where: \.counts), "a count is lost")
         return wrongs
     }
 }

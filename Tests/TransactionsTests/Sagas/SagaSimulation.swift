@@ -14,6 +14,13 @@ final class SagaSimulation {
         case callBeforeCommit, commitWithoutToken, forgetLostAnswers, confirmGivesUp, noCancelAfterRefusal
         case undoAllAtOnce, forgetState, neverOverdue, missSignal
         case takeDoubledCalls, takeEmptyUndo, takeLateCalls
+        case marksNotSaved, marksNotCompensated, decisionNotSaved, slowSaveWithoutMarks, slowSaveOutOfOrder
+
+        /// Whether it needs a saga that saves only at decisions.
+        var needsSkipping: Bool {
+            [.marksNotSaved, .marksNotCompensated, .decisionNotSaved, .slowSaveWithoutMarks, .slowSaveOutOfOrder]
+                .contains(self)
+        }
     }
 
     /// A coordinator's hold on the saga.
@@ -21,10 +28,12 @@ final class SagaSimulation {
         var machine: SagaMachine
         let node: Int
         let token: Int
+        let progress: SagaProgress
         var isOver = false
 
         init(_ machine: SagaMachine, node: Int, token: Int) {
             (self.machine, self.node, self.token) = (machine, node, token)
+            progress = SagaProgress(fencingToken: Int64(token))
         }
     }
 
@@ -37,6 +46,8 @@ final class SagaSimulation {
     static let (calm, limit, claimTTL): (Int64, Int64, Int64) = (20_000, 600_000, 3_000)
 
     let bug: Bug?
+    /// All but `nothing` mean a fixed state.
+    let skipping: SagaMachine.Skipping
     var random: SeededRandom
     var branches: [SimulatedBranch] = []
     var nodes = [Node(), Node()]
@@ -51,12 +62,17 @@ final class SagaSimulation {
     /// How many places there were to crash at.
     private(set) var points = 0
     private(set) var interventions = 0
+    private(set) var skippedSaves = 0
     private var plans: [String: SagaMachine.Plan] = [:]
     private var agenda: [(at: Int64, body: () -> Void)] = []
     private let crashPoint: Int?
     private let faultsInHundred: Int
 
-    init(_ shape: Shape, seed: UInt64, crashingAt crashPoint: Int? = nil, bug: Bug? = nil) {
+    init(
+        _ shape: Shape, skipping: SagaMachine.Skipping = .nothing, seed: UInt64, crashingAt crashPoint: Int? = nil,
+        bug: Bug? = nil
+    ) {
+        self.skipping = skipping
         (self.crashPoint, self.bug, random) = (crashPoint, bug, SeededRandom(seed: seed))
         faultsInHundred = [0, 5, 15, 30][Int(seed % 4)]
         let saga = makeSaga(shape)
@@ -137,14 +153,26 @@ final class SagaSimulation {
         guard now >= nodes[node].downUntil else { return }
         if let execution = nodes[node].execution, !execution.isOver {
             if isClaimed, execution.token == token { due = clock(node) + Self.claimTTL }
+            saveIfSlow(execution)
             if isFault(), chance(10) { tell(execution, .stopRequested) }
         } else if due <= clock(node) {
             (token, due, isClaimed) = (token + 1, clock(node) + Self.claimTTL, true)
             let machine = SagaMachine(
-                record: read(), plans: plans, overdueAfter: .seconds(bug == .neverOverdue ? 10_000 : 5))
+                record: read(), plans: plans, overdueAfter: .seconds(bug == .neverOverdue ? 10_000 : 5),
+                skipping: skipping)
             let execution = Execution(machine, node: node, token: token)
             nodes[node].execution = execution
             if !dies(execution) { tell(execution, .claimed(postponed: postponed(execution))) }
+        }
+    }
+
+    /// The coordinator's save of skipped progress, which races with the execution's own.
+    private func saveIfSlow(_ execution: Execution) {
+        guard let unsaved = execution.progress.takeUnsaved(since: clock(execution.node) - 10) else { return }
+        let record = bug == .slowSaveWithoutMarks ? execution.machine.record : unsaved.record
+        after(isFault() ? 1...4_000 : 1...20) { [self] in
+            guard isClaimed, execution.token == token, !dies(execution) else { return }
+            if !unsaved.isOutdated() || bug == .slowSaveOutOfOrder { disk = record }
         }
     }
 
@@ -155,6 +183,7 @@ final class SagaSimulation {
             if bug == .forgetLostAnswers { record.steps[index].isUncertain = false }
             if bug == .confirmGivesUp, record.steps[index].role == .confirm { record.steps[index].role = nil }
             if bug == .undoAllAtOnce, record.phase == .compensating { record.steps[index].isParallel = true }
+            if bug == .marksNotCompensated, record.steps[index].isMarked { record.steps[index].isUncertain = false }
         }
         return record
     }
@@ -169,10 +198,21 @@ final class SagaSimulation {
 
     func tell(_ execution: Execution, _ event: SagaMachine.Event) {
         guard !execution.isOver else { return }
-        for action in execution.machine.step(event, at: clock(execution.node), using: &random) where !execution.isOver {
+        let actions = execution.machine.step(event, at: clock(execution.node), using: &random)
+        if execution.machine.hasUnsavedProgress {
+            execution.progress.skippedSave(of: execution.machine, at: clock(execution.node))
+            skippedSaves += 1
+        }
+        for action in actions where !execution.isOver {
             switch action {
             case .save(let revision, let claim):
-                let record = execution.machine.record
+                execution.progress.beginSave()
+                let record = bug == .marksNotSaved ? execution.machine.record : execution.machine.recordToSave
+                let isConfirming = record.steps.contains { $0.role == .confirm && $0.phase == .running }
+                if bug == .decisionNotSaved, claim == .kept, isConfirming {
+                    tell(execution, .saved(revision: revision))
+                    continue
+                }
                 after(isFault() ? 1...4_000 : 1...20) { self.commit(record, claim, revision, of: execution) }
                 if bug == .callBeforeCommit, claim == .kept { tell(execution, .saved(revision: revision)) }
             case .run(let work):
