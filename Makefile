@@ -190,9 +190,10 @@ bench-log:
 	swift build --configuration release --package-path Benchmarks --product raftlog
 	Benchmarks/raftlog.py --folder "$${BENCH_DISK:-/tmp}"
 
-# Beside the first release, which is built once.
+# Beside a prototype in Go, and beside an earlier commit, which is built once.
 bench-orders:
-	@scripts/prepare
+	@scripts/prepare bench
+	Benchmarks/orderspeers.py
 	Benchmarks/orders.py
 
 profile-orders:
@@ -228,7 +229,7 @@ bench-sql:
 	@scripts/prepare bench
 	Benchmarks/sql.py
 
-# Sagas, TCC and two-phase commit over two databases.
+# Sagas, TCC and two-phase commit over two databases; the sagas also on DBOS and Temporal.
 bench-transactions:
 	@scripts/prepare bench
 	Benchmarks/transactions.py

@@ -10,9 +10,9 @@ import subprocess
 import sys
 import tempfile
 
-from programs import build_go, build_swift, free_port, run, serving
+from programs import CACHE, build_go, build_swift, free_port, run, serving
 
-sys.path.insert(0, os.path.join(os.environ.get("XDG_CACHE_HOME", os.path.expanduser("~/.cache")), "apus/python/libcachesim"))
+sys.path.insert(0, os.path.join(CACHE, "python", "libcachesim"))
 import libcachesim  # noqa: E402
 import numpy  # noqa: E402
 

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""Measures the shop under `shop bench`, beside an earlier commit, and prints Markdown tables.
+"""Measures the shop under `shop bench`: in overload, with its auditor, and while it exports telemetry. Prints Markdown tables.
 
-usage: Benchmarks/orders.py [--seconds N] [--rounds N] [--buyers N] [--before COMMIT|PROGRAM] [--now PROGRAM] [--only PART]
+usage: Benchmarks/orders.py [--seconds N] [--rounds N] [--buyers N] [--now PROGRAM] [--only PART]
 
 Each round starts `shop run` on a new folder, and ends with `shop audit`. CPU is user and system time of the whole shop, gateway
-included, from when the buyers have logged in. Each figure is the median of the rounds.
+included. Each figure is the median of the rounds. orderspeers.py compares the shop's rate and latency with those of its peers.
 """
 
 import argparse
@@ -23,9 +23,11 @@ import time
 import types
 import urllib.request
 
-from programs import HERE, build_swift, cpu_seconds, free_port, median
+from programs import HERE, build_swift, cpu_seconds, free_port
 
 RAMP_SECONDS = 2
+# Enough to fill the batches, so that the shop reaches its highest rate.
+CAPACITY_BUYERS = 512
 RESTOCK = "UPDATE products SET initial = initial + 100000000, available = available + 100000000"
 # As the package links it.
 STATIC = ["--static-swift-stdlib", "-debug-info-format", "none"]
@@ -107,37 +109,12 @@ def accepted(shop):
         return database.execute("SELECT COALESCE(MAX(rowid), 0) FROM orders").fetchone()[0]
 
 
-def measure(program, bench, arguments, server=None, more=(), flags=(), settings=(), variables=None):
+def measure(program, arguments, server=None, more=(), variables=None):
+    """Returns the confirmed orders a second."""
     with running(program, server, more, variables) as shop:
-        for setting in settings:
-            change(shop, *setting)
-        with load(bench, shop, "--buyers", arguments.buyers, "--seconds", arguments.seconds, *flags) as process:
-            before = cpu_seconds(shop.pid)
-        cpu = cpu_seconds(shop.pid) - before
-    rows, totals = process.report["measured"], process.report["totals"]
-    return {"rate": rows["confirmed"]["per_second"], "cpu": cpu * 1000 / totals["confirmed"], "refused": totals["refused"],
-            **{name: rows[name]["p99_ms"] for name in ("accepted", "confirmed", "browse")}}
-
-
-def rates(now, arguments):
-    before = arguments.before if os.path.isfile(arguments.before) else build_commit(arguments.before)
-    many = "nest-box,binoculars,field-guide,sky-notebook,call-player,enamel-mug,wind-vane,window-film"
-    sides = {
-        os.path.basename(arguments.before): lambda: measure(before, now, arguments),
-        "now": lambda: measure(now, now, arguments),
-        "now, mails not held back": lambda: measure(now, now, arguments, settings=[("order/event_delay_seconds", 0)]),
-        "now, eight products": lambda: measure(now, now, arguments, flags=["--product", many]),
-    }
-    results = {name: [] for name in sides}
-    for _ in range(arguments.rounds):
-        for name, side in sides.items():
-            results[name].append(side())
-    print("| | orders /s (least to most) | ratio | CPU ms an order | p99 ms: accepted | confirmed | browse |")
-    print("| --- | --- | --- | --- | --- | --- | --- |")
-    for name, rows in results.items():
-        rate, each = median(rows, "rate"), [row["rate"] for row in rows]
-        print(f"| {name} | {rate:,.0f} ({min(each):,.0f} to {max(each):,.0f}) | {rate / median(next(iter(results.values())), 'rate'):.2f} | "
-              f"{median(rows, 'cpu'):.2f} | " + " | ".join(f"{median(rows, key):.0f}" for key in ("accepted", "confirmed", "browse")) + " |")
+        with load(program, shop, "--buyers", arguments.buyers, "--seconds", arguments.seconds) as process:
+            pass
+    return process.report["measured"]["confirmed"]["per_second"]
 
 
 def overload(now, arguments):
@@ -153,7 +130,7 @@ def overload(now, arguments):
 
     print("\n| capacity /s | confirmed /s at three times that | share | refused | p99 ms: browse |\n| --- | --- | --- | --- | --- |")
     for _ in range(arguments.rounds):
-        capacity, _ = served("--buyers", arguments.buyers)
+        capacity, _ = served("--buyers", CAPACITY_BUYERS)
         rate, report = served("--rate", 3 * capacity, "--buyers", 2000)
         print(f"| {capacity:,.0f} | {rate:,.0f} | {rate / capacity:.2f} | {report['totals']['refused']:,} | "
               f"{report['measured']['browse']['p99_ms']:.0f} |", flush=True)
@@ -190,8 +167,6 @@ def side_by_side(now, sides, seconds):
     with contextlib.ExitStack() as stack:
         shops = [stack.enter_context(running(now, variables=variables)) for variables in sides]
         for shop in shops:
-            change(shop, "order/event_delay_seconds", 0)
-        for shop in shops:
             stack.enter_context(load(now, shop, "--buyers", 64, "--seconds", seconds + 3 * len(shops)))
         time.sleep(RAMP_SECONDS)
         first = [(cpu_seconds(shop.pid), accepted(shop)) for shop in shops]
@@ -215,7 +190,7 @@ def watching(now, arguments):
     for turn in range(arguments.rounds):
         names = list(sides)[turn % 4:] + list(sides)[:turn % 4]
         for name in names:
-            rates[name].append(measure(now, now, arguments, variables=sides[name])["rate"])
+            rates[name].append(measure(now, arguments, variables=sides[name]))
         cpu, lost = side_by_side(now, [sides[name] for name in names], 3 * arguments.seconds)
         for name, cost, count in zip(names, cpu, lost):
             costs[name].append(100 * (cost / cpu[names.index("nothing")] - 1))
@@ -227,12 +202,11 @@ def watching(now, arguments):
 
 
 def main():
-    parts = {part.__name__: part for part in (rates, overload, auditor, watching)}
+    parts = {part.__name__: part for part in (overload, auditor, watching)}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seconds", type=int, default=6)
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--buyers", type=int, default=64)
-    parser.add_argument("--before", default="4400101")
     parser.add_argument("--now")
     parser.add_argument("--only", choices=parts)
     arguments = parser.parse_args()

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Prints where the time of one order goes, on all cores, while 64 buyers order. Needs wrk, perf, and the right to use it.
 
-usage: Benchmarks/ordersprofile.py [--seconds N] [--now PROGRAM] [--with-mail]
+usage: Benchmarks/ordersprofile.py [--seconds N] [--now PROGRAM]
 
 A sample in the kernel counts for the call that led there; any other for the code that it is in. The floor of a step is
 what it costs in three requests for one product: an order has three requests, too, and all its work besides.
@@ -105,13 +105,10 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seconds", type=int, default=8)
     parser.add_argument("--now")
-    parser.add_argument("--with-mail", action="store_true", help="does not hold the mails back")
     arguments = parser.parse_args()
     program = arguments.now or orders.build_now()
     with tempfile.TemporaryDirectory() as folder:
         with orders.running(program) as shop:
-            if arguments.with_mail:
-                orders.change(shop, "order/event_delay_seconds", 0)
             command = ["wrk", "-t1", "-c48", "-d5", f"{shop.url}/products/nest-box"]
             with recording(f"{folder}/reads"), subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as wrk:
                 ceiling = float(re.search(r"Requests/sec: +([\d.]+)", wrk.stdout.read()).group(1)) / 3

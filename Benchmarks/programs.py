@@ -1,6 +1,7 @@
 """Builds, starts and measures the programs of a benchmark."""
 
 import contextlib
+import glob
 import os
 import re
 import signal
@@ -11,6 +12,7 @@ import sys
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME", os.path.expanduser("~/.cache")), "apus")
 TICK = os.sysconf("SC_CLK_TCK")
 
 
@@ -39,18 +41,38 @@ def cpu_seconds(pid):
     return (int(fields[11]) + int(fields[12])) / TICK
 
 
+def process_tree(pid):
+    """Returns a process and its children."""
+    members = [pid]
+    for path in glob.glob(f"/proc/{pid}/task/*/children"):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(path, encoding="ascii") as file:
+            members += map(int, file.read().split())
+    return members
+
+
+def tree_cpu_seconds(pid):
+    """Returns the user and system time of a process and its children, ended ones included."""
+    ticks = 0
+    for member in process_tree(pid):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(f"/proc/{member}/stat", "rb") as file:
+            ticks += sum(map(int, file.read().rsplit(b")", 1)[1].split()[11:15]))
+    return ticks / TICK
+
+
+def wait_for_port(port, program):
+    for _ in range(1200):
+        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port)):
+            return
+        time.sleep(0.05)
+    sys.exit(f"{program} does not listen on {port}")
+
+
 class Server:
     def __init__(self, program, port, arguments=("2",)):
         self.port = port
         self.process = subprocess.Popen(
             [program, "server", str(port), *arguments], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        for _ in range(200):
-            try:
-                socket.create_connection(("127.0.0.1", port), 1).close()
-                return
-            except OSError:
-                time.sleep(0.05)
-        sys.exit(f"{program} does not listen on {port}")
+        wait_for_port(port, program)
 
     def cpu_seconds(self):
         return cpu_seconds(self.process.pid)
@@ -69,21 +91,16 @@ def serving(command, port, **environment):
     with subprocess.Popen([str(word) for word in command], env=dict(os.environ, **environment), start_new_session=True,
                           stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as server:
         try:
-            for _ in range(1200):
-                with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port)):
-                    break
-                time.sleep(0.05)
-            else:
-                sys.exit(f"{command[0]} does not listen on {port}")
-            yield
+            wait_for_port(port, command[0])
+            yield server
         finally:
             os.killpg(server.pid, signal.SIGKILL)
 
 
-def run(command):
+def run(command, **environment):
     """The last line's figures, and the CPU seconds of the command."""
     before = os.times()
-    result = subprocess.run([str(word) for word in command], capture_output=True, text=True, check=False)
+    result = subprocess.run([str(word) for word in command], capture_output=True, text=True, check=False, env=dict(os.environ, **environment))
     after = os.times()
     figures = dict(re.findall(r"(\w+)=(\d+)", result.stdout))
     if result.returncode or "rate" not in figures:

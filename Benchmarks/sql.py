@@ -50,6 +50,13 @@ def postgres(options=""):
             quietly("pg_ctl", "stop", "-D", "data", "-m", "immediate", cwd=folder, **owner)
 
 
+def postmaster(url):
+    """Returns the process ID of the server."""
+    folder = quietly("psql", "-XAtc", "SHOW data_directory", url).strip()
+    with open(os.path.join(folder, "postmaster.pid"), encoding="utf-8") as file:
+        return int(file.readline())
+
+
 def statements(url, arguments):
     program, seconds = build_swift("sql-benchmark"), max(1, arguments.seconds // 3)
     quietly("pgbench", "-i", url)
@@ -79,13 +86,13 @@ def shop(new_database, arguments):
             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
         ) as node:
             try:
-                return orders.measure(program, program, arguments, new_database(), flags[:count])["rate"]
+                return orders.measure(program, arguments, new_database(), flags[:count])
             finally:
                 node.terminate()
 
     sides = {
-        "SQLite": lambda: orders.measure(program, program, arguments)["rate"],
-        "PostgreSQL": lambda: orders.measure(program, program, arguments, new_database())["rate"],
+        "SQLite": lambda: orders.measure(program, arguments),
+        "PostgreSQL": lambda: orders.measure(program, arguments, new_database()),
         "PostgreSQL and a control plane": lambda: with_control_plane(1),
         "the same, with each service also in a second process": lambda: with_control_plane(2),
     }
