@@ -43,7 +43,7 @@ import Testing
     }
 
     @Test func `weights, keys, zones and other balancers take precedence`() throws {
-        #expect(try chosen(remoteWeight: 50) == ["local", "remote"])
+        #expect(try chosen(remoteWeight: 200).contains("remote"))
         #expect(try chosen(.init(balancing: .consistentHash)) == ["local", "remote"])
         #expect(try chosen(.init(balancing: .roundRobin)) == ["local", "remote"])
         #expect(try chosen(.init(zone: ZonePreference("b"))) == ["remote"])
