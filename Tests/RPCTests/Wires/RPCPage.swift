@@ -45,6 +45,23 @@ enum RPCPage {
         return total
     }
 
+    enum Stock {
+        static let count = RPCMethod<String, Int>("Stock.Count", .safe)
+    }
+
+    protocol StockStore: Sendable {
+        func counts(of products: [String]) async throws -> [Int?]
+    }
+
+    static func batch(_ service: inout RPCService, _ store: any StockStore) {
+        // Guide
+        service.on(batch: Stock.count) { calls in
+            let counts = try await store.counts(of: calls.map(\.input))  // one query; nil for an unknown product
+            return counts.map { $0.map(Result.success) ?? .failure(Problem.notFound("No such product.")) }
+        }
+        // End
+    }
+
     static func order(_ client: ServiceClient, _ userInput: String) async throws -> (Int, String) {
         // Guide
         struct Product: Codable { let id: String, price: Int }
