@@ -70,6 +70,8 @@ extension TidyTests {
         Plant(
             "async-stream", platform, "let (s, c) = AsyncStream.makeStream(of: Int.self, bufferingPolicy: .unbounded)\n"
         ),
+        Plant("await-tuple", platform, "group.addTask { (index, await f()) }\n"),
+        Plant("await-tuple", platform, "return (name, .success(try await f(1, 2)))\n"),
         Plant("lock", platform, "let lock = NIOLock()\n"),
         Plant("lock", platform, "let lock = NSLock()\n"),
         Plant("empty-catch", platform, "do { try write() } catch {}\n"),
@@ -127,6 +129,7 @@ extension TidyTests {
             "async-stream", platform, "let s = AsyncStream<Int>(bufferingPolicy: .bufferingNewest(1)) { $0.finish() }\n"
         ),
         Plant("async-stream", platform, "let s = AsyncStream(unfolding: { await next() })\n"),
+        Plant("await-tuple", platform, "return (await f(1, await g()), { await h() })\n"),
         Plant("lock", platform, "struct Mutex<A> {}\ntry await log.sync()\n"),
         Plant("test-sleep", test, "try await time.sleep(for: .seconds(1))\n"),
         Plant("unsafe", platform, "let a = try! f()  // Safe: f throws for negative numbers only.\n"),

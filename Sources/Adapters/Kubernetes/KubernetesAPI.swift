@@ -85,10 +85,8 @@ struct KubernetesAPI: Sendable {
         do {
             return try await withTimeLimit(timeout) {
                 let response = try await HTTPClient.direct.execute(request, deadline: .distantFuture)
-                return (
-                    response.status.code,
-                    Data(try await response.body.collect(upTo: Self.maxBodyBytes).readableBytesView)
-                )
+                let received = try await response.body.collect(upTo: Self.maxBodyBytes)
+                return (response.status.code, Data(received.readableBytesView))
             }
         } catch {
             try Task.checkCancellation()

@@ -17,7 +17,10 @@ extension RedisClient {
         do {
             return try await withThrowingTaskGroup(of: ([Int], [RedisValue]).self) { group in
                 for indices in groups.values {
-                    group.addTask { (indices, try await self.pipelineToOneNode(indices.map { commands[$0] })) }
+                    group.addTask {
+                        let part = try await self.pipelineToOneNode(indices.map { commands[$0] })
+                        return (indices, part)
+                    }
                 }
                 var replies = Array(repeating: RedisValue.null, count: commands.count)
                 for try await (indices, part) in group {

@@ -115,7 +115,8 @@ extension SharedQuota {
     private func renewedLease() async throws -> (LeaseID, Duration) {
         if let lease = state.withLock({ $0.lease }) {
             do {
-                return (lease, .seconds(try await limited { try await self.store.keepAlive(lease) }))
+                let seconds = try await limited { try await self.store.keepAlive(lease) }
+                return (lease, .seconds(seconds))
             } catch let error as CoordinationError where error.code == .leaseNotFound {
                 forget(lease)
             }

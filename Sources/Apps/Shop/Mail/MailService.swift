@@ -58,7 +58,12 @@ struct MailService: Sendable {
         await withTaskGroup(of: (String, Result<Recipient, any Error>).self) { tasks in
             for id in ids {
                 tasks.addTask {
-                    do { return (id, .success(try await recipient(of: id))) } catch { return (id, .failure(error)) }
+                    do {
+                        let found = try await recipient(of: id)
+                        return (id, .success(found))
+                    } catch {
+                        return (id, .failure(error))
+                    }
                 }
             }
             var results: [(String, Result<Recipient, any Error>)] = []

@@ -38,7 +38,10 @@ struct AuditTimeline: Sendable {
         var reading = Reading()
         await withTaskGroup(of: (String, [AuditEntry]?).self) { group in
             for source in sources {
-                group.addTask { (source.name, try? await deadline.run { try await source.entries() }) }
+                group.addTask {
+                    let entries = try? await deadline.run { try await source.entries() }
+                    return (source.name, entries)
+                }
             }
             for await (name, entries) in group {
                 if let entries { reading.entries += entries } else { reading.missing.append(name) }

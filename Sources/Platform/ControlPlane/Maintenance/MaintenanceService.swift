@@ -89,7 +89,8 @@ struct MaintenanceService: Sendable {
     private func hash(at revision: Revision) async throws(GRPCError) -> (KVStore, UInt32) {
         do throws(EtcdError) {
             let store = try await member.read(linearizable: false) { machine in machine.store }
-            return (store, try await CorruptionCheck.hash(of: store, at: revision))
+            let hash = try await CorruptionCheck.hash(of: store, at: revision)
+            return (store, hash)
         } catch {
             throw error.status
         }

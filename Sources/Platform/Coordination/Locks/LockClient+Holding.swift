@@ -32,7 +32,9 @@ extension LockClient {
         let name = try LockName(name)
         if let problem = content.kind.problem { throw CoordinationError(.invalidRequest, "\(name): \(problem)") }
         let (sent, grant) = try await calls.retrying(until: limit) {
-            (time.now(), try await calls.limited { try await store.grantLease(ttlSeconds: ttlSeconds) })
+            let sent = time.now()
+            let grant = try await calls.limited { try await store.grantLease(ttlSeconds: ttlSeconds) }
+            return (sent, grant)
         }
         let lease = LockLease(for: name, ttl: .seconds(grant.ttlSeconds), sent: sent, calls: calls) {
             _ = try await store.keepAlive(grant.id)

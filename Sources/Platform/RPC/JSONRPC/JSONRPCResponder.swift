@@ -49,7 +49,10 @@ package struct JSONRPCResponder: Sendable {
             var answers = [ByteBuffer?](repeating: nil, count: calls.count)
             for (index, call) in calls.enumerated() {
                 if index >= Self.maxConcurrent, let (done, answer) = await group.next() { answers[done] = answer }
-                group.addTask { (index, await self.answer(to: call, timeout, explain)) }
+                group.addTask {
+                    let answer = await self.answer(to: call, timeout, explain)
+                    return (index, answer)
+                }
             }
             for await (done, answer) in group { answers[done] = answer }
             return answers

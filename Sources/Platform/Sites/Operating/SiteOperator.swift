@@ -45,10 +45,8 @@ public struct SiteOperator: Sendable {
             for link in links {
                 group.addTask {
                     do {
-                        return (
-                            link.door,
-                            .success(try await call(DoorMethods.status, DoorMethods.Nothing(), anyOf: [link]))
-                        )
+                        let status = try await call(DoorMethods.status, DoorMethods.Nothing(), anyOf: [link])
+                        return (link.door, .success(status))
                     } catch {
                         return (link.door, .failure(error))
                     }

@@ -87,10 +87,9 @@ extension TwoPhaseCoordinator {
         let found: (identity: String, branches: [String])
         do {
             found = try await within(settings.callTimeout, participant.name) {
-                (
-                    try await participant.askIdentity(),
-                    try await participant.database.preparedTransactions(prefix: run.prefix)
-                )
+                let identity = try await participant.askIdentity()
+                let prepared = try await participant.database.preparedTransactions(prefix: run.prefix)
+                return (identity, prepared)
             }
         } catch {
             suspect((try? decided.get()) ?? [], in: participant)

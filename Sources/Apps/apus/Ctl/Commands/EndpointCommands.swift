@@ -31,7 +31,8 @@ struct EndpointCommand: ParsableCommand {
             let found = try await session.eachEndpoint(ofCluster: scope.cluster) {
                 name, member -> (String, EtcdStatusResponse?) in
                 do {
-                    return (name, try await member.status())
+                    let status = try await member.status()
+                    return (name, status)
                 } catch let error as GRPCError {
                     StandardStream.error.print("Failed to get the status of endpoint \(name) (\(error.explained))")
                     return (name, nil)
@@ -132,7 +133,8 @@ struct EndpointCommand: ParsableCommand {
             let found = try await session.eachEndpoint(ofCluster: scope.cluster) {
                 name, member -> (String, Result<EtcdHashKVResponse, GRPCError>) in
                 do {
-                    return (name, .success(try await member.hashKV(revision: revision)))
+                    let hash = try await member.hashKV(revision: revision)
+                    return (name, .success(hash))
                 } catch let error as GRPCError {
                     StandardStream.error.print("Failed to get the hash of endpoint \(name) (\(error.explained))")
                     return (name, .failure(error))
