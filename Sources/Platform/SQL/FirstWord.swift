@@ -16,12 +16,13 @@ package struct FirstWord {
 
     package var isSchemaChange: Bool { word == "CREATE" || word == "DROP" || word == "ALTER" }
 
+    /// The usual statements need no look at characters, which costs as much as running them.
+    init?(usualIn start: String) {
+        guard let usual = Self.usual.first(where: { start.utf8.starts(with: $0.utf8) }) else { return nil }
+        word = usual
+    }
+
     init(of sql: String) {
-        // The usual statements need no look at characters, which costs as much as running them.
-        if let usual = Self.usual.first(where: { sql.utf8.starts(with: $0.utf8) }) {
-            word = usual
-            return
-        }
         var rest = sql[...]
         while true {
             rest = rest.drop { $0.isWhitespace || $0 == ";" }
@@ -47,7 +48,7 @@ extension SQLQuery {
         }
         try validate()
         SQLSpan.note(self)
-        let word = FirstWord(of: sql)
+        let word = firstWord
         guard !word.isTransactionControl else {
             throw SQLError(.misuse, "transaction control statements are not allowed; use transaction(_:)", sql: sql)
         }

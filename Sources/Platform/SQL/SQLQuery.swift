@@ -1,5 +1,3 @@
-import Foundation
-
 /// A statement and the values that belong to it, which never become part of its text.
 ///
 /// ```swift
@@ -11,59 +9,64 @@ import Foundation
 public struct SQLQuery: Sendable {
     package static let emptyList = "SELECT NULL WHERE 1 = 0"
 
-    /// The text with `?` for each binding.
-    public private(set) var sql: String
-    /// Where those are in it, in bytes.
-    private var placeholders: [Int] = []
-    public private(set) var bindings: [SQLValue]
-    /// Why this query cannot run; thrown when it is.
-    private(set) var failure: SQLError?
+    /// The text before the first binding, and that after each. A batch builds a query for each item, and joins the text of only one.
+    private var head: String
+    private var tails: [String] = []
+    public private(set) var bindings: [SQLValue] = []
+    /// Why this query cannot run: an `SQLError`, which is thrown when it is run. As `any Error` it takes one word.
+    private var failure: (any Error)?
     /// Whether the text is one of those the program has written down, so that a prepared statement may be kept.
-    private(set) var isReusable: Bool
+    private(set) var isReusable = true
 
     /// A statement whose text was made at run time. Never put a value of a user into `sql`.
     ///
     /// - Parameter sql: with one `?` for each binding, and no other question mark.
     public init(unchecked sql: String, bindings: [SQLValue] = []) {
-        self.sql = sql
-        let found = sql.utf8.enumerated().filter { $0.element == UInt8(ascii: "?") }.map(\.offset)
-        if found.count == bindings.count {
-            placeholders = found
-        } else {
-            failure = SQLError(.misuse, "\(found.count) placeholders for \(bindings.count) bindings", sql: sql)
-        }
+        let texts = sql.utf8.split(separator: UInt8(ascii: "?"), omittingEmptySubsequences: false)
+            .map { String(decoding: $0, as: UTF8.self) }
+        head = texts[0]
+        tails = Array(texts.dropFirst())
         self.bindings = bindings
         isReusable = false
+        if tails.count != bindings.count {
+            failure = SQLError(.misuse, "\(tails.count) placeholders for \(bindings.count) bindings")
+        }
+        for value in bindings { check(value) }
     }
+
+    /// The text with `?` for each binding.
+    public var sql: String { sql { _ in "?" } }
 
     /// The text with placeholders as an engine writes them; `placeholder` is given their number, from 1.
     public func sql(placeholder: (Int) -> String) -> String {
-        let bytes = Array(sql.utf8)
-        var (text, start) = ("", 0)
-        for (place, number) in zip(placeholders, 1...) {
-            text += String(decoding: bytes[start..<place], as: UTF8.self) + placeholder(number)
-            start = place + 1
+        guard !tails.isEmpty else { return head }
+        var text = head
+        text.reserveCapacity(tails.reduce(head.utf8.count) { $0 + $1.utf8.count + 1 })
+        for place in tails.indices {
+            text += placeholder(place + 1)
+            text += tails[place]
         }
-        return text + String(decoding: bytes[start...], as: UTF8.self)
+        return text
     }
 
     /// - Throws: what made the query invalid: a value that cannot be stored, or a `\(raw:)` that is no identifier.
     public func validate() throws(SQLError) {
-        if var failure {
-            failure.sql = failure.sql ?? sql
-            throw failure
-        }
-        do {
-            for binding in bindings { try binding.validate() }
-        } catch {
-            throw SQLError(error.code, error.message, sql: sql)
-        }
+        guard let failure, var error = failure as? SQLError else { return }
+        error.sql = error.sql ?? sql
+        throw error
     }
+
+    var firstWord: FirstWord { FirstWord(usualIn: head) ?? FirstWord(of: sql) }
 
     /// Texts can be equal as strings and differ for an engine.
     package func hasText(of other: SQLQuery) -> Bool {
-        sql.utf8.count == other.sql.utf8.count
-            && sql.withCString { own in other.sql.withCString { memcmp(own, $0, sql.utf8.count) == 0 } }
+        func isSame(_ own: String, _ other: String) -> Bool { own.utf8.count == other.utf8.count && own == other }
+        return tails.count == other.tails.count && isSame(head, other.head)
+            && tails.indices.allSatisfy { isSame(tails[$0], other.tails[$0]) }
+    }
+
+    private mutating func check(_ value: SQLValue) {
+        do { try value.validate() } catch { failure = failure ?? error }
     }
 
     /// `table (columns)`, once it is known that `rows` fit.
@@ -82,9 +85,7 @@ public struct SQLQuery: Sendable {
 
 extension SQLQuery: ExpressibleByStringInterpolation {
     public init(stringLiteral text: String) {
-        sql = text
-        bindings = []
-        isReusable = true
+        head = text
     }
 
     public init(stringInterpolation: StringInterpolation) {
@@ -96,29 +97,31 @@ extension SQLQuery: ExpressibleByStringInterpolation {
 
         public init(literalCapacity: Int, interpolationCount: Int) {
             query.bindings.reserveCapacity(interpolationCount)
-            query.placeholders.reserveCapacity(interpolationCount)
-            query.sql.reserveCapacity(literalCapacity + interpolationCount)
+            query.tails.reserveCapacity(interpolationCount)
         }
 
         public mutating func appendLiteral(_ literal: String) {
-            query.sql += literal
+            if query.tails.isEmpty { query.head += literal } else { query.tails[query.tails.count - 1] += literal }
         }
 
         /// Binds `value`, or NULL. (With this overload the compiler does not warn of optionals in a text.)
+        @inlinable
         public mutating func appendInterpolation(_ value: (some SQLBindable)?) {
-            if let value { appendInterpolation(value) } else { appendInterpolation(SQLValue.null) }
+            if let value { appendInterpolation(value) } else { bind(.null) }
         }
 
         /// Binds `value`.
+        @inlinable
         public mutating func appendInterpolation(_ value: some SQLBindable) {
-            do throws(SQLError) {
-                query.bindings.append(try value.sqlValue())
-            } catch {
-                query.bindings.append(.null)
-                query.failure = query.failure ?? error
-            }
-            query.placeholders.append(query.sql.utf8.count)
-            appendLiteral("?")
+            do throws(SQLError) { bind(try value.sqlValue()) } catch { bind(.null, failure: error) }
+        }
+
+        @usableFromInline
+        mutating func bind(_ value: SQLValue, failure: (any Error)? = nil) {
+            query.failure = query.failure ?? failure
+            query.check(value)
+            query.bindings.append(value)
+            query.tails.append("")
         }
 
         /// Binds each value, separated by commas: `id IN (\(list: ids))`. An empty list matches nothing.
@@ -150,9 +153,8 @@ extension SQLQuery: ExpressibleByStringInterpolation {
 
         /// Another query as a part of this one, with its bindings.
         public mutating func appendInterpolation(_ part: SQLQuery) {
-            let start = query.sql.utf8.count
-            query.placeholders += part.placeholders.map { start + $0 }
-            appendLiteral(part.sql)
+            appendLiteral(part.head)
+            query.tails += part.tails
             query.bindings.append(contentsOf: part.bindings)
             query.failure = query.failure ?? part.failure
             query.isReusable = false

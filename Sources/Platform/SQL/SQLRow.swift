@@ -16,21 +16,32 @@ public struct SQLRow: Sendable, Hashable {
     }
 
     /// - Throws: `SQLError`: `noSuchColumn`, or `typeMismatch` when the value is no `T`. Only an optional takes NULL.
+    @inlinable
     public func decode<T: SQLDecodable>(_ column: String, as type: T.Type = T.self) throws(SQLError) -> T {
-        guard let index = columns.firstIndex(of: column) else {
-            throw SQLError(.noSuchColumn, "no column \(column); there are: \(columns.joined(separator: ", "))")
-        }
-        return try decode(at: index)
+        try decode(at: index(of: column))
     }
 
     /// The value of the column at `index`, from 0, in the order of the query.
+    @inlinable
     public func decode<T: SQLDecodable>(at index: Int, as type: T.Type = T.self) throws(SQLError) -> T {
-        guard values.indices.contains(index) else {
-            throw SQLError(.noSuchColumn, "no column \(index): the row has \(values.count)")
-        }
-        guard let value = T.decode(values[index]) else {
-            throw SQLError(.typeMismatch, "column \(columns[index]) holds \(values[index].typeName), not a \(T.self)")
+        guard values.indices.contains(index), let value = T.decode(values[index]) else {
+            throw failure(at: index, as: T.self)
         }
         return value
+    }
+
+    @usableFromInline
+    func index(of column: String) throws(SQLError) -> Int {
+        guard let index = columns.firstIndex(of: column) else {
+            throw SQLError(.noSuchColumn, "no column \(column); there are: \(columns.joined(separator: ", "))")
+        }
+        return index
+    }
+
+    @usableFromInline
+    func failure(at index: Int, as type: Any.Type) -> SQLError {
+        values.indices.contains(index)
+            ? SQLError(.typeMismatch, "column \(columns[index]) holds \(values[index].typeName), not a \(type)")
+            : SQLError(.noSuchColumn, "no column \(index): the row has \(values.count)")
     }
 }

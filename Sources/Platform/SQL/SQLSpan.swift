@@ -8,7 +8,7 @@ package struct SQLSpan: Sendable {
     /// What a body has run, and in which kind of span.
     struct Notes {
         var span = SQLSpan("batch", on: "other_sql")
-        var statements: [String] = []
+        var statements: [SQLQuery] = []
     }
 
     private static let maxStatements = 8
@@ -25,7 +25,7 @@ package struct SQLSpan: Sendable {
 
     static func note(_ query: SQLQuery) {
         guard TelemetryRecorder.isOn else { return }
-        notes?.withLock { if $0.statements.count < maxStatements { $0.statements.append(query.sql) } }
+        notes?.withLock { if $0.statements.count < maxStatements { $0.statements.append(query) } }
     }
 
     /// Runs a batch's part of a body, and keeps its statements for the spans of the batch's callers.
@@ -56,27 +56,34 @@ package struct SQLSpan: Sendable {
 
     package func around<Value>(_ query: SQLQuery, run: () async throws -> Value) async throws -> Value {
         guard TelemetryRecorder.isOn else { return try await run() }
-        return try await Self.measured(notes: { Notes(span: self, statements: [query.sql]) }, run)
+        return try await Self.measured(notes: { Notes(span: self, statements: [query]) }, run)
     }
 
-    static func measured<Value>(notes: () -> Notes, _ run: () async throws -> Value) async throws -> Value {
-        let start = TimeSource.continuous.now()
-        var code: SQLError.Code?
-        defer {
-            TraceContext.endLeaf(after: TimeSource.continuous.now() - start, hasFailed: code != nil) {
-                let notes = notes()
-                let (system, text) = (notes.span.system, notes.statements)
-                // The code alone, since a message may quote values.
-                return SpanFacts(
-                    "\(system) \(notes.span.operation)", .client, error: code?.rawValue,
-                    [.init("db.system.name", system), .init("db.query.text", text.joined(separator: "; "))])
-            }
-        }
+    private static func measured<Value>(notes: () -> Notes, _ run: () async throws -> Value) async throws -> Value {
+        let start = start
         do {
-            return try await run()
-        } catch let error as SQLError {
-            code = error.code
+            let value = try await run()
+            end(since: start, error: nil, notes: notes)
+            return value
+        } catch {
+            end(since: start, error: error, notes: notes)
             throw error
+        }
+    }
+
+    /// The time to pass to `end`; nil while nothing is recorded.
+    static var start: MonotonicTime? { TelemetryRecorder.isOn ? TimeSource.continuous.now() : nil }
+
+    static func end(since start: MonotonicTime?, error: (any Error)?, notes: () -> Notes) {
+        guard let start else { return }
+        let code = error.flatMap { $0 as? SQLError }?.code
+        TraceContext.endLeaf(after: TimeSource.continuous.now() - start, hasFailed: code != nil) {
+            let notes = notes()
+            let (system, text) = (notes.span.system, notes.statements.map(\.sql).joined(separator: "; "))
+            // The code alone, since a message may quote values.
+            return SpanFacts(
+                "\(system) \(notes.span.operation)", .client, error: code?.rawValue,
+                [.init("db.system.name", system), .init("db.query.text", text)])
         }
     }
 }

@@ -1,6 +1,7 @@
 public import ApusPrimitives
 
 extension SQLBindable where Self: BinaryInteger {
+    @inlinable
     public func sqlValue() throws(SQLError) -> SQLValue {
         guard let value = Int64(exactly: self) else {
             throw SQLError(.invalidValue, "an integer that does not fit in 64 signed bits cannot be stored")
@@ -10,6 +11,7 @@ extension SQLBindable where Self: BinaryInteger {
 }
 
 extension SQLDecodable where Self: BinaryInteger {
+    @inlinable
     public static func decode(_ value: SQLValue) -> Self? {
         guard case .integer(let number) = value else { return nil }
         return Self(exactly: number)
@@ -96,6 +98,7 @@ extension Optional: SQLBindable where Wrapped: SQLBindable {
 }
 
 extension Optional: SQLDecodable where Wrapped: SQLDecodable {
+    @inlinable
     public static func decode(_ value: SQLValue) -> Wrapped?? {
         if case .null = value { return .some(.none) }
         guard let wrapped = Wrapped.decode(value) else { return .none }

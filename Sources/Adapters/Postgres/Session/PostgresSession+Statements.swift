@@ -27,7 +27,7 @@ extension PostgresSession {
     @discardableResult
     func queue(_ query: SQLQuery) throws -> PostgresReply {
         let key = PreparedStatements.Key(sql: query.sql, types: query.bindings.map(PostgresType.init))
-        return try queued(send(name(of: query, as: key), query.bindings), sql: query.sql)
+        return try queued(send(name(of: query, as: key), query.bindings), sql: key.sql)
     }
 
     @discardableResult

@@ -13,7 +13,7 @@ final class SQLBatchLane: Sendable {
 
     private struct Attempt {
         var number = 0
-        var parts: [any SQLBatchPart] = []
+        var parts: [SQLBatchPart] = []
         var task: Task<Void, Never>?
     }
 
@@ -42,7 +42,7 @@ final class SQLBatchLane: Sendable {
     }
 
     /// Runs what waits in `sources`, and then reports to the scheduler.
-    func start(_ sources: [any SQLBatchSource]) {
+    func start(_ sources: [SQLBatchQueue]) {
         start([sources.compactMap { $0.takePart() }])
     }
 
@@ -53,7 +53,7 @@ final class SQLBatchLane: Sendable {
     }
 
     /// - Parameter groups: the transactions that are still to run, in order.
-    private func start(_ groups: [[any SQLBatchPart]]) {
+    private func start(_ groups: [[SQLBatchPart]]) {
         let groups = groups.filter { !$0.isEmpty }
         guard let parts = groups.first else { return SQLBatchScheduler.shared.finish(self, count: 0) {} }
         let number = attempt.withLock { attempt in
@@ -78,7 +78,7 @@ final class SQLBatchLane: Sendable {
     }
 
     /// - Returns: the transactions to run in place of this one, or nil if the callers get the result.
-    private func run(_ parts: [any SQLBatchPart]) async -> (error: (any Error)?, again: [[any SQLBatchPart]]?) {
+    private func run(_ parts: [SQLBatchPart]) async -> (error: (any Error)?, again: [[SQLBatchPart]]?) {
         let hasThrown = Locked(false)
         let body: @Sendable (any SQLConnection) throws -> Void = { connection in
             hasThrown.withLock { $0 = true }

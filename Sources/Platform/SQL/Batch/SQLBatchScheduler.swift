@@ -5,31 +5,39 @@ import Foundation
 ///
 /// If every database committed as soon as it could, callers that pass through several batches would spread evenly over them, and
 /// each commit would serve a few. So the lanes take turns, the longest queue first, and the callers of one commit reach the next
-/// together. A lane that has waited for `maxWait` runs without a turn, so a slow or blocked database holds up no other.
+/// together. While callers keep arriving, a queue that is short for the current load waits for more of them. A lane that has
+/// waited for `maxWait` runs without a turn, so a slow or blocked database holds up no other.
 final class SQLBatchScheduler: Sendable {
     private struct Entry {
         let lane: SQLBatchLane
-        var sources: [any SQLBatchSource] = []
+        var sources: [SQLBatchQueue] = []
         var count = 0
-        var isRunning = false
+        /// The inputs of its current transaction; nil while it has none.
+        var running: Int?
         var hasTurn = false
         /// When it could have begun.
         var readySince = DispatchTime.now()
 
-        var isReady: Bool { !isRunning && !sources.isEmpty }
+        var isReady: Bool { running == nil && !sources.isEmpty }
     }
 
     private struct Start {
         let lane: SQLBatchLane
-        let sources: [any SQLBatchSource]
+        let sources: [SQLBatchQueue]
     }
 
     private struct State {
         /// The lanes that wait or run.
         var entries: [Entry] = []
         var freeTurns: Int
+        /// An estimate of the callers that are on their way: the most inputs that were recently waiting or running at once.
+        var crowd = 0.0
+        var lastArrival = DispatchTime.now()
         var isChoiceQueued = false
-        var isAlarmSet = false
+        var alarm: DispatchTime?
+
+        /// The length from which a queue does not wait for more inputs.
+        var enough: Int { min(Int(crowd * crowdShare), SQLBatchQueue.maxInputs) }
 
         /// Gives a free turn to the longest queue, if that has `least` inputs.
         mutating func takeTurn(least: Int) -> Start? {
@@ -45,21 +53,25 @@ final class SQLBatchScheduler: Sendable {
         }
 
         mutating func begin(_ place: Int) -> Start {
-            entries[place].isRunning = true
-            entries[place].count = 0
+            let present = entries.reduce(0) { $0 + $1.count + ($1.running ?? 0) }
+            // A queue that begins short suggests that the load has fallen.
+            crowd = max(Double(present), crowd * (entries[place].count < enough ? fastDecay : slowDecay))
+            entries[place].running = exchange(&entries[place].count, with: 0)
             return Start(lane: entries[place].lane, sources: exchange(&entries[place].sources, with: []))
         }
 
         mutating func plan() -> Plan {
-            guard !isChoiceQueued, freeTurns > 0 || !isAlarmSet,
-                let since = entries.lazy.filter(\.isReady).map(\.readySince).min()
-            else { return .nothing }
-            if freeTurns > 0 {
+            guard !isChoiceQueued, let since = entries.lazy.filter(\.isReady).map(\.readySince).min() else {
+                return .nothing
+            }
+            if freeTurns > 0, entries.contains(where: { $0.isReady && $0.count >= enough }) {
                 isChoiceQueued = true
                 return .choose
             }
-            isAlarmSet = true
-            return .setAlarm(since + maxWait)
+            let due = freeTurns > 0 ? min(since + maxWait, lastArrival + lull) : since + maxWait
+            if let alarm, alarm <= due { return .nothing }
+            alarm = due
+            return .setAlarm(due)
         }
     }
 
@@ -71,6 +83,11 @@ final class SQLBatchScheduler: Sendable {
     /// Half of the cores are left to the callers.
     static let shared = SQLBatchScheduler(turns: max(1, ProcessInfo.processInfo.activeProcessorCount / 2))
     private static let maxWait = DispatchTimeInterval.milliseconds(5)
+    /// After this time without an arrival, no queue waits for more inputs.
+    private static let lull = DispatchTimeInterval.microseconds(1_000)
+    private static let crowdShare = 0.3
+    private static let slowDecay = 0.99
+    private static let fastDecay = 0.95
 
     private let state: Locked<State>
 
@@ -81,31 +98,36 @@ final class SQLBatchScheduler: Sendable {
     /// Counts inputs that have arrived.
     ///
     /// - Parameter source: their batch, unless the scheduler already knows that it has waiting inputs.
-    func add(_ count: Int, to lane: SQLBatchLane, from source: (any SQLBatchSource)?) {
+    func add(_ count: Int, to lane: SQLBatchLane, from source: SQLBatchQueue?) {
+        let now = DispatchTime.now()
         follow(
             state.withLock { state in
+                state.lastArrival = now
                 guard let place = state.entries.firstIndex(where: { $0.lane === lane }) else {
                     guard let source else { return .nothing }
-                    state.entries.append(Entry(lane: lane, sources: [source], count: count))
+                    state.entries.append(Entry(lane: lane, sources: [source], count: count, readySince: now))
                     return state.plan()
                 }
                 state.entries[place].count += count
                 if let source { state.entries[place].sources.append(source) }
-                return .nothing
+                return state.freeTurns > 0 && state.entries[place].count >= state.enough ? state.plan() : .nothing
             })
     }
 
     /// Ends the run of a lane that has served `count` inputs. `answer` resumes their callers.
     func finish(_ lane: SQLBatchLane, count: Int, answer: () -> Void) {
+        let now = DispatchTime.now()
         let next = state.withLock { state -> Start? in
             guard let place = state.entries.firstIndex(where: { $0.lane === lane }) else { return nil }
             let ended = state.entries.remove(at: place)
             if ended.hasTurn { state.freeTurns += 1 }
             if !ended.sources.isEmpty {
-                state.entries.append(Entry(lane: lane, sources: ended.sources, count: ended.count))
+                state.entries.append(Entry(lane: lane, sources: ended.sources, count: ended.count, readySince: now))
             }
-            // A queue of similar size runs while these callers do. A shorter one waits for them, since they may join it.
-            return state.takeTurn(least: (count + 1) / 2)
+            // These callers are about to arrive somewhere.
+            state.lastArrival = now
+            // A queue of similar size runs while they do. A shorter one waits for them, since they may join it.
+            return state.takeTurn(least: max((count + 1) / 2, state.enough))
         }
         if let next { next.lane.start(next.sources) }
         answer()
@@ -117,7 +139,7 @@ final class SQLBatchScheduler: Sendable {
         case .nothing: break
         // The task runs after those that are ready now, which may add inputs; in an idle process, immediately.
         case .choose: Task.detached { self.choose() }
-        case .setAlarm(let time): DispatchQueue.global().asyncAfter(deadline: time) { self.startOverdue() }
+        case .setAlarm(let time): DispatchQueue.global().asyncAfter(deadline: time) { self.ring(for: time) }
         }
     }
 
@@ -125,19 +147,21 @@ final class SQLBatchScheduler: Sendable {
         start { state in
             state.isChoiceQueued = false
             var starts: [Start] = []
-            while let start = state.takeTurn(least: 0) { starts.append(start) }
+            while let start = state.takeTurn(least: state.enough) { starts.append(start) }
             return starts
         }
     }
 
-    private func startOverdue() {
-        let now = DispatchTime.now()
+    private func ring(for time: DispatchTime) {
+        let now = max(time, .now())
         start { state in
-            state.isAlarmSet = false
+            if state.alarm == time { state.alarm = nil }
+            var starts: [Start] = []
+            while state.lastArrival + Self.lull <= now, let start = state.takeTurn(least: 0) { starts.append(start) }
             let overdue = state.entries.indices.filter {
                 state.entries[$0].isReady && state.entries[$0].readySince + Self.maxWait <= now
             }
-            return overdue.map { state.begin($0) }
+            return starts + overdue.map { state.begin($0) }
         }
     }
 

@@ -18,7 +18,7 @@ final class SQLiteShortReads: Sendable {
 
     /// Nil leaves the query to the readers' threads, which wait if need be, and say what is wrong.
     func rows(of query: SQLQuery, _ texts: SQLiteKeptTexts) -> [SQLRow]? {
-        guard query.sql.utf8.starts(with: "SELECT".utf8), let queue = take() else { return nil }
+        guard query.firstWord.word == "SELECT", let queue = take() else { return nil }
         defer {
             state.withLock { if !$0.isClosed { $0.idle.append(queue) } }
         }

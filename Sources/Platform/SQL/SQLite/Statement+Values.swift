@@ -3,6 +3,9 @@ import GRDBSQLite
 
 /// Runs a prepared statement by SQLite's own functions: GRDB's rows and arguments would convert every value twice.
 extension Statement {
+    /// The most that still goes on the stack.
+    private static let scratchBytes = 1_024
+
     /// - Throws: `DatabaseError`.
     func run(_ bindings: [SQLValue] = [], onRow: () -> Void = {}) throws {
         let handle = sqliteStatement
@@ -10,17 +13,20 @@ extension Statement {
             throw DatabaseError(
                 resultCode: .SQLITE_MISUSE, message: "wrong number of statement arguments: \(bindings.count)")
         }
-        defer {
-            sqlite3_reset(handle)
-            sqlite3_clear_bindings(handle)
-        }
-        for (value, place) in zip(bindings, Int32(1)...) {
-            let code = bind(value, at: place)
-            guard code == SQLITE_OK else { throw error(code) }
-        }
-        while case let code = sqlite3_step(handle), code != SQLITE_DONE {
-            guard code == SQLITE_ROW else { throw error(code) }
-            onRow()
+        try withUnsafeTemporaryAllocation(of: UInt8.self, capacity: Self.scratchBytes) { scratch in
+            defer {
+                sqlite3_reset(handle)
+                sqlite3_clear_bindings(handle)
+            }
+            var free = scratch[...]
+            for place in bindings.indices {
+                let code = bind(bindings[place], at: Int32(place + 1), keptIn: &free)
+                guard code == SQLITE_OK else { throw error(code) }
+            }
+            while case let code = sqlite3_step(handle), code != SQLITE_DONE {
+                guard code == SQLITE_ROW else { throw error(code) }
+                onRow()
+            }
         }
     }
 
@@ -38,7 +44,17 @@ extension Statement {
         return rows
     }
 
-    private func bind(_ value: SQLValue, at place: Int32) -> Int32 {
+    /// - Parameter free: memory that outlives the binding. A text that fits in it spares SQLite an allocation under its global lock.
+    private func bind(_ value: SQLValue, at place: Int32, keptIn free: inout Slice<UnsafeMutableBufferPointer<UInt8>>)
+        -> Int32
+    {
+        if case .text(var text) = value, text.utf8.count < free.count {
+            let kept = UnsafeMutableBufferPointer(rebasing: free)
+            let count = text.withUTF8 { kept.initialize(fromContentsOf: $0) }
+            free = free.dropFirst(count)
+            let start = UnsafeRawPointer(kept.baseAddress)?.assumingMemoryBound(to: CChar.self)
+            return sqlite3_bind_text(sqliteStatement, place, start, Int32(count), nil)
+        }
         // SQLITE_TRANSIENT: SQLite makes its own copy.
         let (handle, copied) = (sqliteStatement, unsafeBitCast(-1, to: sqlite3_destructor_type.self))
         return switch value {

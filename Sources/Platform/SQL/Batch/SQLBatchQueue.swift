@@ -1,0 +1,86 @@
+import ApusObservability
+import ApusPrimitives
+import ApusResilience
+import Synchronization
+
+/// One call of a batch. A subclass has its input and output, so that the code that queues and resumes it is not generic.
+// Safe: `waiter` is set before the call is queued, and never changed.
+@usableFromInline class SQLBatchCall: @unchecked Sendable {
+    fileprivate(set) var waiter: Waiter<Void>?
+    /// Set also after the input has begun, which its `Waiter` ignores.
+    fileprivate let cancellation = Atomic(false)
+
+    @usableFromInline
+    init() {}
+
+    var isCancelled: Bool { cancellation.load(ordering: .sequentiallyConsistent) }
+}
+
+/// The waiting calls of one batch.
+@usableFromInline
+final class SQLBatchQueue: Sendable {
+    static let maxInputs = 256
+    private static let maxWaiting = 10_000
+
+    /// Gives each call its output, in place of that of an earlier run.
+    private let body: @Sendable ([SQLBatchCall], any SQLConnection) throws -> Void
+    private let lane: SQLBatchLane
+    private let waiting = Locked<[SQLBatchCall]>([])
+    /// Of the latest run of `body`.
+    private let notes = Locked(SQLSpan.Notes())
+
+    @usableFromInline
+    init(
+        on database: any SQLDatabase, writes: Bool,
+        body: @escaping @Sendable ([SQLBatchCall], any SQLConnection) throws -> Void
+    ) {
+        lane = .of(database, writes: writes)
+        self.body = body
+    }
+
+    /// Returns once the output of `call` is durable.
+    @usableFromInline
+    func run(_ call: SQLBatchCall) async throws {
+        let start = SQLSpan.start
+        do {
+            try await withTaskCancellationHandler {
+                try await Waiter<Void>.wait { waiter in
+                    call.waiter = waiter
+                    enqueue(call)
+                }
+            } onCancel: {
+                call.cancellation.store(true, ordering: .sequentiallyConsistent)
+                lane.interruptIfCancelled()
+            }
+            SQLSpan.end(since: start, error: nil) { notes.withLock { $0 } }
+        } catch {
+            SQLSpan.end(since: start, error: error) { notes.withLock { $0 } }
+            throw error
+        }
+    }
+
+    private func enqueue(_ call: SQLBatchCall) {
+        let ahead = waiting.withLock { waiting in
+            defer { if waiting.count < Self.maxWaiting { waiting.append(call) } }
+            return waiting.count
+        }
+        if ahead < Self.maxWaiting { return SQLBatchScheduler.shared.add(1, to: lane, from: ahead == 0 ? self : nil) }
+        call.waiter?.answer(.failure(SQLError(.overloaded, "\(ahead) inputs are already waiting")))
+    }
+
+    /// Returns the oldest calls, whose callers can then no longer leave by themselves; nil if all have left.
+    func takePart() -> SQLBatchPart? {
+        let (taken, left) = waiting.withLock { waiting in
+            let taken = Array(waiting.prefix(Self.maxInputs))
+            waiting.removeFirst(taken.count)
+            return (taken, waiting.count)
+        }
+        if left > 0 { SQLBatchScheduler.shared.add(left, to: lane, from: self) }
+        let calls = taken.filter { $0.waiter?.begin() == true }
+        return calls.isEmpty ? nil : SQLBatchPart(calls: calls, queue: self)
+    }
+
+    func run(_ calls: [SQLBatchCall], on connection: any SQLConnection) throws {
+        try SQLSpan.noting(in: notes) { try body(calls, connection) }
+    }
+}
