@@ -1,5 +1,6 @@
 import ApusRPC
 import ApusSecurity
+import Foundation
 import Testing
 
 @testable import shop
@@ -29,6 +30,25 @@ import Testing
         event.lines = CartSnapshot(.init(lines: Self.lines, total: .zero, currency: "EUR", version: 1)).lines
         event.reason = Self.names.joined()
         #expect(event.json == (try JSONCoding.encode(event)))
+    }
+
+    @Test func `the quick reader of events agrees with the decoder, or declines`() throws {
+        let lines = CartSnapshot(.init(lines: Self.lines, total: .zero, currency: "EUR", version: 1)).lines.prefix(3)
+        let event = OrderEvent(
+            kind: .placed, orderID: "o", userID: "u", time: 1 << 41, total: 0, currency: "EUR",
+            lines: lines.map { .init(productID: $0.productID, name: $0.name, unitPrice: 1, quantity: 20, total: 20) },
+            reason: "why")
+        let json = event.json
+        #expect(OrderEvent(plainJSON: json) == event)
+        for index in json.indices {
+            #expect(OrderEvent(plainJSON: Array(json[..<index])) == nil)
+            for replacement in ["", "0", "-", ".", ",", " ", "\"", "\\", "\n", "}", "]", "99999999999999999999"] {
+                var changed = json
+                changed.replaceSubrange(index...index, with: replacement.utf8)
+                guard let read = OrderEvent(plainJSON: changed) else { continue }
+                #expect(try read == JSONDecoder().decode(OrderEvent.self, from: Data(changed)))
+            }
+        }
     }
 
     @Test func `the tag of a cart is that of earlier releases, in the cart and in the order service`() {

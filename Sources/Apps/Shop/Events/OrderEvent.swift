@@ -1,6 +1,5 @@
 import ApusMessaging
 import ApusObservability
-import ApusRPC
 import ApusResilience
 import ApusSQL
 import Foundation
@@ -33,7 +32,6 @@ struct OrderEvent: Codable, Sendable, Equatable {
     /// The span that its mail continues; nil for the active one. It travels in a header, not in the JSON.
     var trace: TraceContext?
 
-    /// In the order of `json`, in which the decoder finds them fastest.
     enum CodingKeys: String, CodingKey {
         case currency
         case kind = "event"
@@ -47,33 +45,6 @@ struct OrderEvent: Codable, Sendable, Equatable {
 
     /// The same for every repetition.
     var id: String { orderID + "." + kind.rawValue }
-
-    /// The same JSON as its `Codable` conformance gives, at a fraction of the cost.
-    var json: [UInt8] {
-        var text = JSONText()
-        text.object { text in
-            text.member("currency", currency)
-            text.member("event", kind.rawValue)
-            if let lines {
-                text.key("lines")
-                text.array(lines) { text, line in
-                    text.object { text in
-                        text.member("name", line.name)
-                        text.member("product_id", line.productID)
-                        text.member("quantity", line.quantity)
-                        text.member("total", line.total)
-                        text.member("unit_price", line.unitPrice)
-                    }
-                }
-            }
-            text.member("order_id", orderID)
-            if let reason { text.member("reason", reason) }
-            text.member("time_ms", time)
-            text.member("total", total)
-            text.member("user_id", userID)
-        }
-        return text.bytes
-    }
 
     func addToOutbox(in connection: any SQLConnection) throws { try Self.addToOutbox([self], in: connection) }
 
@@ -101,10 +72,8 @@ extension OrderEvent {
     /// - Throws: `PoisonMessage`.
     init(_ message: Message) throws {
         do {
-            // The slow decoder ignores fields that were added later, and names what is wrong.
-            self =
-                try (try? JSONCoding.decodeQuickly(Self.self, from: message.body))
-                ?? JSONDecoder().decode(Self.self, from: Data(message.body))
+            // The slow decoder reads any JSON, ignores fields that were added later, and names what is wrong.
+            self = try Self(plainJSON: message.body) ?? JSONDecoder().decode(Self.self, from: Data(message.body))
         } catch DecodingError.keyNotFound(let key, _) {
             throw PoisonMessage("not an order event: \(key.stringValue) is missing")
         } catch DecodingError.dataCorrupted(let place), DecodingError.typeMismatch(_, let place),
@@ -112,12 +81,11 @@ extension OrderEvent {
         {
             throw PoisonMessage("not an order event: invalid \(place.codingPath.last?.stringValue ?? "JSON")")
         }
-        let checks: [(CodingKeys, Bool)] = [
-            (.orderID, Identifiers.isRecordID(orderID)), (.userID, Identifiers.isRecordID(userID)),
-            (.time, Self.times.contains(time)),
-        ]
-        for (key, isValid) in checks where !isValid {
-            throw PoisonMessage("not an order event: invalid \(key.stringValue)")
+        func check(_ isValid: Bool, _ key: CodingKeys) throws {
+            if !isValid { throw PoisonMessage("not an order event: invalid \(key.stringValue)") }
         }
+        try check(Identifiers.isRecordID(orderID), .orderID)
+        try check(Identifiers.isRecordID(userID), .userID)
+        try check(Self.times.contains(time), .time)
     }
 }

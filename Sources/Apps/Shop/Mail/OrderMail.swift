@@ -5,6 +5,8 @@ import Foundation
 /// Its headers hold only the validated address and order ID. Free text, such as names, is in the encoded body.
 struct OrderMail {
     private static let usualBytes = 640
+    /// With the terminating zero.
+    private static let maxDateBytes = 32
     private static let hexDigits = Array("0123456789ABCDEF".utf8)
     /// Of a quoted-printable line, without the `=` that continues it (RFC 2045, 6.7).
     private static let maxLineLength = 75
@@ -16,7 +18,10 @@ struct OrderMail {
     var text: [UInt8] {
         var text: [UInt8] = []
         text.reserveCapacity(Self.usualBytes)
-        func add(_ part: String) { text.append(contentsOf: part.utf8) }
+        func add(_ part: String) {
+            var part = part
+            part.withUTF8 { text.append(contentsOf: $0) }
+        }
         add("From: Apus Shop <orders@shop.example>\r\nTo: <")
         add(address.text)
         add(">\r\nSubject: Your order ")
@@ -24,45 +29,58 @@ struct OrderMail {
         add(" was ")
         add(event.kind.rawValue)
         add("\r\nDate: ")
-        add(date)
+        appendDate(to: &text)
         add("\r\nMessage-ID: <")
-        add(event.id)
+        add(event.orderID)
+        add(".")
+        add(event.kind.rawValue)
         add("@shop.example>\r\nAuto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n")
         add("Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: quoted-printable\r\n\r\n")
-        for line in body { Self.appendQuotedPrintable(line, to: &text) }
+        appendBody(to: &text)
         return text
     }
 
     /// In English: the program never leaves the C locale.
-    private var date: String {
+    private func appendDate(to text: inout [UInt8]) {
         var (seconds, parts) = (time_t(event.time / 1000), tm())
         gmtime_r(&seconds, &parts)
-        var text = [UInt8](repeating: 0, count: 32)
-        let length = strftime(&text, text.count, "%a, %d %b %Y %H:%M:%S +0000", &parts)
-        return String(decoding: text[..<length], as: UTF8.self)
+        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: Self.maxDateBytes) { date in
+            guard let start = date.baseAddress else { return }
+            let length = strftime(start, date.count, "%a, %d %b %Y %H:%M:%S +0000", &parts)
+            text.append(contentsOf: UnsafeBufferPointer(start: start, count: length))
+        }
     }
 
-    private var body: [String] {
+    private func appendBody(to text: inout [UInt8]) {
+        func add(_ line: String) {
+            var line = line
+            line.withUTF8 { Self.appendQuotedPrintable($0, to: &text) }
+        }
         let total = Money(event.total).text(in: event.currency)
-        let news: [String]
+        add("Hello " + name + ",")
+        add("")
         switch event.kind {
         case .placed:
-            let lines = (event.lines ?? []).map {
-                "  \($0.quantity) x \($0.name): \(Money($0.total).text(in: event.currency))"
+            add("We have received your order:")
+            add("")
+            for line in event.lines ?? [] {
+                add("  \(line.quantity) x \(line.name): \(Money(line.total).text(in: event.currency))")
             }
-            news = ["We have received your order:", ""] + lines + ["", "Total: \(total)"]
-        case .confirmed:
-            news = ["Your order is confirmed. We have charged \(total) to your card."]
+            add("")
+            add("Total: " + total)
+        case .confirmed: add("Your order is confirmed. We have charged \(total) to your card.")
         case .cancelled:
-            news = ["Your order was cancelled, and you pay nothing.", event.reason].compactMap(\.self)
+            add("Your order was cancelled, and you pay nothing.")
+            if let reason = event.reason { add(reason) }
         }
-        return ["Hello \(name),", ""] + news + ["", "Apus Shop"]
+        add("")
+        add("Apus Shop")
     }
 
-    private static func appendQuotedPrintable(_ line: String, to text: inout [UInt8]) {
+    private static func appendQuotedPrintable(_ line: UnsafeBufferPointer<UInt8>, to text: inout [UInt8]) {
         var start = text.count
-        var remaining = line.utf8.count
-        for byte in line.utf8 {
+        var remaining = line.count
+        for byte in line {
             remaining -= 1
             let isInnerSpace = byte == UInt8(ascii: " ") && remaining > 0
             let isLiteral = isInnerSpace || (33...126).contains(byte) && byte != UInt8(ascii: "=")
@@ -76,6 +94,7 @@ struct OrderMail {
                 text += [UInt8(ascii: "="), hexDigits[Int(byte >> 4)], hexDigits[Int(byte & 15)]]
             }
         }
-        text.append(contentsOf: "\r\n".utf8)
+        text.append(UInt8(ascii: "\r"))
+        text.append(UInt8(ascii: "\n"))
     }
 }

@@ -101,7 +101,10 @@ extension Dictionary: Packable where Key: Packable & Comparable, Value: Packable
 
     package func pack(into writer: inout ByteWriter) {
         writer.pack(count)
-        guard !isEmpty else { return }
+        guard count > 1 else {
+            for (key, value) in self { writer.pack(key, value) }
+            return
+        }
         for (key, value) in sorted(by: { $0.key < $1.key }) { writer.pack(key, value) }
     }
 }
