@@ -17,7 +17,7 @@ extension ShopPlatform {
     /// It is a `Service`: hand it to `host`.
     func eventBrokers() throws -> any EventBrokers {
         guard let url = settings.broker else {
-            return RegisteredLogs(directory: directory, certificate: credentials?.certificate)
+            return RegisteredLogs(directory: directory, certificate: credentials?.certificate, local: localBrokers)
         }
         return SharedRabbit(broker: try RabbitMQBroker(url: url, logger: logger))
     }
@@ -46,6 +46,8 @@ private struct RegisteredLogs: EventBrokers {
 
     let directory: ServiceDirectory
     let certificate: SharedCertificate?
+    /// The logs in this process, by the IDs of their instances. They are called directly.
+    let local: [String: EmbeddedBroker]
     let clients = Locked([ServiceInstance: RemoteBroker]())
 
     func run() async {
@@ -55,7 +57,9 @@ private struct RegisteredLogs: EventBrokers {
 
     func current() async -> [(name: String, broker: any MessageBroker)] {
         let logs = directory.instances(of: EventLog.service)
-        return zip(logs, await keepClients(of: logs)).map { ("\($0.id) at \($0.hostAndPort)", $1) }
+        return zip(logs, await keepClients(of: logs)).map { log, client in
+            ("\(log.id) at \(log.hostAndPort)", local[log.id].map { $0 as any MessageBroker } ?? client)
+        }
     }
 
     /// To the first log that takes them. All relays try the logs in the same order, so that the events of an order

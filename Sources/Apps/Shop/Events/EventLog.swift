@@ -13,7 +13,7 @@ struct EventLog: Service {
     static let portOffset = 2
 
     let broker: EmbeddedBroker
-    private let instance: ShopInstance
+    let instance: ShopInstance
     private var server: BrokerServer
     private let registry: ServiceRegistry
     private let logger: Logger

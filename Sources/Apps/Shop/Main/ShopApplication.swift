@@ -112,6 +112,7 @@ struct ShopApplication: Sendable {
                     platform.eventLog = log
                     eventLogs.append(log)
                 }
+                for log in eventLogs { platform.localBrokers[log.instance.id] = log.broker }
                 if part == .dashboard {
                     let pages = try ShopPages(platform)
                     (platform.pages, additions.sections) = (pages, [pages])

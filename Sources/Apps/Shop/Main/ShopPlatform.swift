@@ -2,6 +2,7 @@ import ApusConsole
 import ApusCoordination
 import ApusHosting
 import ApusMesh
+import ApusMessaging
 import ApusObservability
 import ApusRPC
 import ApusResilience
@@ -27,6 +28,8 @@ struct ShopPlatform: Sendable {
     let publicURL: PublicURL
     /// Of a mail instance, unless the shop uses RabbitMQ.
     var eventLog: EventLog?
+    /// The brokers of the mail instances in this process, by their IDs.
+    var localBrokers: [String: EmbeddedBroker] = [:]
     /// Of a dashboard that shares them with the console.
     var pages: ShopPages?
     var caches = ShopCaches()
