@@ -55,8 +55,10 @@ import Testing
     func `a shared call has neither the deadline nor the cancellation of its first request`(isShown: Bool) async throws
     {
         let inventory = Inventory()
+        // Only set, not enforced: a call that inherited it would fail.
+        let passed = Deadline(after: .zero, from: TimeSource.continuous.now())
         let first = Task {
-            try await Deadline.within(.seconds(600)) { try await inventory.ids(of: "mug", isShown: isShown) }
+            try await Deadline.$current.withValue(passed) { try await inventory.ids(of: "mug", isShown: isShown) }
         }
         try await eventually { inventory.prices.waiting == 1 }
         let second = Task { try await inventory.ids(of: "mug", isShown: isShown) }
@@ -65,6 +67,6 @@ import Testing
         await #expect(throws: CancellationError.self) { try await first.value }
         inventory.isOpen.send()
         #expect(try await second.value == ["mug"])
-        #expect(inventory.calls.withLock { $0.map(\.deadline) } == [nil])
+        #expect(inventory.calls.withLock { $0.map { $0.deadline == passed } } == [false])
     }
 }

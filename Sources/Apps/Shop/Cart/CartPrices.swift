@@ -1,5 +1,3 @@
-import ApusChannels
-import ApusObservability
 import ApusRPC
 import ApusResilience
 import ApusSecurity
@@ -11,8 +9,8 @@ final class CartPrices: Sendable {
     private let clock: WallClock
     private let lookUp: @Sendable ([String]) async throws -> [Product]
     private let known = KnownProducts()
-    private let currentCalls = SingleFlight<[String], [Product]>()
-    private let shownCalls = SingleFlight<[String], Degradable<KnownProducts.Found>>()
+    private let currentCalls = SharedLookups()
+    private let shownCalls = SharedLookups()
 
     init(
         display: ResiliencePolicy, clock: WallClock, lookUp: @escaping @Sendable ([String]) async throws -> [Product]
@@ -29,26 +27,17 @@ final class CartPrices: Sendable {
     ///
     /// - Throws: the inventory's error.
     func current(_ ids: [String]) async throws -> [Product] {
-        try await Self.share(ids, in: currentCalls) { try await self.fetch(ids) }
+        try await currentCalls.run(ids) { .full(try await self.fetch(ids)) }.value.products
     }
 
     /// Returns the same as `current`, or the last known products while the inventory is unavailable.
     func shown(_ ids: [String]) async throws -> Degradable<KnownProducts.Found> {
-        try await Self.share(ids, in: shownCalls) { try await self.fetchOrRecall(ids) }
+        try await shownCalls.run(ids) { try await self.fetchOrRecall(ids) }
     }
 
-    private static func share<Value>(
-        _ ids: [String], in calls: SingleFlight<[String], Value>, _ call: @escaping @Sendable () async throws -> Value
-    ) async throws -> Value {
-        // A sampled trace must show its own call.
-        if TraceContext.active?.isSampled == true { return try await call() }
-        // The first caller's deadline must not fail the others. The call's policies have deadlines of their own.
-        return try await calls.run(ids) { try await Deadline.$current.withValue(nil) { try await call() } }
-    }
-
-    private func fetch(_ ids: [String]) async throws -> [Product] {
-        let found = try await lookUp(ids)
-        known.remember(found, at: clock.milliseconds)
+    private func fetch(_ ids: [String]) async throws -> KnownProducts.Found {
+        let found = KnownProducts.Found(products: try await lookUp(ids), asOf: clock.milliseconds)
+        known.remember(found.products, at: found.asOf)
         return found
     }
 
@@ -61,7 +50,7 @@ final class CartPrices: Sendable {
                     return found
                 }
             ) { _ in
-                KnownProducts.Found(products: try await fetch(ids), asOf: clock.milliseconds)
+                try await fetch(ids)
             }
         } catch let error as ResilienceError where error.code == .fallbackFailed {
             throw error.cause ?? error

@@ -5,7 +5,7 @@ import ApusSQL
 import ApusSecurity
 
 /// The users' carts, with the inventory's current names and prices.
-struct CartService: Sendable {
+final class CartService: Sendable {
     static var migrations: [SQLMigration] { CartStore.migrations }
 
     let store: CartStore
@@ -125,10 +125,11 @@ struct CartService: Sendable {
 
     /// Invalidates the cached cart after `change`, which may have happened although it throws.
     private func changing<Outcome>(_ userID: String, _ change: () async throws -> Outcome) async throws -> Outcome {
+        guard let cache else { return try await change() }
         let outcome: Result<Outcome, any Error>
         do { outcome = .success(try await change()) } catch { outcome = .failure(error) }
         // The cache repeats what Redis does not confirm.
-        try? await cache?.invalidate(userID)
+        try? await cache.invalidate(userID)
         return try outcome.get()
     }
 

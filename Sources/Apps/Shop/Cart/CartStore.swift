@@ -2,7 +2,7 @@ import ApusConsistency
 import ApusSQL
 
 /// The rows of the cart service.
-struct CartStore: Sendable {
+final class CartStore: Sendable {
     /// Nil unless the carts are CRDTs.
     let replica: CartReplica?
     let add: CartWriter<Addition, AddOutcome>

@@ -1,7 +1,7 @@
 import ApusSQL
 
 /// Runs one kind of change to carts: in batches, or for one cart at a time if the carts are CRDTs.
-struct CartWriter<Input: Sendable, Outcome: Sendable>: Sendable {
+final class CartWriter<Input: Sendable, Outcome: Sendable>: Sendable {
     /// Gets the changes of different users, and returns an outcome for each.
     typealias Body = @Sendable ([Input], any SQLConnection) throws -> [Outcome]
 
@@ -22,6 +22,6 @@ struct CartWriter<Input: Sendable, Outcome: Sendable>: Sendable {
 
     func callAsFunction(_ input: Input) async throws -> Outcome {
         guard let replica else { return try await batch(input) }
-        return try await replica.change(of: user(input)) { try body([input], $0)[0] }
+        return try await replica.change(of: user(input)) { try self.body([input], $0)[0] }
     }
 }

@@ -8,8 +8,8 @@ extension InventoryService {
         [
             PeriodicWork(
                 name: "expiring reservations",
-                pause: { .milliseconds(tunables[InventoryTunable.sweepMilliseconds]) }, time: time, logger: logger,
-                work: { try await sweep() })
+                pause: { .milliseconds(self.tunables[InventoryTunable.sweepMilliseconds]) }, time: time, logger: logger,
+                work: { try await self.sweep() })
         ]
     }
 }

@@ -3,7 +3,7 @@ import ApusSQL
 import ApusSecurity
 
 /// The stock: what there is, and what is set aside or sold for which order.
-struct InventoryService: Sendable {
+final class InventoryService: Sendable {
     static var migrations: [SQLMigration] { InventoryStore.migrations }
 
     /// The most different products in one reservation, and of identifiers in one look-up.

@@ -71,7 +71,7 @@ extension InventoryStore {
     ///
     /// - Returns: how many were ended; fewer than `limit` means that none is left.
     func expireReservations(now: Int64, limit: Int) async throws -> Int {
-        try await database.transaction { connection in
+        try await database.transaction { [site] connection in
             let due: [String] = try connection.query(
                 """
                 SELECT order_id FROM reservations

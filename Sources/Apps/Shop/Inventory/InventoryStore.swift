@@ -1,7 +1,7 @@
 import ApusSQL
 
 /// The rows of the inventory: stock, and what of it is set aside for whom.
-struct InventoryStore: Sendable {
+final class InventoryStore: Sendable {
     let database: any SQLDatabase
     /// The site whose share the rows show; nil for a shop on its own.
     let site: String?
