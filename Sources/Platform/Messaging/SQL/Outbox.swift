@@ -60,10 +60,7 @@ public enum Outbox {
             let prefix = OutboxRow.lanePrefix
             let singles: Int? = try connection.queryValue("SELECT COUNT(*) FROM apus_outbox WHERE lane < \(prefix)")
             let lanes = try connection.query(
-                """
-                SELECT substr(lane, 1, \(raw: String(OutboxRow.laneHeadBytes))), COUNT(*) FROM apus_outbox
-                WHERE lane >= \(prefix) GROUP BY 1
-                """)
+                "SELECT substr(lane, 1, 3), COUNT(*) FROM apus_outbox WHERE lane >= \(prefix) GROUP BY 1")
             return try lanes.reduce(singles ?? 0) {
                 try $0 + OutboxRow.count(inLane: $1.decode(at: 0)) * $1.decode(at: 1, as: Int.self)
             }

@@ -6,10 +6,9 @@ import ApusSQL
 /// It shares the table and the positions with rows of one message, so the relay takes both kinds in one order.
 struct OutboxRow {
     /// A lane that begins with this byte belongs to no key, because UTF-8 lacks it.
+    /// Two bytes for the number of messages follow, and then the ID of the row.
     static let lanePrefix: [UInt8] = [0xFF]
-    /// The length of the prefix and the number of messages, with which a lane begins. The row's ID follows.
-    static let laneHeadBytes = 3
-    /// Bounds the number of different heads of lanes, by which `Outbox.count` groups.
+    /// Bounds the groups of `Outbox.count`.
     static let maxMessages = 1000
     /// In the place of the length of a message's ID, so that a relay of an earlier release fails instead of misreading.
     private static let marker = -1
@@ -49,7 +48,7 @@ struct OutboxRow {
             """
     }
 
-    /// Returns the number of messages in a row whose lane begins with these `laneHeadBytes`.
+    /// Returns the number of messages in a row, from the first three bytes of its lane.
     static func count(inLane lane: [UInt8]) throws -> Int {
         var reader = ByteReader(lane.dropFirst(lanePrefix.count))
         return Int(try reader.read(UInt16.self))
