@@ -25,6 +25,9 @@ public final class PostgresDatabase: SQLDatabase {
         /// Whether the transactions of the schema run one at a time, over all processes, and share commits, as on SQLite. Faster
         /// where most of them would conflict; slower where they are independent, or one is long.
         public var writesTakeTurns = false
+        /// With `writesTakeTurns`: promises that every program that writes to the schema takes turns, and that none prepares
+        /// transactions. The turns then make transactions serializable, and the server need not track what they read.
+        public var allWritersTakeTurns = false
         /// Streaming replicas, which serve `read` whenever they have all that was committed before it began.
         public var replicas: [PostgresAddress] = []
         /// Set on each connection, such as `["statement_timeout": "2s"]`.

@@ -69,7 +69,9 @@ final class PostgresBatch {
         defer { session.givesUp = patience }
         // All jobs join before the snapshot, or one would miss what any program has committed since.
         while admitCompanion() {}
-        let begun = route.writes ? try session.beginWriting(inTurn: route.lane == .turn) : nil
+        let settings = pool.target.settings
+        let isAlone = settings.writesTakeTurns && settings.allWritersTakeTurns
+        let begun = route.writes ? try session.beginWriting(inTurn: route.lane == .turn, isAlone: isAlone) : nil
         var replies: [(reply: PostgresReply, keep: (PostgresReply) -> Void)] = []
         func perform(_ job: PostgresJob) throws {
             switch job.work {

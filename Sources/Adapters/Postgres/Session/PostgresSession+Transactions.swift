@@ -25,10 +25,12 @@ extension PostgresSession {
 
     /// Begins a transaction, which is read-only if the operator has frozen the database.
     ///
-    /// - Parameter inTurn: waits for the other transactions of the schema that take turns, in any process.
+    /// - Parameters:
+    ///   - inTurn: waits for the other transactions of the schema that take turns, in any process.
+    ///   - isAlone: there are no others.
     /// - Returns: the reply to pass to `confirm` before the commit.
-    func beginWriting(inTurn: Bool) throws -> PostgresReply {
-        try queue(command: "BEGIN READ WRITE, ISOLATION LEVEL SERIALIZABLE")
+    func beginWriting(inTurn: Bool, isAlone: Bool = false) throws -> PostgresReply {
+        try queue(command: "BEGIN READ WRITE, ISOLATION LEVEL \(isAlone ? "REPEATABLE READ" : "SERIALIZABLE")")
         (isInTransaction, isWriting) = (true, true)
         // A reload may have turned synchronous_commit off since the session began.
         let opening = """

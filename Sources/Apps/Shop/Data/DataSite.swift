@@ -55,7 +55,7 @@ final class DataSite: Sendable, CustomStringConvertible {
             settings.schema = schema
             settings.maxConnections = Self.maxConnections
             // New orders meet on the last page of each index, and on the rows of popular products. A move also relies on it.
-            settings.writesTakeTurns = true
+            (settings.writesTakeTurns, settings.allWritersTakeTurns) = (true, true)
             switch purpose {
             case .serving:
                 settings.replicas = replicas
