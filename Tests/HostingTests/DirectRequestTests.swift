@@ -36,6 +36,7 @@ import Testing
             await Task.yield()
             return "resumed"
         }
+        router.get("/cancelled") { _, _ in "\(Task.isCancelled)" }
         router.get("/deaf") { _, _ in
             try await Task { try await latch.wait() }.value
             handled.withLock { $0 += 1 }
@@ -155,9 +156,29 @@ import Testing
         }
     }
 
-    @Test func `a graceful stop waits for a handler that outlives its connection`() async throws {
+    @Test func `after a handler has waited, requests begin on the pool, and the host still stops`() async throws {
         try await run { bench in
             let connection = try await bench.connect()
+            try await connection.send(HostBench.text("GET", "/wait") + Self.post("a") + Self.post("b"))
+            try await eventually { latch.arrived == 1 }
+            latch.open()
+            for expected in ["done", "pool a", "pool b"] {
+                #expect(try await connection.response().bodyText == expected)
+            }
+            await bench.stop()
+            try await bench.waitUntilEnded()
+            await connection.close()
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `a graceful stop waits for a handler that outlives its connection`(inWorker: Bool) async throws {
+        try await run { bench in
+            let connection = try await bench.connect()
+            if inWorker {
+                try await connection.send(HostBench.text("GET", "/yield"))
+                #expect(try await connection.response().bodyText == "resumed")
+            }
             try await connection.send(HostBench.text("GET", "/deaf"))
             try await eventually { latch.arrived == 1 }
             bench.host.connections.closeAll()
@@ -200,11 +221,14 @@ import Testing
             changing: { ($0.requestsOnEventLoop, $0.requestTimeout) = (true, .milliseconds(300)) }, routes: addRoutes
         ) { bench in
             let connection = try await bench.connect()
-            try await connection.send(HostBench.text("GET", "/wait") + HostBench.text("GET", "/yield"))
-            #expect(try await connection.response().status == 504)
-            #expect(try await connection.response().bodyText == "resumed")
+            // The first begins on the event loop, the second in the connection's worker.
+            for _ in 0..<2 {
+                try await connection.send(HostBench.text("GET", "/wait") + HostBench.text("GET", "/cancelled"))
+                #expect(try await connection.response().status == 504)
+                #expect(try await connection.response().bodyText == "false")
+            }
             let counts = bench.host.policy.snapshot().counts
-            #expect((counts.failed, counts.cancelled) == (1, 0))
+            #expect((counts.failed, counts.cancelled) == (2, 0))
             await connection.close()
         }
     }

@@ -19,6 +19,7 @@ public struct HostSettings: Sendable {
     public var callsOnEventLoop = false
     /// Whether an HTTP/1 request that arrives complete begins on the event loop of its connection. That saves the hops
     /// between threads, but a handler that blocks or computes for long before it first waits holds up other connections.
+    /// Once a handler has waited, the later requests of its connection begin on the global pool.
     ///
     /// Such a handler does not inherit the task-local values of `ServiceHost.run`. Hummingbird's
     /// `consumeWithInboundCloseHandler` and `consumeWithCancellationOnInboundClose` report a closed connection to it

@@ -9,7 +9,7 @@ struct RequestArrival: Sendable {
     let deadline: Deadline
     /// The caller gave the service hardly any time, so a missed deadline says nothing about the service's load.
     let isHurried: Bool
-    /// The request has a task of its own, and `RequestGate` sets the alarm for its deadline.
+    /// The request's task may be cancelled, and `RequestGate` sets the alarm for its deadline.
     let isDirect: Bool
     let priority: RequestPriority
     var trace: TraceContext

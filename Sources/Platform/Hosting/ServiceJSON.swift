@@ -33,6 +33,17 @@ public struct ServiceJSON: RequestDecoder, ResponseEncoder {
 
     /// A body without a type is taken for JSON: there is nothing else that it could be here.
     static func checkMediaType(of request: Request) throws {
+        // Looking a field up by name joins its values, which is slow.
+        var (types, isPlain) = (0, true)
+        for field in request.headers {
+            if field.name == .contentType {
+                types += 1
+                isPlain = isPlain && field.value == "application/json"
+            } else if field.name == .contentEncoding {
+                isPlain = false
+            }
+        }
+        if isPlain, types <= 1 { return }
         let codings = (request.headers[.contentEncoding] ?? "").split(separator: ",").map {
             $0.trimmingCharacters(in: .whitespaces).lowercased()
         }
@@ -41,7 +52,7 @@ public struct ServiceJSON: RequestDecoder, ResponseEncoder {
                 status: 415, detail: "Content-Encoding \(other) is not supported.",
                 headers: ["Accept-Encoding": "identity"])
         }
-        guard let given = request.headers[.contentType], given != "application/json" else { return }
+        guard let given = request.headers[.contentType] else { return }
         let type = MediaType(given)
         guard type.isJSON, type.charset.map(charsets.contains) ?? true else {
             throw Problem.unsupportedMediaType(String(given.prefix(100)), accepted: ["application/json"])

@@ -26,7 +26,7 @@ final class ConnectionControl: Sendable {
     /// Whether the client will not read an answer any more.
     var isGone: Bool { state.withLock { $0.isGone } }
 
-    /// The task of a direct request while it waits. The connection's task does not end before it.
+    /// The task of a direct request that waits, or the worker. The connection's task does not end before it.
     var directTask: Task<Void, Never>? {
         get { state.withLock { $0.directTask } }
         set { state.withLock { $0.directTask = newValue } }

@@ -2,12 +2,25 @@ import HTTPTypes
 import Hummingbird
 import NIOCore
 
+/// A complete request that bypasses its connection's task.
+final class DirectRequest: Sendable {
+    let head: HTTPRequest
+    let body: ByteBuffer
+    let arrival: RequestArrival
+
+    init(_ head: HTTPRequest, body: ByteBuffer, arrival: RequestArrival) {
+        self.head = head
+        self.body = body
+        self.arrival = arrival
+    }
+}
+
 /// The response to a request that bypassed its connection's task, in the form in which it returns to the event loop.
 enum DirectReply: Sendable {
     /// Written in one piece.
     case whole(HTTPResponse, body: ByteBuffer?, trailers: HTTPFields?)
     /// Long or of unknown length: the connection's task writes it, at the pace of the client.
-    case stream(Response, to: HTTPRequest)
+    indirect case stream(Response, to: HTTPRequest)
     /// The body threw an error.
     case broken
 

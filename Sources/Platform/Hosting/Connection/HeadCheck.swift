@@ -7,27 +7,33 @@ import NIOHTTP1
 
 /// Makes a request of a head of either version, or says what is wrong with it before anybody looks at what it asks for.
 enum HeadCheck {
-    /// - Parameter previous: the fields of the connection's last request. A client repeats most names and values in the
-    ///   same order, and comparing them is cheaper than validating and copying them again.
-    static func request(_ head: RequestHead, scheme: String, after previous: HTTPFields) throws(Problem) -> HTTPRequest
+    /// - Parameter fields: those of the connection's last request, which are replaced. A client repeats most names and
+    ///   values in the same order, and comparing them is cheaper than validating and copying them again.
+    static func request(_ head: RequestHead, scheme: String, reusing fields: inout HTTPFields) throws(Problem)
+        -> HTTPRequest
     {
         try head.bytes.withUnsafeReadableBytes { bytes in
             Result { () throws(Problem) in
-                var fields = HTTPFields()
-                if head.fields.count > 1 { fields.reserveCapacity(head.fields.count) }
+                if fields.isEmpty, head.fields.count > 1 { fields.reserveCapacity(head.fields.count) }
+                var count = 0
                 var host: String?
                 for field in head.fields {
+                    let value = bytes[field.value]
                     if case .host = field.kind {
-                        host = try authority(bytes[field.value].text)
-                    } else if fields.count < previous.count, hasName(previous[fields.count], bytes[field.name]) {
-                        var known = previous[fields.count]
-                        let value = bytes[field.value]
-                        if !known.withUnsafeBytesOfValue({ isEqual($0, value) }) { known.value = value.text }
-                        fields.append(known)
+                        host = try authority(value.text)
+                    } else if count < fields.count, isEqual(fields[count].name, bytes[field.name]) {
+                        if !fields[count].withUnsafeBytesOfValue({ isEqual($0, value) }) {
+                            fields[count].value = value.text
+                        }
+                        count += 1
                     } else if let name = HTTPField.Name(bytes[field.name].text) {
-                        fields.append(HTTPField(name: name, value: bytes[field.value].text))
+                        // Assigning an equal field would keep the old spelling of its name.
+                        if count < fields.count { fields.removeSubrange(count..<fields.count) }
+                        fields.append(HTTPField(name: name, value: value.text))
+                        count += 1
                     }
                 }
+                if count < fields.count { fields.removeSubrange(count..<fields.count) }
                 return HTTPRequest(
                     method: try method(bytes[head.methodSpan].text), scheme: scheme, authority: host,
                     path: escaped(bytes[head.wholeTarget]), headerFields: fields)
@@ -62,8 +68,8 @@ enum HeadCheck {
             path: head.withValue(of: .path, escaped), headerFields: fields)
     }
 
-    private static func hasName(_ field: HTTPField, _ name: UnsafeRawBufferPointer) -> Bool {
-        var known = field.name.rawName
+    private static func isEqual(_ known: HTTPField.Name, _ name: UnsafeRawBufferPointer) -> Bool {
+        var known = known.rawName
         return known.withUTF8 { isEqual($0, name) }
     }
 

@@ -98,7 +98,8 @@ extension RequestGate {
 
 extension ByteBuffer {
     fileprivate mutating func write(_ status: HTTPResponse.Status) {
-        guard status.code != 200 else { return _ = writeStaticString("HTTP/1.1 200 OK\r\n") }
+        if status.code == 200 { return _ = writeStaticString("HTTP/1.1 200 OK\r\n") }
+        if status.code == 201 { return _ = writeStaticString("HTTP/1.1 201 Created\r\n") }
         let reason = HTTPResponseStatus(statusCode: status.code, reasonPhrase: status.reasonPhrase).reasonPhrase
         writeString("HTTP/1.1 \(status.code) \(reason)\r\n")
     }

@@ -1,4 +1,5 @@
 import ApusHTTP
+import ApusPrimitives
 import ApusResilience
 import HTTPTypes
 import Hummingbird
@@ -7,6 +8,9 @@ import NIOHTTPTypes
 
 /// Requests that go from the event loop straight to their handler, with `HostSettings.requestsOnEventLoop`.
 extension RequestGate {
+    /// Resumes a worker with its next request, or with nil to end it.
+    typealias IdleWorker = UnsafeContinuation<DirectRequest?, Never>
+
     /// Returns whether the request with this head can bypass the connection's task: its whole body has been read.
     ///
     /// A client that does not read its responses is left to that task, which waits until the channel is writable. So is
@@ -24,40 +28,77 @@ extension RequestGate {
         }
     }
 
-    /// Runs the handler until it first waits.
+    /// Starts the handler: on the event loop until it first waits, or in the connection's worker if an earlier one waited.
     ///
     /// - Returns: whether the response has been written, and the connection is ready for the next request.
     func serve(_ head: HTTPRequest, body: ByteBuffer, _ context: ChannelHandlerContext) -> Bool {
-        guard let bodies = service.directBodies else { preconditionFailure("`isDirect` has checked it") }
+        let request = DirectRequest(head, body: body, arrival: service.responder.arrival(of: head, isDirect: true))
+        if let worker = idleWorker.take() {
+            worker.resume(returning: request)
+        } else if hasWaited {
+            startWorker(with: request, context)
+        } else if let reply = start(request, context) {
+            // Written here and not in the task, so that pipelined requests do not nest.
+            return send(reply, context)
+        }
+        hasWaited = true
+        // Only now, so that a handler that never waits costs no alarm.
+        let expires = request.arrival.deadline.expires
+        direct = .waiting(service.responder.time.setAlarm(at: expires) { [control] in control.deadlinePassed(expires) })
+        return false
+    }
+
+    /// Runs the handler on the event loop, and returns its reply if it did not wait.
+    private func start(_ request: DirectRequest, _ context: ChannelHandlerContext) -> DirectReply? {
         let loop = context.eventLoop
         let bound = NIOLoopBound((gate: self, context: context), eventLoop: loop)
         direct = .starting
-        let arrival = service.responder.arrival(of: head, isDirect: true)
         let task = Task.immediateDetached { @concurrent [service, control, peer, channel = context.channel] in
-            let request = bodies.request(head, body: body)
-            let response = await service.respond(to: request, arrival, on: channel, control: control, peer: peer)
-            let reply = await DirectReply(response, to: head)
+            let reply = await service.reply(to: request, on: channel, control: control, peer: peer)
             if loop.inEventLoop, case .starting = bound.value.gate.direct {
                 bound.value.gate.direct = .finished(reply)
             } else {
-                loop.execute { bound.value.gate.completed(reply, bound.value.context) }
+                loop.execute { bound.value.gate.completed(reply, by: nil, bound.value.context) }
             }
         }
-        // Written here and not in the task, so that pipelined requests do not nest.
-        guard case .finished(let reply) = direct else {
-            // Only now, so that a handler that never waits costs no alarm.
-            let expires = arrival.deadline.expires
-            direct = .waiting(
-                service.responder.time.setAlarm(at: expires) { [control] in control.deadlinePassed(expires) })
-            control.directTask = task
-            return false
-        }
-        return send(reply, context)
+        if case .finished(let reply) = direct { return reply }
+        control.directTask = task
+        return nil
     }
 
-    private func completed(_ reply: DirectReply, _ context: ChannelHandlerContext) {
+    /// Starts a task that serves one request after the other on the global pool.
+    ///
+    /// Handlers that wait move to the pool anyway. A new task for each would allocate and free its whole stack, which
+    /// costs several times as much as the hop.
+    private func startWorker(with first: DirectRequest, _ context: ChannelHandlerContext) {
+        let loop = context.eventLoop
+        let bound = NIOLoopBound((gate: self, context: context), eventLoop: loop)
+        // Not captured directly, so that the task does not keep it for as long as the connection lasts.
+        let first = Locked<DirectRequest?>(first)
+        control.directTask = Task.detached { [service, control, peer, channel = context.channel] in
+            var next = first.withLock { $0.take() }
+            while let request = next.take() {
+                let reply = await service.reply(to: consume request, on: channel, control: control, peer: peer)
+                // Cancellation is permanent, so the next request needs another task.
+                if Task.isCancelled {
+                    return loop.execute { bound.value.gate.completed(reply, by: nil, bound.value.context) }
+                }
+                next = await withUnsafeContinuation { worker in
+                    loop.execute { bound.value.gate.completed(reply, by: worker, bound.value.context) }
+                }
+            }
+        }
+    }
+
+    /// Ends the worker if it waits for a request.
+    func dismissWorker() { idleWorker.take()?.resume(returning: nil) }
+
+    /// - Parameter worker: nil if the task has ended.
+    private func completed(_ reply: DirectReply, by worker: IdleWorker?, _ context: ChannelHandlerContext) {
         if case .waiting(let alarm) = direct { alarm.cancel() }
-        control.directTask = nil
+        if worker == nil { control.directTask = nil }
+        idleWorker = worker
+        if isFinishing { dismissWorker() }
         if send(reply, context) { resume(context) }
     }
 

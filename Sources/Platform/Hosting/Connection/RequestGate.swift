@@ -86,11 +86,15 @@ final class RequestGate: ChannelDuplexHandler {
     let output: Output
     var date = DateText()
     private var reader: RequestReader
-    private var previousFields = HTTPFields()
+    /// The header fields of the latest request.
+    private var fields = HTTPFields()
 
     var reading = Reading.idle
     var exchange: Exchange?
     var direct: Direct?
+    /// Whether the handler of a direct request has had to wait.
+    var hasWaited = false
+    var idleWorker: IdleWorker?
     var isDraining = false
     var inputEnded = false
     var isFinishing = false
@@ -159,11 +163,10 @@ final class RequestGate: ChannelDuplexHandler {
     private func begin(_ head: RequestHead, _ context: ChannelHandlerContext) {
         let request: HTTPRequest
         do {
-            request = try HeadCheck.request(head, scheme: service.scheme, after: previousFields)
+            request = try HeadCheck.request(head, scheme: service.scheme, reusing: &fields)
         } catch {
             return refuse(error, context)
         }
-        previousFields = request.headerFields
         reading = .body
         exchange = Exchange(
             isHead: head.method == .head, isOld: head.isHTTP10, isReusable: head.keepAlive,
@@ -262,6 +265,7 @@ final class RequestGate: ChannelDuplexHandler {
         if reading == .body { context.fireErrorCaught(ClientWentAway()) }
         reading = .discarding
         isFinishing = true
+        dismissWorker()
         context.fireChannelInactive()
     }
 

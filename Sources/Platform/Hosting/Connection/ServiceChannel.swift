@@ -108,7 +108,17 @@ final class ServiceChannel: ServerChildChannel {
         }
     }
 
-    func respond(
+    func reply(
+        to direct: DirectRequest, on channel: any Channel, control: ConnectionControl, peer: MutualPeer?
+    ) async -> DirectReply {
+        guard let request = directBodies?.request(direct.head, body: direct.body) else {
+            preconditionFailure("`RequestGate.isDirect` has checked it")
+        }
+        let response = await respond(to: request, direct.arrival, on: channel, control: control, peer: peer)
+        return await DirectReply(response, to: direct.head)
+    }
+
+    private func respond(
         to request: Request, _ arrival: RequestArrival, on channel: any Channel, control: ConnectionControl,
         peer: MutualPeer?
     ) async -> Response {
