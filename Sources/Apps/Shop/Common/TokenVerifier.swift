@@ -10,45 +10,91 @@ struct Caller: Hashable, Sendable {
 }
 
 /// Decides at every service whether an access token is accepted: signature, claims, and that its session has not ended.
-struct TokenVerifier: Sendable {
+final class TokenVerifier: Sendable {
     let revocations: Revocations
     private let publicURL: PublicURL?
-    private var tokens: JWTVerifier
+    private let tokens: JWTVerifier
 
     /// - Parameter publicURL: the issuer of OAuth tokens; nil accepts none.
     init(keys: PublishedKeys, revocations: Revocations, clock: WallClock, publicURL: PublicURL? = nil) {
         self.publicURL = publicURL
         self.revocations = revocations
-        tokens = JWTVerifier(issuer: ShopTokens.issuer, audiences: [ShopTokens.audience], keys: keys, clock: clock)
+        var tokens = JWTVerifier(issuer: ShopTokens.issuer, audiences: [ShopTokens.audience], keys: keys, clock: clock)
         tokens.algorithms = [.es256]
         tokens.requiresAccessTokenHeader = true
+        self.tokens = tokens
     }
 
     /// - Parameter authorization: the values of the Authorization fields of a request.
     /// - Throws: `Problem`: 400 for several, 401 saying what is wrong, 403 without a user, 503 when it cannot be
     ///   decided; `CancellationError`.
     func caller(authorization: [String]) async throws -> Caller {
-        guard let first = authorization.first else { throw Problem.tokenMissing }
-        guard authorization.count == 1 else { throw Self.severalTokens }
-        guard let token = AuthorizationHeader.bearerToken(in: first) else { throw Problem.tokenMissing }
-        return try await caller(token: token)
+        try await caller(token: Self.token(in: authorization))
     }
 
     func caller(token: String) async throws -> Caller {
         do {
-            return try await verify(token)
-        } catch let refusal as TokenRefusal {
-            throw Problem.invalidToken(refusal.detail)
-        } catch is PublishedKeys.Unavailable {
-            throw Problem.unavailable(
-                "The access token cannot be verified at the moment: the signing keys are unavailable.",
-                policy: "token-check",
+            let subject = if let known = try remembered(token) { known } else { try await verify(token) }
+            guard try await !revocations.contains(sessionID: subject.caller.sessionID) else {
+                throw TokenRefusal.revoked
+            }
+            return try subject.user()
+        } catch {
+            throw Self.problem(for: error)
+        }
+    }
+
+    /// Whom a valid token names.
+    private struct Subject {
+        let caller: Caller
+        /// The token is an OAuth client's own.
+        let isClient: Bool
+
+        init(_ claims: JWTClaims) throws {
+            guard let userID = claims.subject, Identifiers.isRecordID(userID), let sessionID = claims["sid"],
+                Identifiers.isRecordID(sessionID)
+            else { throw TokenRefusal.malformed }
+            let scopes = claims.issuer == ShopTokens.issuer ? nil : claims.scopes ?? []
+            caller = Caller(userID: userID, sessionID: sessionID, scopes: scopes)
+            isClient = claims.clientID == userID
+        }
+
+        func user() throws -> Caller {
+            guard !isClient else { throw Problem.forbidden("This access token does not belong to a user.") }
+            return caller
+        }
+    }
+
+    /// Decides on the shop's own tokens that were verified before, which needs no look-up of the public URL.
+    private func remembered(_ token: String) throws -> Subject? {
+        guard let claims = try? tokens.remembered(token) else { return nil }
+        return try Subject(claims)
+    }
+
+    private func verify(_ token: String) async throws -> Subject {
+        var tokens = tokens
+        if let publicURL { tokens.issuers.append(try await publicURL.text) }
+        return try Subject(await tokens.verify(token))
+    }
+
+    private static func token(in authorization: [String]) throws -> String {
+        guard let first = authorization.first else { throw Problem.tokenMissing }
+        guard authorization.count == 1 else { throw severalTokens }
+        guard let token = AuthorizationHeader.bearerToken(in: first) else { throw Problem.tokenMissing }
+        return token
+    }
+
+    private static func problem(for error: any Error) -> any Error {
+        func unavailable(_ what: String) -> Problem {
+            .unavailable(
+                "The access token cannot be verified at the moment: \(what) are unavailable.", policy: "token-check",
                 retryAfter: .seconds(1))
-        } catch is Revocations.Unavailable {
-            throw Problem.unavailable(
-                "The access token cannot be verified at the moment: the revoked sessions are unavailable.",
-                policy: "token-check",
-                retryAfter: .seconds(1))
+        }
+        return switch error {
+        case let refusal as TokenRefusal: Problem.invalidToken(refusal.detail)
+        case is PublishedKeys.Unavailable: unavailable("the signing keys")
+        case is Revocations.Unavailable: unavailable("the revoked sessions")
+        default: error
         }
     }
 
@@ -57,23 +103,4 @@ struct TokenVerifier: Sendable {
         "invalid-request", status: 400, title: "Invalid Request",
         detail: "There is more than one Authorization header.",
         headers: ["WWW-Authenticate": #"Bearer realm="shop", error="invalid_request""#])
-
-    private func claims(of token: String) async throws -> JWTClaims {
-        // The shop's own tokens need no look-up of the public URL. Any other is decided below.
-        if let claims = try? tokens.remembered(token) { return claims }
-        var tokens = tokens
-        if let publicURL { tokens.issuers.append(try await publicURL.text) }
-        return try await tokens.verify(token)
-    }
-
-    private func verify(_ token: String) async throws -> Caller {
-        let claims = try await claims(of: token)
-        guard let userID = claims.subject, Identifiers.isRecordID(userID), let sessionID = claims["sid"],
-            Identifiers.isRecordID(sessionID)
-        else { throw TokenRefusal.malformed }
-        guard try await !revocations.contains(sessionID: sessionID) else { throw TokenRefusal.revoked }
-        guard claims.clientID != userID else { throw Problem.forbidden("This access token does not belong to a user.") }
-        let scopes = claims.issuer == ShopTokens.issuer ? nil : claims.scopes ?? []
-        return Caller(userID: userID, sessionID: sessionID, scopes: scopes)
-    }
 }

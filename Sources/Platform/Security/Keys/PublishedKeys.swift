@@ -4,8 +4,10 @@ public import ApusResilience
 /// The keys that an issuer publishes, kept as long as they are fresh and asked for again when one is missing.
 public final class PublishedKeys: Sendable {
     private struct Limits: Sendable {
-        /// The age at which callers wait for new keys. From half of it on they are asked for, while the old ones serve.
+        /// The age at which callers wait for new keys.
         var maxAge = Duration.seconds(JSONWebKeySet.maxAgeSeconds)
+        /// The age at which new keys are fetched, while the old ones are still used.
+        var refreshAge = Duration.seconds(JSONWebKeySet.maxAgeSeconds) / 2
         /// The least time between two questions: tokens with made-up key identifiers cost no more than this.
         var minInterval = Duration.seconds(5)
         /// Between two questions as long as none was ever answered.
@@ -80,7 +82,7 @@ public final class PublishedKeys: Sendable {
     /// As `keys`, as far as they may be used without waiting.
     func atHand(_ keyID: String?) -> [VerificationKey] {
         let (keys, age, error) = lookUp(keyID)
-        if age >= limits.maxAge / 2 { _ = refresh() }
+        if age >= limits.refreshAge { _ = refresh() }
         // While the issuer is away the old keys are all there are: they serve, and nobody waits for more.
         return age < limits.maxAge || error != nil ? keys : []
     }

@@ -5,11 +5,21 @@ public enum AuthorizationHeader {
     /// What follows the scheme `Bearer`; nil for another scheme.
     public static func bearerToken(in value: String) -> String? { credentials(in: value, scheme: "bearer") }
 
+    /// - Parameter scheme: in lowercase ASCII letters.
     static func credentials(in value: String, scheme: String) -> String? {
-        let space = UInt8(ascii: " ")
-        let text = value.utf8.drop { $0 == space }
-        guard let end = text.firstIndex(of: space), Substring(text[..<end]).lowercased() == scheme else { return nil }
-        let rest = text[end...].dropFirst()
-        return rest.isEmpty ? nil : Substring(rest).trimmed
+        var value = value
+        return value.withUTF8 { bytes in
+            let space = UInt8(ascii: " ")
+            var index = 0
+            while index < bytes.count, bytes[index] == space { index += 1 }
+            for letter in scheme.utf8 {
+                guard index < bytes.count, bytes[index] | 0x20 == letter else { return nil }
+                index += 1
+            }
+            guard index + 1 < bytes.count, bytes[index] == space else { return nil }
+            let rest = String(decoding: UnsafeBufferPointer(rebasing: bytes[(index + 1)...]), as: UTF8.self)
+            let visible: ClosedRange<UInt8> = 0x21...0x7E
+            return visible.contains(bytes[index + 1]) && visible.contains(bytes[bytes.count - 1]) ? rest : rest.trimmed
+        }
     }
 }
