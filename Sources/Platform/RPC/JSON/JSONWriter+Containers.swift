@@ -3,11 +3,17 @@ struct JSONMembersWriter<Key: CodingKey>: KeyedEncodingContainerProtocol {
 
     var codingPath: [any CodingKey] { [] }
 
-    func encodeNil(forKey key: Key) throws { try writer.member(key) { $0.writeNull() } }
+    func encodeNil(forKey key: Key) throws { try writer.member(key.stringValue) { $0.writeNull() } }
 
     func encode<Value: Encodable>(_ value: Value, forKey key: Key) throws {
-        try writer.member(key) { try JSONWriter.write(value, to: $0) }
+        try writer.member(key.stringValue) { try JSONWriter.write(value, to: $0) }
     }
+
+    // The most frequent types skip the generic paths, which are not specialised for them.
+
+    func encode(_ value: String, forKey key: Key) throws { try writer.member(key.stringValue) { $0.write(value) } }
+    func encode(_ value: Int, forKey key: Key) throws { try writer.member(key.stringValue) { $0.write(value) } }
+    func encode(_ value: Int64, forKey key: Key) throws { try writer.member(key.stringValue) { $0.write(value) } }
 
     func nestedContainer<Nested: CodingKey>(
         keyedBy type: Nested.Type, forKey key: Key

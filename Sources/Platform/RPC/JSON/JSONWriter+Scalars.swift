@@ -55,7 +55,7 @@ extension JSONWriter.Output {
         return true
     }
 
-    private func write<Value: FixedWidthInteger>(_ value: Value) {
+    func write<Value: FixedWidthInteger>(_ value: Value) {
         var magnitude = UInt64(value.magnitude)
         if value < 0 { text.append(UInt8(ascii: "-")) }
         let start = text.count
@@ -85,7 +85,7 @@ extension JSONWriter.Output {
         }
     }
 
-    private func write(_ string: String) {
+    func write(_ string: String) {
         var string = string
         text.append(UInt8(ascii: "\""))
         string.withUTF8 { bytes in

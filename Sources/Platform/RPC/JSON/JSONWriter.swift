@@ -6,6 +6,11 @@ import Foundation
 final class JSONWriter: Encoder {
     struct Failure: Error {}
 
+    static let defaultDates = Date.ISO8601FormatStyle()
+    /// Room for a typical response, within the sizes that the allocator caches for each thread.
+    private static let initialBytes = 960
+    private static let initialMembers = 24
+
     final class Output {
         struct Member {
             /// Of the name, without quotes.
@@ -14,14 +19,15 @@ final class JSONWriter: Encoder {
             var end: Int
         }
 
-        var text: [UInt8] = []
+        // Every access ends before the next begins, and the checks would cost as much as the writing.
+        @exclusivity(unchecked) var text: [UInt8] = []
         let dates: Date.ISO8601FormatStyle
         /// Of all objects that are open, the innermost last.
-        var members: [Member] = []
+        @exclusivity(unchecked) var members: [Member] = []
         /// Something was not encoded, whether whoever asked noticed or not.
-        var isUnusual = false
+        @exclusivity(unchecked) var isUnusual = false
 
-        init(_ dates: Date.ISO8601FormatStyle = .init()) { self.dates = dates }
+        init(_ dates: Date.ISO8601FormatStyle = defaultDates) { self.dates = dates }
 
         func unusual() -> Failure {
             isUnusual = true
@@ -32,7 +38,7 @@ final class JSONWriter: Encoder {
     private enum Kind { case object, array, single }
 
     let output: Output
-    private var kind: Kind?
+    @exclusivity(unchecked) private var kind: Kind?
     private let start: Int
     private let firstMember: Int
 
@@ -43,9 +49,10 @@ final class JSONWriter: Encoder {
     }
 
     /// - Returns: nil when `JSONCoding` should encode.
-    static func encode(_ value: some Encodable, dates: Date.ISO8601FormatStyle = .init()) -> [UInt8]? {
+    static func encode(_ value: some Encodable, dates: Date.ISO8601FormatStyle = defaultDates) -> [UInt8]? {
         let output = Output(dates)
-        output.text.reserveCapacity(256)
+        output.text.reserveCapacity(initialBytes)
+        output.members.reserveCapacity(initialMembers)
         guard (try? write(value, to: output)) != nil, !output.isUnusual else { return nil }
         return output.text
     }
@@ -68,7 +75,7 @@ final class JSONWriter: Encoder {
         switch kind {
         case .object:
             try sortMembers()
-            output.members.removeSubrange(firstMember...)
+            output.members.removeLast(output.members.count - firstMember)
             output.text.append(UInt8(ascii: "}"))
         case .array: output.text.append(UInt8(ascii: "]"))
         case .single: if output.text.count == start { throw output.unusual() }
@@ -105,27 +112,32 @@ final class JSONWriter: Encoder {
 
     // MARK: Members
 
-    func member(_ key: some CodingKey, _ write: (Output) throws -> Void) throws {
-        if output.members.count > firstMember { output.text.append(UInt8(ascii: ",")) }
-        output.text.append(UInt8(ascii: "\""))
-        let nameStart = output.text.count
-        try output.writeName(key.stringValue)
-        let nameEnd = output.text.count
-        output.text.append(UInt8(ascii: "\""))
-        output.text.append(UInt8(ascii: ":"))
-        let place = output.members.count
-        output.members.append(.init(start: nameStart, nameEnd: nameEnd, end: 0))
+    @inline(__always)
+    func member(_ name: String, _ write: (Output) throws -> Void) throws {
+        let place = try beginMember(name)
         try write(output)
         guard output.members.count == place + 1 else { throw output.unusual() }
         output.members[place].end = output.text.count
     }
 
+    /// - Returns: the member's index in `output.members`.
+    private func beginMember(_ name: String) throws -> Int {
+        if output.members.count > firstMember { output.text.append(UInt8(ascii: ",")) }
+        output.text.append(UInt8(ascii: "\""))
+        let nameStart = output.text.count
+        try output.writeName(name)
+        output.members.append(.init(start: nameStart, nameEnd: output.text.count, end: 0))
+        output.text.append(UInt8(ascii: "\""))
+        output.text.append(UInt8(ascii: ":"))
+        return output.members.count - 1
+    }
+
     /// By name, as `JSONCoding` has them.
     private func sortMembers() throws {
-        let members = output.members[firstMember...]
-        let isSorted = try zip(members, members.dropFirst()).allSatisfy { try isBefore($0, $1) }
-        guard !isSorted else { return }
-        let sorted = try members.sorted(by: isBefore)
+        var next = firstMember + 1
+        while next < output.members.count, try isBefore(output.members[next - 1], output.members[next]) { next += 1 }
+        guard next < output.members.count else { return }
+        let sorted = try output.members[firstMember...].sorted(by: isBefore)
         var text: [UInt8] = []
         text.reserveCapacity(output.text.count - start)
         for member in sorted {
@@ -136,10 +148,14 @@ final class JSONWriter: Encoder {
     }
 
     private func isBefore(_ one: Output.Member, _ other: Output.Member) throws -> Bool {
-        let (a, b) = (output.text[one.start..<one.nameEnd], output.text[other.start..<other.nameEnd])
-        for (x, y) in zip(a, b) where x != y { return x < y }
+        let length = one.nameEnd - one.start
+        let otherLength = other.nameEnd - other.start
+        for offset in 0..<min(length, otherLength) {
+            let difference = Int(output.text[one.start + offset]) - Int(output.text[other.start + offset])
+            if difference != 0 { return difference < 0 }
+        }
         // The same name twice: the last one counts.
-        guard a.count != b.count else { throw output.unusual() }
-        return a.count < b.count
+        guard length != otherLength else { throw output.unusual() }
+        return length < otherLength
     }
 }
