@@ -91,7 +91,7 @@ extension SagaCoordinator {
         SagaRecord(
             id: id, name: saga.name,
             steps: saga.records,
-            state: try SagaState.encode(state), createdAt: clock.wall())
+            state: try saga.encodeFixedState?(state) ?? SagaState.encode(state), createdAt: clock.wall())
     }
 
     /// Nil unless a saga with these steps is registered.

@@ -39,6 +39,13 @@ extension Request {
 
     /// - Throws: `Problem` 400 naming the parameter, for anything but one number of `range`.
     func queryNumber(_ name: String, in range: ClosedRange<Int>) throws -> Int? {
+        // The usual query, which has nothing else and needs no normalisation.
+        if let query = uri.query?.utf8, query.starts(with: name.utf8) {
+            let rest = query.dropFirst(name.utf8.count)
+            if rest.first == UInt8(ascii: "="), let number = Int(Substring(rest.dropFirst())), range.contains(number) {
+                return number
+            }
+        }
         guard let text = try queryValue(name) else { return nil }
         guard let number = Int(text), range.contains(number) else {
             throw Problem.badRequest(

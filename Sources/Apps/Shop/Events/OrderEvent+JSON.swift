@@ -9,15 +9,7 @@ extension OrderEvent {
             text.member("event", kind.rawValue)
             if let lines {
                 text.key("lines")
-                text.array(lines) { text, line in
-                    text.object { text in
-                        text.member("name", line.name)
-                        text.member("product_id", line.productID)
-                        text.member("quantity", line.quantity)
-                        text.member("total", line.total)
-                        text.member("unit_price", line.unitPrice)
-                    }
-                }
+                text.array(lines) { $1.write(to: &$0) }
             }
             text.member("order_id", orderID)
             if let reason { text.member("reason", reason) }

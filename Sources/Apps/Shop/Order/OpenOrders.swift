@@ -7,11 +7,15 @@ import ApusTransactions
 ///
 /// It also remembers the orders that it has just accepted, because their buyers ask for the outcome next.
 final class OpenOrders: Sendable {
-    struct Remembered: Sendable {
+    final class Remembered: Sendable {
         /// The order as it was accepted.
         let order: Order
-        /// Sent if this instance ends the order.
-        let end: Signal<SagaStatus>
+        /// Sent if this instance ends the order: with the steps if it is confirmed, else with nil.
+        let end = Signal<[SagaStepStatus]?>()
+
+        init(order: Order) {
+            self.order = order
+        }
     }
 
     /// The size of each of the two generations of remembered orders.
@@ -37,7 +41,7 @@ final class OpenOrders: Sendable {
 
     /// Reads the queue again if it is due, unless somebody else is at it.
     func queue(isFull: Bool = false) async throws -> OrderQueue {
-        let now = Double(TimeSource.continuous.now().nanoseconds) / 1e6
+        let now = Self.now
         let (known, reads) = state.withLock { state in
             (state.queue, state.queue.needsRead(at: now, isFull: isFull) && !exchange(&state.isReading, with: true))
         }
@@ -50,6 +54,14 @@ final class OpenOrders: Sendable {
         }
     }
 
+    /// Returns false if the queue is that long, or is due to be read.
+    func isKnownToBeShorter(than length: Int) -> Bool {
+        let now = Self.now
+        return state.withLock { $0.queue.length < length && ($0.isReading || !$0.queue.needsRead(at: now)) }
+    }
+
+    private static var now: Double { Double(TimeSource.continuous.now().nanoseconds) / 1e6 }
+
     func update(concurrency: Int) { state.withLock { $0.queue.concurrency = concurrency } }
 
     func accepted() { state.withLock { $0.queue.counts.accepted += 1 } }
@@ -59,12 +71,12 @@ final class OpenOrders: Sendable {
             state.queue.counts.ended += 1
             return (state.remembered(saga.id)?.end, state.watchers[saga.id]?.end)
         }
-        remembered?.send(saga)
+        remembered?.send(saga.phase == .succeeded ? saga.steps : nil)
         watched?.send(saga)
     }
 
     func remember(_ order: Order) {
-        let remembered = Remembered(order: order, end: Signal())
+        let remembered = Remembered(order: order)
         // The dropped generation is released outside the lock.
         _ = state.withLock { state -> [String: Remembered]? in
             state.newer[order.id] = remembered

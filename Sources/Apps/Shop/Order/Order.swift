@@ -1,3 +1,5 @@
+import ApusObservability
+
 /// A sale: what was bought, at the prices of that moment, and how far it has come.
 struct Order: Codable, Sendable, Equatable {
     enum Status: String, Sendable, Codable, CaseIterable {
@@ -37,6 +39,17 @@ struct OrderLine: Codable, Sendable, Equatable {
         case quantity
         case total
         case unitPrice = "unit_price"
+    }
+
+    /// Writes the same JSON as its `Codable` conformance.
+    func write(to text: inout JSONText) {
+        text.object { text in
+            text.member("name", name)
+            text.member("product_id", productID)
+            text.member("quantity", quantity)
+            text.member("total", total)
+            text.member("unit_price", unitPrice)
+        }
     }
 
     /// The price times the quantity is the total, and none of it is negative or too large to add up.

@@ -75,7 +75,6 @@ enum OrderHost {
         coordinator.onEnd(open.ended)
         return OrderService(
             store: store, open: open, peers: peers, coordinator: coordinator, saga: saga,
-            starter: coordinator.batchedStart(saga, key: { $0.order.userID }, OrderStore.accept),
             fingerprint: CardFingerprint(key: platform.data.key), clock: platform.clock,
             settings: current, shards: platform.data.shards)
     }

@@ -4,7 +4,7 @@ import HTTPTypes
 import Hummingbird
 
 /// The order service over HTTP.
-struct OrderRoutes: Sendable {
+final class OrderRoutes: Sendable {
     /// The most orders that `GET /internal/orders/recent` returns.
     static let maxRecent = 50
     /// The longest `wait_ms`: less than a request may take.
@@ -14,18 +14,28 @@ struct OrderRoutes: Sendable {
     let desk: OrderDesk
     let door: WaitingRoom
     /// Nil for a shop on its own.
-    var sites: SiteOrders?
+    let sites: SiteOrders?
     /// Who calls, by the bearer token.
     let authenticate: @Sendable (Request) async throws -> String
 
+    init(
+        desk: OrderDesk, door: WaitingRoom, sites: SiteOrders?,
+        authenticate: @escaping @Sendable (Request) async throws -> String
+    ) {
+        self.desk = desk
+        self.door = door
+        self.sites = sites
+        self.authenticate = authenticate
+    }
+
     func add(to router: Router<ServiceContext>) {
-        router.post("/orders") { request, context in try await place(request, context) }
-        router.get("/orders") { request, _ in try await list(request) }
-        router.get("/orders/:id") { request, context in try await show(request, context) }
+        router.post("/orders") { request, context in try await self.place(request, context) }
+        router.get("/orders") { request, _ in try await self.list(request) }
+        router.get("/orders/:id") { request, context in try await self.show(request, context) }
         if let site = sites?.site { router.get(RouterPath(ShopSite.path)) { _, _ in try Response.json(site.summary) } }
         router.get("/internal/orders/recent") { request, _ in
             let limit = try request.queryNumber("limit", in: 1...Self.maxRecent) ?? 20
-            return try Response.json(try await desk.recent(limit: limit))
+            return try Response.json(try await self.desk.recent(limit: limit))
         }
     }
 
@@ -42,12 +52,13 @@ struct OrderRoutes: Sendable {
             if let sites {
                 try await sites.place(user: user, card: card, key: key, if: condition, door: door)
             } else {
-                try await door.admit {
+                try await door.admit { [desk] in
                     try await desk.service(of: user).place(user: user, card: card, key: key, if: condition)
                 }
             }
-        var response = try Response.json(
-            OrderReceipt(placement.order, queue: placement.place), status: placement.isNew ? .created : .ok)
+        var response = Response.json(
+            encoded: OrderReceipt(order: placement.order, queue: placement.place).json,
+            status: placement.isNew ? .created : .ok)
         response.headers[.location] = "/orders/\(placement.order.id)"
         return response
     }
@@ -64,16 +75,21 @@ struct OrderRoutes: Sendable {
             } else {
                 try await service.orders(of: user, limit: limit, after: cursor)
             }
-        return try Response.json(
-            OrderList(orders: page.orders.map { OrderView($0, steps: nil) }, nextCursor: page.next))
+        return Response.json(
+            encoded: OrderList(orders: page.orders.map { OrderView($0, steps: nil) }, nextCursor: page.next).json)
     }
 
     private func show(_ request: Request, _ context: ServiceContext) async throws -> Response {
         let user = try await authenticate(request)
         let wait = try request.queryNumber("wait_ms", in: 0...Self.maxWaitMilliseconds) ?? 0
         let id = try context.identifier("id")
-        if let sites { return try Response.json(try await sites.order(id, of: user, waiting: .milliseconds(wait))) }
-        return try Response.json(try await desk.service(of: user).order(id, of: user, waiting: .milliseconds(wait)))
+        let view =
+            if let sites {
+                try await sites.order(id, of: user, waiting: .milliseconds(wait))
+            } else {
+                try await desk.service(of: user).order(id, of: user, waiting: .milliseconds(wait))
+            }
+        return Response.json(encoded: view.json)
     }
 
     private static func idempotencyKey(of request: Request) throws -> IdempotencyKey? {

@@ -35,6 +35,7 @@ enum OrderSaga {
             ])
         saga.hasFixedState = true
         saga.checkpoints = .decisions
+        saga.encodeFixedState = { $0.json }
         return saga
     }
 

@@ -1,7 +1,9 @@
+import ApusObservability
+
 /// What the saga of an order must know to run without asking again: written once, with the order.
 ///
-/// It holds a token for the card, never its number.
-struct OrderSagaState: Codable, Sendable, Equatable {
+/// It holds a token for the card, never its number. It is a class, because every step passes it on several times.
+final class OrderSagaState: Codable, Sendable {
     struct Line: Codable, Sendable, Equatable {
         let productID: String
         let quantity: Int64
@@ -19,4 +21,38 @@ struct OrderSagaState: Codable, Sendable, Equatable {
     let total: Int64
     let currency: String
     let cardToken: String
+
+    init(
+        orderID: String, userID: String, cartVersion: Int64, lines: [Line], total: Int64, currency: String,
+        cardToken: String
+    ) {
+        self.orderID = orderID
+        self.userID = userID
+        self.cartVersion = cartVersion
+        self.lines = lines
+        self.total = total
+        self.currency = currency
+        self.cardToken = cardToken
+    }
+
+    /// The same JSON as its `Codable` conformance gives, at a fraction of the cost.
+    var json: [UInt8] {
+        var text = JSONText()
+        text.object { text in
+            text.member("cardToken", cardToken)
+            text.member("cartVersion", cartVersion)
+            text.member("currency", currency)
+            text.key("lines")
+            text.array(lines) { text, line in
+                text.object { text in
+                    text.member("product_id", line.productID)
+                    text.member("quantity", line.quantity)
+                }
+            }
+            text.member("orderID", orderID)
+            text.member("total", total)
+            text.member("userID", userID)
+        }
+        return text.bytes
+    }
 }

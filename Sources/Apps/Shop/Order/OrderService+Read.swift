@@ -45,15 +45,15 @@ extension OrderService {
         else { return try await storedOrder(id, of: user, waiting: wait) }
         let time = TimeSource.continuous
         let limit = time.now() + wait
-        let saga = try? await Deadline.within(min(wait, Self.maxWaitInMemory)) { try await known.end.value }
+        let steps = try? await Deadline.within(min(wait, Self.maxWaitInMemory)) { try await known.end.value }
         try Task.checkCancellation()
         open.forget(id)
-        guard let saga, saga.phase == .succeeded else {
+        guard let steps else {
             return try await storedOrder(id, of: user, waiting: max(.zero, limit - time.now()))
         }
         var order = known.order
         order.status = .confirmed
-        return OrderView(order, steps: saga.steps.map(OrderStep.init))
+        return OrderView(order, steps: steps.map(OrderStep.init))
     }
 
     /// The age in milliseconds up to which an order that this instance accepted is taken to be still running here.
@@ -62,6 +62,7 @@ extension OrderService {
     private static let maxWaitInMemory = Duration.milliseconds(500)
 
     /// Does what `order(_:of:waiting:)` does, but always reads the database.
+    @inline(never)
     func storedOrder(_ id: String, of user: String, waiting wait: Duration) async throws -> OrderView {
         let time = TimeSource.continuous
         let limit = time.now() + wait

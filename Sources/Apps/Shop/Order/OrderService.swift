@@ -5,18 +5,35 @@ import ApusSecurity
 import ApusTransactions
 
 /// What can be done with the orders of one database, apart from HTTP.
-struct OrderService: Sendable {
+final class OrderService: Sendable {
     let store: OrderStore
     let open: OpenOrders
     let peers: OrderPeers
     let coordinator: SagaCoordinator
     let saga: Saga<OrderSagaState>
-    let starter: SagaStarter<OrderSagaState, OrderStore.NewOrder, OrderStore.Obstacle>
+    private let starter: SagaStarter<OrderSagaState, OrderStore.NewOrder, OrderStore.Obstacle>
     let fingerprint: CardFingerprint
     let clock: WallClock
     let settings: @Sendable () -> OrderSettings
     /// Nil unless `store` is one of several.
     let shards: OrderShards?
+
+    init(
+        store: OrderStore, open: OpenOrders, peers: OrderPeers, coordinator: SagaCoordinator,
+        saga: Saga<OrderSagaState>, fingerprint: CardFingerprint, clock: WallClock,
+        settings: @escaping @Sendable () -> OrderSettings, shards: OrderShards?
+    ) {
+        self.store = store
+        self.open = open
+        self.peers = peers
+        self.coordinator = coordinator
+        self.saga = saga
+        self.fingerprint = fingerprint
+        self.clock = clock
+        self.settings = settings
+        self.shards = shards
+        starter = coordinator.batchedStart(saga, key: { $0.order.userID }, OrderStore.accept)
+    }
 
     struct Placement: Sendable {
         let order: Order
@@ -42,12 +59,26 @@ struct OrderService: Sendable {
             for _ in 0..<Self.maxRounds {
                 if let placed = try await placeOnce(user, card, attempt, condition) { return placed }
             }
-            throw Problem.busy("Your cart keeps changing.", policy: "order.cart", retryAfterSeconds: 1)
-        } catch let problem as Problem {
-            // A repetition gets its order whatever would keep a new one out; most often, that order has emptied the cart.
-            guard let attempt, let found = try await store.order(of: user, key: attempt.key) else { throw problem }
-            return try await repeated(found.order, found.fingerprint, attempt)
+        } catch {
+            return try await placeAgain(attempt, of: user, after: error)
         }
+        return try await placeAgain(attempt, of: user, after: Self.cartKeepsChanging)
+    }
+
+    private static let cartKeepsChanging: any Error = Problem.busy(
+        "Your cart keeps changing.", policy: "order.cart", retryAfterSeconds: 1)
+
+    // The rare paths are not inlined, because their values would enlarge the async frame of every order.
+
+    /// A repetition gets its order whatever would keep a new one out; most often, that order has emptied the cart.
+    @inline(never)
+    private func placeAgain(_ attempt: OrderStore.Attempt?, of user: String, after error: any Error) async throws
+        -> Placement
+    {
+        guard error is Problem, let attempt, let found = try await store.order(of: user, key: attempt.key) else {
+            throw error
+        }
+        return try await repeated(found.order, found.fingerprint, attempt)
     }
 
     /// Returns nil if the cart has to be read again.
@@ -55,60 +86,68 @@ struct OrderService: Sendable {
         _ user: String, _ card: CardNumber, _ attempt: OrderStore.Attempt?, _ condition: CartCondition?
     ) async throws -> Placement? {
         let settings = settings()
-        try await checkCapacity(settings)
-        let cart = try await Self.needing("cart") { try await peers.cart(user) }
-        let rejection = condition?.rejection(of: cart)
-        guard rejection == nil, !cart.lines.isEmpty else {
-            // The first of two equal requests may have taken the cart, and not be an order yet.
-            if let draft = try await store.database.read({ try OrderDraft.find(of: user, in: $0) }) {
-                try await settle(draft)
-            }
-            throw rejection
-                ?? Problem(
-                    "empty-cart", status: 422, title: "Empty Cart", detail: "The cart is empty.")
+        if !settings.isAccepting || !open.isKnownToBeShorter(than: settings.maxPending) {
+            try await checkCapacity(settings)
         }
-        guard cart.isSound else { throw Problem.badGateway("The cart's prices do not add up to its total.") }
-        let token = try await Self.needing("payment") { try await peers.tokenize(card) }
-        return try await accept(
-            cart, token, attempt, of: user, within: settings.limits, takingCartFirst: condition != nil)
-    }
-
-    private func accept(
-        _ cart: CartSnapshot, _ cardToken: String, _ attempt: OrderStore.Attempt?, of user: String,
-        within limits: BuyerLimits, takingCartFirst: Bool
-    ) async throws -> Placement? {
-        let place = try await nextPlace()
+        let cart: CartSnapshot
+        do { cart = try await peers.cart(user) } catch { throw Self.notTaken(after: error, of: "cart") }
+        if condition != nil || cart.lines.isEmpty || !cart.isSound {
+            try await check(cart, of: user, against: condition)
+        }
+        let token: String
+        do { token = try await peers.tokenize(card) } catch { throw Self.notTaken(after: error, of: "payment") }
         let order = Order(
             id: Identifiers.next(at: clock), userID: user, status: .pending, reason: nil, total: cart.total,
             currency: Money.currency, lines: cart.lines, createdAt: clock.milliseconds)
         let state = OrderSagaState(
             orderID: order.id, userID: user, cartVersion: cart.version,
             lines: cart.lines.map { .init(productID: $0.productID, quantity: $0.quantity) }, total: order.total,
-            currency: order.currency, cardToken: cardToken)
+            currency: order.currency, cardToken: token)
+        let place = try await nextPlace()
         let new = OrderStore.NewOrder(
-            order: order, attempt: attempt, limits: limits, slot: try shards?.place(of: user).slot, place: place)
-        if takingCartFirst {
-            let draft = OrderDraft(
-                order: order, state: state, key: attempt?.key.text, fingerprint: attempt?.fingerprint ?? [])
-            let obstacle = try await store.database.transaction { connection -> OrderStore.Obstacle? in
-                if let obstacle = try OrderStore.obstacles(to: [new], in: connection)[0] { return obstacle }
-                try draft.insert(in: connection)
-                return nil
-            }
-            if let obstacle { return try await resolve(obstacle, attempt) }
-            try await settle(draft)
-            guard try await store.order(order.id) != nil else { return nil }
-            return Placement(order: order, isNew: true, place: try await store.firstPlace(of: order.id))
-        }
+            order: order, attempt: attempt, limits: settings.limits, slot: try shards?.place(of: user).slot,
+            place: place)
+        guard condition == nil else { return try await acceptAfterTakingCart(new, state) }
         // Before the commit, because the saga may end before this task continues. Nobody can know the ID of an order that is not stored.
         if place == nil { open.remember(order) }
-        let obstacle = try await starter(id: order.id, state: state, new)
-        if let obstacle { return try await resolve(obstacle, attempt) }
+        if let obstacle = try await starter(id: order.id, state: state, new) {
+            return try await resolve(obstacle, attempt)
+        }
         open.accepted()
         if place != nil { await takeCartEarly(state) }
         return Placement(order: order, isNew: true, place: place)
     }
 
+    @inline(never)
+    private func check(_ cart: CartSnapshot, of user: String, against condition: CartCondition?) async throws {
+        let rejection = condition?.rejection(of: cart)
+        guard rejection == nil, !cart.lines.isEmpty else {
+            // The first of two equal requests may have taken the cart, and not be an order yet.
+            if let draft = try await store.database.read({ try OrderDraft.find(of: user, in: $0) }) {
+                try await settle(draft)
+            }
+            throw rejection ?? Problem("empty-cart", status: 422, title: "Empty Cart", detail: "The cart is empty.")
+        }
+        guard cart.isSound else { throw Problem.badGateway("The cart's prices do not add up to its total.") }
+    }
+
+    @inline(never)
+    private func acceptAfterTakingCart(_ new: OrderStore.NewOrder, _ state: OrderSagaState) async throws -> Placement? {
+        let draft = OrderDraft(
+            order: new.order, state: state, key: new.attempt?.key.text, fingerprint: new.attempt?.fingerprint ?? [])
+        let obstacle = try await store.database.transaction { connection -> OrderStore.Obstacle? in
+            if let obstacle = try OrderStore.obstacles(to: [new], in: connection)[0] { return obstacle }
+            try draft.insert(in: connection)
+            return nil
+        }
+        if let obstacle { return try await resolve(obstacle, new.attempt) }
+        try await settle(draft)
+        guard try await store.order(new.order.id) != nil else { return nil }
+        let place = try await store.firstPlace(of: new.order.id)
+        return Placement(order: new.order, isNew: true, place: place)
+    }
+
+    @inline(never)
     private func resolve(_ obstacle: OrderStore.Obstacle, _ attempt: OrderStore.Attempt?) async throws -> Placement? {
         switch obstacle {
         case .exists(let found, let fingerprint): return try await repeated(found, fingerprint, attempt)
@@ -125,6 +164,7 @@ struct OrderService: Sendable {
     }
 
     /// Whoever queues goes on shopping, and a changed cart would cancel the order. The saga repeats the call, and judges the answer.
+    @inline(never)
     private func takeCartEarly(_ state: OrderSagaState) async {
         try? await Deadline.within(.seconds(1)) {
             try await peers.checkOut(state, OrderPeers.Call(fencingToken: 0))
@@ -143,22 +183,21 @@ struct OrderService: Sendable {
     }
 
     /// Without an answer of `service` there is no order: nothing is written down yet, so nothing is lost or in doubt.
-    private static func needing<Value>(_ service: String, _ body: () async throws -> Value) async throws -> Value {
-        do {
-            return try await body()
-        } catch let problem as Problem where problem.status >= 500 || problem.status == 429 {
-            var refusal = Problem(
-                "order-not-taken", status: 503, title: "Order Not Taken",
-                detail: "The order was not placed and nothing was charged, because a required service is unavailable. "
-                    + "Retry with the same Idempotency-Key.")
-            // It may have been another one behind the one that was asked.
-            refusal.failedService = problem.failedService ?? service
-            refusal.extensions["policy"] = problem.extensions["policy"]
-            refusal.headers[ServiceResponse.failedServiceHeader] = problem.headers[ServiceResponse.failedServiceHeader]
-            throw refusal.retrying(after: problem.retryAfter ?? .seconds(1))
-        }
+    @inline(never)
+    private static func notTaken(after error: any Error, of service: String) -> any Error {
+        guard let problem = error as? Problem, problem.status >= 500 || problem.status == 429 else { return error }
+        var refusal = Problem(
+            "order-not-taken", status: 503, title: "Order Not Taken",
+            detail: "The order was not placed and nothing was charged, because a required service is unavailable. "
+                + "Retry with the same Idempotency-Key.")
+        // It may have been another one behind the one that was asked.
+        refusal.failedService = problem.failedService ?? service
+        refusal.extensions["policy"] = problem.extensions["policy"]
+        refusal.headers[ServiceResponse.failedServiceHeader] = problem.headers[ServiceResponse.failedServiceHeader]
+        return refusal.retrying(after: problem.retryAfter ?? .seconds(1))
     }
 
+    @inline(never)
     private func checkCapacity(_ settings: OrderSettings) async throws {
         guard settings.isAccepting else {
             throw Problem.unavailable(

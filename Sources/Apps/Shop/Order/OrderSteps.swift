@@ -9,10 +9,16 @@ import ApusTransactions
 /// it.
 ///
 /// After a crash the saga repeats steps that had succeeded, so later steps may have run before any call but the first.
-struct OrderSteps: Sendable {
+final class OrderSteps: Sendable {
     let peers: OrderPeers
     let store: OrderStore
     let clock: WallClock
+
+    init(peers: OrderPeers, store: OrderStore, clock: WallClock) {
+        self.peers = peers
+        self.store = store
+        self.clock = clock
+    }
 
     /// Takes the cart, if it is still the one that the order shows.
     func takeCart(_ state: OrderSagaState, _ call: OrderPeers.Call) async throws {

@@ -4,19 +4,31 @@ import ApusSQL
 
 /// The statements that accept new orders. Each function takes at most one order of each user.
 extension OrderStore {
-    struct NewOrder: Sendable {
+    /// A class, because it is passed through several queues.
+    final class NewOrder: Sendable {
         let order: Order
-        var attempt: Attempt?
-        var limits = BuyerLimits()
+        let attempt: Attempt?
+        let limits: BuyerLimits
         /// Nil in a shop without shards, which has no such column.
-        var slot: Int?
+        let slot: Int?
         /// Nil unless it has to queue.
-        var place: OrderQueue.Place?
-        var trace = TraceContext.active
+        let place: OrderQueue.Place?
+        let trace = TraceContext.active
+
+        init(
+            order: Order, attempt: Attempt? = nil, limits: BuyerLimits = BuyerLimits(), slot: Int? = nil,
+            place: OrderQueue.Place? = nil
+        ) {
+            self.order = order
+            self.attempt = attempt
+            self.limits = limits
+            self.slot = slot
+            self.place = place
+        }
     }
 
     /// The reason why a new order is not inserted.
-    enum Obstacle: Sendable {
+    indirect enum Obstacle: Sendable {
         /// The user has a draft, which must be settled first.
         case draft(OrderDraft)
         /// The user's key has an order already.
@@ -56,6 +68,7 @@ extension OrderStore {
     static func insert(_ orders: [NewOrder], in connection: any SQLConnection) throws {
         try connection.execute(each: orders, insertion)
         var lines: [(orderID: String, position: Int, line: OrderLine)] = []
+        lines.reserveCapacity(orders.count)
         var places: [(orderID: String, place: OrderQueue.Place)] = []
         for new in orders {
             for (position, line) in new.order.lines.enumerated() { lines.append((new.order.id, position, line)) }

@@ -52,11 +52,16 @@ struct OrderStore: Sendable {
     }
 
     /// The end of an order.
-    struct Ending: Sendable {
+    final class Ending: Sendable {
         let id: String
         /// Milliseconds since 1970.
         let time: Int64
-        var trace = TraceContext.active
+        let trace = TraceContext.active
+
+        init(id: String, time: Int64) {
+            self.id = id
+            self.time = time
+        }
     }
 
     /// Ends orders as sold. Doing it twice is doing it once.

@@ -1,3 +1,4 @@
+import ApusObservability
 import ApusSecurity
 import ApusTransactions
 import Foundation
@@ -14,92 +15,83 @@ struct OrderRequest: Decodable, Sendable {
     }
 }
 
-struct OrderReceipt: Encodable, Sendable {
-    let id: String
-    let status: Order.Status
-    let total: Int64
-    let currency: String
-    let lines: [OrderLine]
-    let createdAt: String
+struct OrderReceipt: Sendable {
+    let order: Order
     let queue: OrderQueue.Place?
 
-    /// In the order of their names, which saves the encoder from sorting them.
-    enum CodingKeys: String, CodingKey {
-        case createdAt = "created_at"
-        case currency
-        case id
-        case lines
-        case queue
-        case status
-        case total
-    }
-
-    init(_ order: Order, queue: OrderQueue.Place?) {
-        self.queue = queue
-        id = order.id
-        status = .pending
-        total = order.total
-        currency = order.currency
-        lines = order.lines
-        createdAt = WallClock.text(milliseconds: order.createdAt)
+    var json: [UInt8] {
+        var accepted = order
+        accepted.status = .pending
+        return OrderView(accepted, steps: nil, queue: queue).json
     }
 }
 
 /// An order as it stands, in `GET /orders` without and in `GET /orders/{id}` with its steps.
-struct OrderView: Encodable, Sendable {
-    let id: String
-    let status: Order.Status
-    let reason: String?
-    let total: Int64
-    let currency: String
-    let lines: [OrderLine]
-    let createdAt: String
+///
+/// Its JSON is written by hand, because `Codable` costs several times as much. Members are sorted by name.
+struct OrderView: Sendable {
+    let order: Order
     let steps: [OrderStep]?
     let queue: OrderQueue.Place?
     /// Its home, if the shop has sites.
     var site: String?
 
-    /// In the order of their names, which saves the encoder from sorting them.
-    enum CodingKeys: String, CodingKey {
-        case createdAt = "created_at"
-        case currency
-        case id
-        case lines
-        case queue
-        case reason
-        case site
-        case status
-        case steps
-        case total
+    init(_ order: Order, steps: [OrderStep]?, queue: OrderQueue.Place? = nil) {
+        self.order = order
+        self.steps = steps
+        self.queue = queue
     }
 
-    init(_ order: Order, steps: [OrderStep]?, queue: OrderQueue.Place? = nil) {
-        self.queue = queue
-        id = order.id
-        status = order.status
-        reason = order.status == .cancelled ? order.reason : nil
-        total = order.total
-        currency = order.currency
-        lines = order.lines
-        createdAt = WallClock.text(milliseconds: order.createdAt)
-        self.steps = steps
+    var json: [UInt8] {
+        var text = JSONText()
+        write(to: &text)
+        return text.bytes
+    }
+
+    fileprivate func write(to text: inout JSONText) {
+        text.object { text in
+            text.member("created_at", WallClock.text(milliseconds: order.createdAt))
+            text.member("currency", order.currency)
+            text.member("id", order.id)
+            text.key("lines")
+            text.array(order.lines) { $1.write(to: &$0) }
+            if let queue {
+                text.key("queue")
+                text.object { text in
+                    text.member("estimated_wait_ms", Int64(queue.waitMilliseconds))
+                    text.member("position", Int64(queue.position))
+                }
+            }
+            if order.status == .cancelled, let reason = order.reason { text.member("reason", reason) }
+            if let site { text.member("site", site) }
+            text.member("status", order.status.rawValue)
+            if let steps {
+                text.key("steps")
+                text.array(steps) { $1.write(to: &$0) }
+            }
+            text.member("total", order.total)
+        }
     }
 }
 
-struct OrderList: Encodable, Sendable {
+struct OrderList: Sendable {
     let orders: [OrderView]
     /// Null on the last page.
     let nextCursor: String?
 
-    enum CodingKeys: String, CodingKey {
-        case orders
-        case nextCursor = "next_cursor"
-    }
-
-    func encode(to encoder: any Encoder) throws {
-        var container = encoder.container(keyedBy: CodingKeys.self)
-        try container.encode(orders, forKey: .orders)
-        try container.encode(nextCursor, forKey: .nextCursor)
+    var json: [UInt8] {
+        var text = JSONText()
+        text.object { text in
+            if let nextCursor {
+                text.member("next_cursor", nextCursor)
+            } else {
+                text.key("next_cursor")
+                text.literal("null")
+            }
+            text.key("orders")
+            text.array(orders) { $1.write(to: &$0) }
+        }
+        return text.bytes
     }
 }
 
@@ -147,6 +139,18 @@ struct OrderStep: Codable, Sendable, Equatable {
         self.startedAt = startedAt
         self.endedAt = endedAt
         self.retryAt = retryAt
+    }
+
+    fileprivate func write(to text: inout JSONText) {
+        text.object { text in
+            text.member("attempts", Int64(attempts))
+            if let endedAt { text.member("ended_at", endedAt) }
+            text.member("name", name)
+            text.member("phase", phase)
+            if let retryAt { text.member("retry_at", retryAt) }
+            if let startedAt { text.member("started_at", startedAt) }
+            text.member("undo_attempts", Int64(undoAttempts))
+        }
     }
 
     static func text(_ date: Date) -> String {

@@ -17,6 +17,7 @@ extension SiteOrders {
     }
 
     /// As `OrderService.order`. A copy has no steps.
+    @inline(never)
     func order(_ id: String, of user: String, waiting wait: Duration) async throws -> OrderView {
         let (service, time) = (try desk.service(of: user), TimeSource.continuous)
         let limit = time.now() + wait

@@ -66,6 +66,7 @@ struct SiteOrders: Sendable {
     }
 
     /// - Throws: as `OrderService.place`; `Problem` 503 if the home does not answer.
+    @inline(never)
     func place(user: String, card: CardNumber, key: IdempotencyKey?, if condition: CartCondition?, door: WaitingRoom)
         async throws
         -> OrderService.Placement
