@@ -17,6 +17,10 @@ public import ServiceLifecycle
 public import UnixSignals
 
 extension ServiceHost {
+    /// The connections that may wait to be accepted. The kernel drops further ones, and they are retried only after a second, by
+    /// when a gateway has timed out and regards the instance as down.
+    private static let listenBacklog = 4_096
+
     /// Serves until graceful shutdown.
     ///
     /// - Throws: `HostError` when it cannot listen or use its certificates, or the error of one of its services.
@@ -99,7 +103,7 @@ extension ServiceHost {
             childChannelSetup: ServiceChannel(
                 responder: responder, tls: tls, directBodies: directBodies, connections: connections, logger: logger),
             configuration: ServerConfiguration(
-                address: .hostname(settings.host, port: settings.port),
+                address: .hostname(settings.host, port: settings.port), backlog: Self.listenBacklog,
                 availableConnectionsDelegate: .maximum(settings.maxConnections, logger: logger)),
             onServerRunning: { [address, host = settings.host] channel in
                 let local = channel.localAddress
