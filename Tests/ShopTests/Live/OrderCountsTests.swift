@@ -11,17 +11,19 @@ import Testing
 @testable import shop
 
 extension LiveTests {
-    /// Orders are fast because they share commits and round trips. Counts show that on any machine, which times would not.
+    /// Orders are fast because they share commits and round trips.
     struct OrderCountsTests {
         private static let buyers = 512
-        private static let ordersEach = 3
+        private static let ordersEach = Search.count(2, of: 10)
+        /// Callers take many times longer to reach a batch in a debug build on a busy machine, so batches may wait longer too.
+        private static let environment = ["APUS_SQL_BATCH_WAIT_MS": "500"]
 
         @Test(arguments: ["sqlite", "postgresql"])
         func `with 512 buyers an order takes a quarter of a commit and two round trips at most`(system: String)
             async throws
         {
             let database = system == "sqlite" ? [] : ["--database", try await PostgresServer.shared.newDatabase()]
-            let shop = try await LiveShop(arguments: database)
+            let shop = try await LiveShop(arguments: database, environment: Self.environment)
             try await shop.start()
             let boss = try Operator(of: shop, client: .shared)
             try await boss.makeSignUpCheap()

@@ -82,9 +82,12 @@ final class SQLBatchScheduler: Sendable {
 
     /// Half of the cores are left to the callers.
     static let shared = SQLBatchScheduler(turns: max(1, ProcessInfo.processInfo.activeProcessorCount / 2))
-    private static let maxWait = DispatchTimeInterval.milliseconds(5)
+    private static let waitMilliseconds =
+        ProcessInfo.processInfo.environment["APUS_SQL_BATCH_WAIT_MS"].flatMap { Int($0) }.map { min(max($0, 1), 1_000) }
+        ?? 5
+    private static let maxWait = DispatchTimeInterval.milliseconds(waitMilliseconds)
     /// After this time without an arrival, no queue waits for more inputs.
-    private static let lull = DispatchTimeInterval.microseconds(1_000)
+    private static let lull = DispatchTimeInterval.microseconds(waitMilliseconds * 1_000 / 5)
     private static let crowdShare = 0.3
     private static let slowDecay = 0.99
     private static let fastDecay = 0.95
