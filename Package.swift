@@ -15,6 +15,9 @@ let settings: [SwiftSetting] = [
     .treatAllWarnings(as: .error),
 ]
 
+/// The settings of single modules. Channels needs `Builtin` for Task+Immediate.swift.
+let moreSettings: [String: [SwiftSetting]] = ["Channels": [.enableExperimentalFeature("BuiltinModule")]]
+
 /// A product of a package that Apus uses; docs/dependencies.md says why each is there.
 struct Library {
     let dependency: Target.Dependency
@@ -139,7 +142,7 @@ struct House {
         targets.append(
             .target(
                 name: "Apus\(name)", dependencies: dependencies(modules, libraries),
-                path: "Sources/\(folder)/\(name)", swiftSettings: settings))
+                path: "Sources/\(folder)/\(name)", swiftSettings: settings + moreSettings[name, default: []]))
     }
 
     private func check(_ name: String, in layer: Layer, on modules: [String]) {
@@ -194,7 +197,8 @@ house.platform(
     "GRPC", on: ["Primitives", "Resilience", "Placement", "Observability", "HTTP", "CZlib"],
     using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL, .nioTLS, .protobuf])
 house.platform("EtcdAPI", on: ["Primitives", "KV", "GRPC"], using: [.protobuf])
-house.platform("SQL", on: ["Primitives", "Resilience", "Observability"], using: [.deque, .grdb, .metrics, .sqlite])
+house.platform(
+    "SQL", on: ["Primitives", "Channels", "Resilience", "Observability"], using: [.deque, .grdb, .metrics, .sqlite])
 house.platform("Storage", on: ["Primitives"])
 house.platform("Bolt", on: ["Primitives"])
 house.platform(

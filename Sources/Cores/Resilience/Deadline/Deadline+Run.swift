@@ -1,3 +1,4 @@
+public import ApusChannels
 public import ApusPrimitives
 
 extension Deadline {
@@ -30,7 +31,7 @@ extension Deadline {
 
     /// Runs `body` as `run(on:_:)` does, for a caller that has just read the clock.
     @inlinable @inline(__always)
-    func run<Value: Sendable>(
+    package func run<Value: Sendable>(
         on time: TimeSource, from start: MonotonicTime, _ body: @Sendable () async throws -> Value
     ) async throws -> Value {
         let (deadline, isKept) = try narrowed(at: start)
@@ -40,15 +41,7 @@ extension Deadline {
                 // This task is cancelled at the earlier one as it is; another task would add nothing.
                 value = try await body()
             } else {
-                value = try await withoutActuallyEscaping(body) { body in
-                    try await deadline.keep(on: time) { keeper in
-                        Task.immediate {
-                            keeper.begin()
-                            defer { keeper.end() }
-                            return try await body()
-                        }
-                    }
-                }
+                value = try await deadline.keep(on: time, body)
             }
         } catch {
             try deadline.check(at: time.now(), cause: error)
@@ -101,24 +94,29 @@ extension Deadline {
     /// Whether the current task is cancelled when this deadline passes, as that of `run`'s body is.
     var isKeptHere: Bool { keeper?.isCurrentTask ?? false }
 
-    /// Runs a body that is cancelled when this deadline passes.
+    /// Runs `body` and cancels it when this deadline passes.
     ///
-    /// - Parameter start: starts a task that calls the body between the keeper's `begin` and `end`. It is a task of its own
-    ///   because the deadline cancels the body and not its caller. It starts immediately, on this thread, so a body that
-    ///   never suspends costs neither a hop nor an alarm.
-    @inlinable @inline(__always)
-    func keep<Value: Sendable>(
-        on time: TimeSource, _ start: (DeadlineKeeper) -> Task<Value, any Error>
-    ) async throws -> Value {
-        let keeper = DeadlineKeeper()
-        let work = Self.$current.withValue(Deadline(expires: expires, keeper: keeper)) { start(keeper) }
-        if keeper.hasEnded { return try await work.value }
-        keeper.setAlarm(at: expires, on: time) { work.cancel() }
-        defer { keeper.cancelAlarm() }
-        return try await withTaskCancellationHandler {
-            try await work.value
-        } onCancel: {
-            work.cancel()
+    /// It has a task of its own because the deadline cancels the body and not its caller. The task starts immediately, on
+    /// this thread, so a body that never suspends costs neither a hop nor an alarm.
+    @inlinable
+    func keep<Value: Sendable>(on time: TimeSource, _ body: @Sendable () async throws -> Value) async throws -> Value {
+        try await withoutActuallyEscaping(body) { body in
+            let keeper = DeadlineKeeper()
+            let work = Self.$current.withValue(Deadline(expires: expires, keeper: keeper)) {
+                Task.startImmediately {
+                    keeper.begin()
+                    defer { keeper.end() }
+                    return try await body()
+                }
+            }
+            if keeper.hasEnded { return try await work.value }
+            keeper.setAlarm(at: expires, on: time) { work.cancel() }
+            defer { keeper.cancelAlarm() }
+            return try await withTaskCancellationHandler {
+                try await work.value
+            } onCancel: {
+                work.cancel()
+            }
         }
     }
 }

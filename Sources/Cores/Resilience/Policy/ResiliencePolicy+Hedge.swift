@@ -66,15 +66,7 @@ extension ResiliencePolicy {
         _ attempt: Attempt, _ cutOff: PolicyCall.CutOff, _ body: @Sendable (Attempt) async throws -> Value
     ) async throws -> Value {
         guard let deadline = cutOff.own else { return try await body(attempt) }
-        return try await withoutActuallyEscaping(body) { body in
-            try await deadline.keep(on: time) { keeper in
-                Task.immediate {
-                    keeper.begin()
-                    defer { keeper.end() }
-                    return try await body(attempt)
-                }
-            }
-        }
+        return try await deadline.keep(on: time) { try await body(attempt) }
     }
 
     private func record(

@@ -35,15 +35,7 @@ extension ResiliencePolicy {
                     value = try await hedged(call, safety, outcome, body)
                 } else if let deadline = start.cutOff {
                     // A task of its own, to be cancelled apart from its caller.
-                    value = try await withoutActuallyEscaping(body) { body in
-                        try await deadline.keep(on: time) { [attempt = start.attempt] keeper in
-                            Task.immediate {
-                                keeper.begin()
-                                defer { keeper.end() }
-                                return try await body(attempt)
-                            }
-                        }
-                    }
+                    value = try await deadline.keep(on: time) { [attempt = start.attempt] in try await body(attempt) }
                 } else {
                     value = try await body(start.attempt)
                 }

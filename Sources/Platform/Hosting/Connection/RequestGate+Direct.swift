@@ -1,3 +1,4 @@
+import ApusChannels
 import ApusHTTP
 import ApusPrimitives
 import ApusResilience
@@ -53,7 +54,7 @@ extension RequestGate {
         let loop = context.eventLoop
         let bound = NIOLoopBound((gate: self, context: context), eventLoop: loop)
         direct = .starting
-        let task = Task.immediateDetached { @concurrent [service, control, peer, channel = context.channel] in
+        let task = Task.startImmediatelyDetached { [service, control, peer, channel = context.channel] in
             let reply = await service.reply(to: request, on: channel, control: control, peer: peer)
             if loop.inEventLoop, case .starting = bound.value.gate.direct {
                 bound.value.gate.direct = .finished(reply)

@@ -1,3 +1,4 @@
+import ApusChannels
 import ApusPrimitives
 
 /// Runs the batches that write to one database, or those that read from it: all in one transaction, and one transaction at a time.
@@ -60,7 +61,7 @@ final class SQLBatchLane: Sendable {
             attempt.parts = parts
             return attempt.number
         }
-        let task = Task.immediateDetached { @concurrent [self] in
+        let task = Task.startImmediatelyDetached { [self] in
             let (error, again) = await run(parts)
             attempt.withLock { $0 = Attempt(number: number + 1) }
             let rest = (again ?? []) + groups.dropFirst()
