@@ -1,4 +1,4 @@
-import ApusPrimitives
+public import ApusPrimitives
 
 /// Calls with the same key that are made at the same time become one: Go's `singleflight.Group`.
 ///
@@ -16,11 +16,17 @@ public final class SingleFlight<Key: Hashable & Sendable, Value: Sendable>: Send
         public let value: Value
         /// How many got it, this one included.
         public let callers: Int
+
+        @inlinable
+        init(value: Value, callers: Int) {
+            self.value = value
+            self.callers = callers
+        }
     }
 
-    private typealias State = SingleFlightState<Key, Parked<Shared>, Task<Void, Never>>
+    @usableFromInline typealias State = SingleFlightState<Key, Parked<Shared>, Task<Void, Never>>
 
-    private let state = Locked(State())
+    @usableFromInline let state = Locked(State())
 
     public init() {}
 
@@ -33,11 +39,13 @@ public final class SingleFlight<Key: Hashable & Sendable, Value: Sendable>: Send
     /// Runs `work`, or waits for the call with this key that is under way.
     ///
     /// - Throws: what the work threw, or `CancellationError`.
+    @inlinable
     public func run(_ key: Key, _ work: @escaping @Sendable () async throws -> Value) async throws -> Value {
         try await share(key, work).value
     }
 
     /// As `run`, and says how many shared the result.
+    @inlinable
     public func share(_ key: Key, _ work: @escaping @Sendable () async throws -> Value) async throws -> Shared {
         try await state.park { state, parked in
             switch state.join(key, parked) {
@@ -55,7 +63,8 @@ public final class SingleFlight<Key: Hashable & Sendable, Value: Sendable>: Send
         state.withLock { $0.forget(key) }
     }
 
-    private func start(_ flight: State.FlightID, _ work: @escaping @Sendable () async throws -> Value) {
+    @inlinable
+    func start(_ flight: State.FlightID, _ work: @escaping @Sendable () async throws -> Value) {
         let call = Task {
             let result: Result<Value, any Error>
             do { result = .success(try await work()) } catch { result = .failure(error) }

@@ -1,29 +1,43 @@
 /// The calls of a `SingleFlight` that are under way, and who waits for each.
 ///
 /// - `Call`: the handle with which the running work is cancelled.
+@usableFromInline
 struct SingleFlightState<Key: Hashable, Waiter, Call> {
+    @usableFromInline
     struct FlightID: Hashable, Sendable {
-        let number: UInt64
+        @usableFromInline let number: UInt64
+
+        @inlinable
+        init(number: UInt64) {
+            self.number = number
+        }
     }
 
+    @usableFromInline
     enum Boarding {
         case joined(Ticket)
         /// The caller is the first: it starts the work, and then says `started`.
         case first(Ticket, FlightID)
     }
 
-    private struct Flight {
-        let key: Key
-        var line = WaitLine<(ticket: Ticket, waiter: Waiter)>()
-        var call: Call?
+    @usableFromInline
+    struct Flight {
+        @usableFromInline let key: Key
+        @usableFromInline var line = WaitLine<(ticket: Ticket, waiter: Waiter)>()
+        @usableFromInline var call: Call?
+
+        @inlinable
+        init(key: Key) {
+            self.key = key
+        }
     }
 
-    private var flights: [FlightID: Flight] = [:]
+    @usableFromInline var flights: [FlightID: Flight] = [:]
     /// Which flight a new caller joins.
-    private var open: [Key: FlightID] = [:]
+    @usableFromInline var open: [Key: FlightID] = [:]
     /// Of those who wait.
-    private var flightOf: [Ticket: FlightID] = [:]
-    private var lastNumber: UInt64 = 0
+    @usableFromInline var flightOf: [Ticket: FlightID] = [:]
+    @usableFromInline var lastNumber: UInt64 = 0
 
     /// How many calls are under way.
     var count: Int { flights.count }
@@ -31,6 +45,7 @@ struct SingleFlightState<Key: Hashable, Waiter, Call> {
     /// How many callers wait.
     var waiting: Int { flightOf.count }
 
+    @inlinable
     mutating func join(_ key: Key, _ waiter: Waiter) -> Boarding {
         lastNumber += 1
         let ticket = Ticket(number: lastNumber)
@@ -49,6 +64,7 @@ struct SingleFlightState<Key: Hashable, Waiter, Call> {
     }
 
     /// False when everybody has left before the work started: it is to be cancelled.
+    @inlinable
     mutating func started(_ id: FlightID, _ call: Call) -> Bool {
         guard flights[id] != nil else { return false }
         flights[id]?.call = call
@@ -56,6 +72,7 @@ struct SingleFlightState<Key: Hashable, Waiter, Call> {
     }
 
     /// Those who share the result, in order.
+    @inlinable
     mutating func landed(_ id: FlightID) -> [Waiter] {
         guard var flight = remove(id) else { return [] }
         return flight.line.popAll().map { ticket, waiter in
@@ -65,6 +82,7 @@ struct SingleFlightState<Key: Hashable, Waiter, Call> {
     }
 
     /// Returns the work to cancel when nobody waits for it any more; whoever comes next starts anew.
+    @inlinable
     mutating func cancel(_ ticket: Ticket) -> (leaver: Waiter?, abandoned: Call?) {
         guard let id = flightOf.removeValue(forKey: ticket), let leaver = flights[id]?.line.leave(ticket)?.waiter else {
             return (nil, nil)
@@ -78,7 +96,8 @@ struct SingleFlightState<Key: Hashable, Waiter, Call> {
         open[key] = nil
     }
 
-    private mutating func remove(_ id: FlightID) -> Flight? {
+    @inlinable
+    mutating func remove(_ id: FlightID) -> Flight? {
         guard let flight = flights.removeValue(forKey: id) else { return nil }
         if open[flight.key] == id { open[flight.key] = nil }
         return flight

@@ -1,24 +1,33 @@
-import ApusPrimitives
+public import ApusPrimitives
 
 /// An outcome that comes once, and that any number of tasks may wait for: an address that is bound, a first list.
 ///
 /// In Go one closes a channel for that; this carries a value or an error too.
 public final class Signal<Value: Sendable>: Sendable {
-    private struct State {
-        var outcome: Result<Value, any Error>?
-        var line = WaitLine<Parked<Value>>()
+    @usableFromInline
+    struct State {
+        @usableFromInline var outcome: Result<Value, any Error>?
+        @usableFromInline var line = WaitLine<Parked<Value>>()
+
+        @inlinable
+        init() {}
     }
 
-    private let state = Locked(State())
+    @usableFromInline let state: Locked<State>
 
-    public init() {}
+    @inlinable
+    public init() {
+        state = Locked(State())
+    }
 
     /// The first outcome counts.
+    @inlinable
     public func send(_ value: Value) {
         settle(.success(value))
     }
 
     /// The value will never come. The first outcome counts.
+    @inlinable
     public func fail(_ error: any Error) {
         settle(.failure(error))
     }
@@ -26,6 +35,7 @@ public final class Signal<Value: Sendable>: Sendable {
     /// Waits for the outcome.
     ///
     /// - Throws: what it failed with, or `CancellationError`.
+    @inlinable
     public var value: Value {
         get async throws {
             if let outcome = state.withLock({ $0.outcome }) { return try outcome.get() }
@@ -39,6 +49,7 @@ public final class Signal<Value: Sendable>: Sendable {
 
     /// - Returns: whether it is the first outcome; only that counts.
     @discardableResult
+    @inlinable
     public func settle(_ outcome: Result<Value, any Error>) -> Bool {
         let waiting: [Parked<Value>]? = state.withLock { state in
             guard state.outcome == nil else { return nil }

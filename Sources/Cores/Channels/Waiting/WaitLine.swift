@@ -70,7 +70,7 @@ struct WaitLine<Waiter> {
             places = []
             count = 0
         }
-        return places.compactMap(\.waiter)
+        return places.compactMap { $0.waiter }
     }
 
     /// nil when the holder of `ticket` was served or left before.

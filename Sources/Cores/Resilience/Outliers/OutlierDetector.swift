@@ -93,6 +93,7 @@ public struct OutlierDetector<Host: Hashable & Sendable>: Sendable {
     }
 
     /// A call to the host begins. Its permit goes back with `record`.
+    @specialized(where Host == Int)
     public mutating func began(_ host: Host, at now: MonotonicTime) -> Permit {
         guard let position = index[host] else { return Permit(period: 0, probe: nil) }
         return health[position].began(at: now, configuration)
@@ -101,6 +102,7 @@ public struct OutlierDetector<Host: Hashable & Sendable>: Sendable {
     /// Takes in how the call ended that `permit` was given for.
     ///
     /// - Returns: the hosts that are out now, because of this or of what the interval that is over has shown.
+    @specialized(where Host == Int)
     public mutating func record(_ host: Host, _ permit: Permit, _ outcome: Outcome, at now: MonotonicTime) -> [Ejection]
     {
         let found = endInterval(at: now)
