@@ -16,8 +16,9 @@ extension ServiceHost {
         let requestMetrics = RequestMetrics(origin: origin, registry: metrics)
         func services(by wire: String) -> [RPCService] {
             rpc.map { service in
-                service.withinEach(nonescaping: {
-                    CallResponder(wire: wire, settings: live, policy: policy, metrics: requestMetrics, logger: logger)
+                service.withinEach(method: { method in
+                    CallResponder(
+                        method, wire: wire, settings: live, policy: policy, metrics: requestMetrics, logger: logger)
                 })
             }
         }

@@ -42,6 +42,7 @@ final class Callee: Sendable {
     }
 
     /// Records a call that got a response with this HTTP status.
+    @inline(never)
     func record(status: Int, took: Duration) {
         record(in: status == 200 ? answered : Self.timer(service, String(status)), hasFailed: status >= 500, took)
     }

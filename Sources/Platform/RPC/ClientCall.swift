@@ -8,6 +8,8 @@ final class ClientCall: @unchecked Sendable {
         /// The output of a declared method, by a protocol other than HTTP.
         case output(any RPCPayload)
         indirect case response(ServiceResponse)
+
+        var status: Int { if case .response(let response) = self { response.status } else { 200 } }
     }
 
     /// Sends the call to one instance.
@@ -50,14 +52,20 @@ final class ClientCall: @unchecked Sendable {
     let name: String
     /// The path and query of a call by HTTP.
     let path: String?
+    /// The protocol of a call that is not made by HTTP. Its exchange throws the `Problem` that an instance responds with.
+    let wire: RPCWire?
     let isRepeatable: Bool
     let routing: Routing
     var tries = Tries()
 
-    init(_ name: String, of service: String, path: String? = nil, isRepeatable: Bool, routing: Routing) {
+    init(
+        _ name: String, of service: String, path: String? = nil, by wire: RPCWire? = nil, isRepeatable: Bool,
+        routing: Routing
+    ) {
         self.service = service
         self.name = name
         self.path = path
+        self.wire = wire
         self.isRepeatable = isRepeatable
         self.routing = routing
     }

@@ -12,7 +12,7 @@ import NIOPosix
 
 /// How one call to one instance ended.
 enum Attempt {
-    struct Failure: Error {
+    final class Failure: Error {
         /// What the caller gets when this was the last attempt: an answer of the service, or a problem of ours.
         let response: ServiceResponse?
         let problem: Problem
@@ -20,7 +20,15 @@ enum Attempt {
         /// The instance has certainly not begun with the request.
         let isSafe: Bool
         /// Another attempt would not help.
-        var isFinal = false
+        let isFinal: Bool
+
+        init(response: ServiceResponse?, problem: Problem, reason: String, isSafe: Bool, isFinal: Bool = false) {
+            self.response = response
+            self.problem = problem
+            self.reason = reason
+            self.isSafe = isSafe
+            self.isFinal = isFinal
+        }
 
         /// - Parameter refusal: why there was no further attempt, when the budget is used up.
         func result(_ refusal: ResilienceError? = nil) throws -> ServiceResponse {
@@ -35,64 +43,81 @@ enum Attempt {
 
     case answer(ClientCall.Reply)
     /// A fault of the instance, or no answer.
-    indirect case failure(Failure)
+    case failure(Failure)
 }
 
 extension ServiceClient {
+    @inline(__always)
     func attempt(
         _ call: ClientCall, on lease: ClientEndpoints.Lease, _ exchange: ClientCall.Exchange
     ) async throws -> Attempt {
+        do {
+            return finish(call, on: lease, with: try await exchange(lease))
+        } catch {
+            return try finish(call, on: lease, after: error)
+        }
+    }
+
+    @inline(never)
+    private func finish(_ call: ClientCall, on lease: ClientEndpoints.Lease, with reply: ClientCall.Reply) -> Attempt {
         let service = call.service
         let start = lease.endpoint.started
-        do {
-            let reply = try await exchange(lease)
-            guard case .response(let response) = reply else {
-                finish(lease, .success)
-                return .answer(reply)
-            }
-            let gaveUp = response.status == 504 && Deadline.current != nil
-            let isHurried = gaveUp && time.now() - start < settings.blameAfter
-            let passesOn = response.header(ServiceResponse.failedServiceHeader).map { $0 != service } ?? false
-            let isFault = response.status >= 500 && !passesOn && !response.isVague
-            finish(
-                lease, isHurried ? .ignored : !isFault ? .success : response.isUnprocessed ? .refused : .failure)
-            // A 502 or 504 says that the service could not reach another one, and one that passes on the failure of another
-            // says so, too: the next instance may not either, and repeating at every level multiplies the load.
-            let mayRetry = response.status == 503 && !passesOn
-            guard mayRetry || isFault && !isHurried, let problem = response.problem else { return .answer(reply) }
-            return .failure(
-                Attempt.Failure(
-                    response: response, problem: problem, reason: "status \(response.status)",
-                    isSafe: response.isUnprocessed, isFinal: !mayRetry))
-        } catch is NIOTooManyBytesError {
+        guard case .response(let response) = reply else {
+            finish(lease, .success)
+            return .answer(reply)
+        }
+        let gaveUp = response.status == 504 && Deadline.current != nil
+        let isHurried = gaveUp && time.now() - start < settings.blameAfter
+        let passesOn = response.header(ServiceResponse.failedServiceHeader).map { $0 != service } ?? false
+        let isFault = response.status >= 500 && !passesOn && !response.isVague
+        finish(
+            lease, isHurried ? .ignored : !isFault ? .success : response.isUnprocessed ? .refused : .failure)
+        // A 502 or 504 says that the service could not reach another one, and one that passes on the failure of another
+        // says so, too: the next instance may not either, and repeating at every level multiplies the load.
+        let mayRetry = response.status == 503 && !passesOn
+        guard mayRetry || isFault && !isHurried, let problem = response.problem else { return .answer(reply) }
+        return .failure(
+            Attempt.Failure(
+                response: response, problem: problem, reason: "status \(response.status)",
+                isSafe: response.isUnprocessed, isFinal: !mayRetry))
+    }
+
+    @inline(never)
+    private func finish(_ call: ClientCall, on lease: ClientEndpoints.Lease, after error: any Error) throws -> Attempt {
+        // It takes the form of a REST response, so that the policies treat all protocols alike.
+        if let wire = call.wire, let problem = error as? Problem {
+            return finish(call, on: lease, with: .response(ServiceResponse(problem, from: lease.instance.id, by: wire)))
+        }
+        let service = call.service
+        let start = lease.endpoint.started
+        if error is NIOTooManyBytesError {
             finish(lease, .success)
             throw Problem.badGateway("The response from \(service) exceeds \(settings.maxResponseBytes) bytes.")
-        } catch {
-            let now = time.now()
-            // The HTTP client has a timer of its own, which may go off before the deadline cancels this task.
-            let isLate = Deadline.current?.hasPassed(at: now) == true
-            if Task.isCancelled || isLate {
-                finish(lease, isLate && now - start >= settings.blameAfter ? .failure : .ignored)
-                throw error
-            }
-            if let failure = error as? WireFailure {
-                finish(lease, failure.outcome)
-                if failure.outcome == .success { throw failure.problem }
-                return .failure(
-                    Attempt.Failure(
-                        response: nil, problem: failure.problem, reason: failure.reason, isSafe: failure.isSafe))
-            }
-            if error as? HTTPClientError == .getConnectionFromPoolTimeout {
-                // It waited for one of our own connections: the instance never saw it.
-                finish(lease, .ignored)
-            } else {
-                finish(lease, .unreachable)
-            }
-            let isSafe = Self.neverSent(error)
-            let problem = Problem.badGateway(
-                isSafe ? "\(service) could not be reached." : "The connection to \(service) failed.")
-            return .failure(Attempt.Failure(response: nil, problem: problem, reason: "\(error)", isSafe: isSafe))
         }
+        let now = time.now()
+        // The HTTP client has a timer of its own, which may go off before the deadline cancels this task.
+        let isLate = Deadline.current?.hasPassed(at: now) == true
+        if Task.isCancelled || isLate {
+            finish(lease, isLate && now - start >= settings.blameAfter ? .failure : .ignored)
+            throw error
+        }
+        if let failure = error as? WireFailure {
+            finish(lease, failure.outcome)
+            if failure.outcome == .success { throw failure.problem }
+            return .failure(
+                Attempt.Failure(
+                    response: nil, problem: failure.problem, reason: failure.reason, isSafe: failure.isSafe))
+        }
+        if error as? HTTPClientError == .getConnectionFromPoolTimeout {
+            // It waited for one of our own connections: the instance never saw it.
+            finish(lease, .ignored)
+        } else {
+            finish(lease, .unreachable)
+        }
+        let isSafe = Self.neverSent(error)
+        let problem = Problem.badGateway(
+            isSafe ? "\(service) could not be reached." : "The connection to \(service) failed.")
+        return .failure(Attempt.Failure(response: nil, problem: problem, reason: "\(error)", isSafe: isSafe))
     }
 
     /// Of a call without any deadline.
@@ -166,5 +191,15 @@ extension ServiceClient {
 
     static func authority(_ host: String, _ port: Int) -> String {
         host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
+    }
+}
+
+extension ServiceResponse {
+    fileprivate init(_ problem: Problem, from instance: String, by wire: RPCWire) {
+        // A method that a newer caller has and this instance has not must not open the breaker for the others.
+        self.init(
+            status: problem.status,
+            headers: [("content-type", Problem.contentType)] + problem.headers.map { ($0.key, $0.value) },
+            body: problem.encoded(), instance: instance, isVague: wire == .netRPC || problem.status == 501)
     }
 }

@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusObservability
 import ApusPlacement
 import ApusPrimitives
 import ApusResilience
@@ -14,24 +15,44 @@ extension ServiceClient {
                 classify: { self.decision(after: $0, of: call) },
                 outcome: { self.outcome(of: $0, of: call, callee) }
             ) { _ in
-                switch try await self.tracedAttempt(call, on: try self.lease(for: call), exchange) {
-                case .answer(let reply): return reply
-                case .failure(let failure):
-                    self.withTries(of: call) { tries in
-                        tries.failure = failure
-                        tries.failures += 1
-                    }
-                    throw failure
+                let lease = try self.lease(for: call)
+                if TelemetryRecorder.isOn {
+                    return try self.reply(of: try await self.tracedAttempt(call, on: lease, exchange), to: call)
                 }
+                return try self.reply(of: try await self.attempt(call, on: lease, exchange), to: call)
             }
-        } catch let failure as Attempt.Failure {
+        } catch {
+            return try lastReply(to: call, callee, after: error)
+        }
+    }
+
+    /// - Throws: the `Attempt.Failure` of an attempt that failed, which the call remembers.
+    @inline(never)
+    private func reply(of attempt: Attempt, to call: ClientCall) throws -> ClientCall.Reply {
+        switch attempt {
+        case .answer(let reply): return reply
+        case .failure(let failure):
+            withTries(of: call) { tries in
+                tries.failure = failure
+                tries.failures += 1
+            }
+            throw failure
+        }
+    }
+
+    /// Returns the response to the last attempt of a call that the policy has ended with `error`, if there was one.
+    @inline(never)
+    private func lastReply(to call: ClientCall, _ callee: Callee, after error: any Error) throws -> ClientCall.Reply {
+        switch error {
+        case let failure as Attempt.Failure:
             return .response(try failure.result())
-        } catch let error as ResilienceError where error.code != .deadlineExceeded {
+        case let error as ResilienceError where error.code != .deadlineExceeded:
             if Self.isTimeout(error) || error.cause.map(Self.isTimeout) ?? false {
                 throw Problem.timeout("\(call.service) did not respond in time: \(error.message).")
             }
             guard let failure = error.cause as? Attempt.Failure else { throw callee.refusal(error, of: call.service) }
             return .response(try failure.result(error.code == .retryBudgetExhausted ? error : nil))
+        default: throw error
         }
     }
 
@@ -68,6 +89,7 @@ extension ServiceClient {
     }
 
     /// An instance that was not tried yet; when all were, any again.
+    @inline(never)
     private func lease(for call: ClientCall) throws -> ClientEndpoints.Lease {
         if let lease = try pick(for: call) { return lease }
         let hasTried = withTries(of: call) { tries in

@@ -53,6 +53,7 @@ extension ServiceClient {
     }
 
     /// Sets `failedService` in a `Problem` of 500 or more that has none.
+    @inline(never)
     static func blaming(_ service: String, for error: any Error) -> any Error {
         guard var problem = error as? Problem, problem.status >= 500 else { return error }
         problem.failedService = problem.failedService ?? service

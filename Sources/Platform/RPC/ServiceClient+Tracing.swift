@@ -5,11 +5,11 @@ import ApusResilience
 
 extension ServiceClient {
     /// An attempt as a span.
+    @inline(never)
     func tracedAttempt(
         _ call: ClientCall, on lease: ClientEndpoints.Lease, _ exchange: ClientCall.Exchange
     ) async throws -> Attempt {
-        guard TelemetryRecorder.isOn else { return try await attempt(call, on: lease, exchange) }
-        return try await TraceContext.next().run {
+        try await TraceContext.next().run {
             try await attempt(call, on: lease, exchange)
         } failure: { attempt in
             switch attempt {

@@ -71,27 +71,41 @@ public final class ServiceClient: Sendable {
         _ call: ClientCall, timeout: Duration? = nil, _ exchange: ClientCall.Exchange
     ) async throws -> ClientCall.Reply {
         let start = time.now()
-        let callee = policies.withLock { $0.callee(call.service, on: time, logger) }
+        let callee = callee(of: call)
         do {
             let reply: ClientCall.Reply
             if let timeout = timeout ?? callee.timeout {
-                reply = try await Deadline(after: timeout, from: start).run(on: time) {
+                reply = try await Deadline(after: timeout, from: start).run(on: time, from: start) {
                     try await self.attempts(call, callee, exchange)
                 }
             } else {
                 reply = try await attempts(call, callee, exchange)
             }
-            let status = if case .response(let response) = reply { response.status } else { 200 }
-            callee.record(status: status, took: time.now() - start)
+            callee.record(status: reply.status, took: time.now() - start)
             return reply
-        } catch let error as ResilienceError where error.code == .deadlineExceeded {
-            try Task.checkCancellation()
-            callee.record(reason: "deadline", hasFailed: true, took: time.now() - start)
-            throw Problem.timeout("\(call.service) did not respond before the deadline.")
         } catch {
-            callee.record(reason: "error", hasFailed: !Task.isCancelled, took: time.now() - start)
-            throw error
+            throw failure(of: call, callee, error, after: time.now() - start)
         }
+    }
+
+    @inline(never)
+    private func callee(of call: ClientCall) -> Callee {
+        policies.withLock { $0.callee(call.service, on: time, logger) }
+    }
+
+    /// Records a call that got no response, and returns the error for its caller.
+    ///
+    /// Errors and problems are large values. Here and in the other steps of a call they are handled in functions that are
+    /// not inlined, or they would enlarge the async frames that every call allocates.
+    @inline(never)
+    private func failure(of call: ClientCall, _ callee: Callee, _ error: any Error, after took: Duration) -> any Error {
+        guard (error as? ResilienceError)?.code == .deadlineExceeded else {
+            callee.record(reason: "error", hasFailed: !Task.isCancelled, took: took)
+            return error
+        }
+        if Task.isCancelled { return CancellationError() }
+        callee.record(reason: "deadline", hasFailed: true, took: took)
+        return Problem.timeout("\(call.service) did not respond before the deadline.")
     }
 
     /// Replaces the policy for every service that has none of its own, for new calls; the state of its parts is kept.

@@ -5,7 +5,7 @@ import Hummingbird
 import Logging
 
 /// Tells callers whether to try again after a database has failed: 503 if nothing was done, 502 if nobody knows.
-struct DatabaseProblems: RouterMiddleware, NonescapingRPCMiddleware {
+struct DatabaseProblems: RouterMiddleware {
     typealias Context = ServiceContext
 
     let logger: Logger
@@ -17,10 +17,9 @@ struct DatabaseProblems: RouterMiddleware, NonescapingRPCMiddleware {
         do { return try await next(request, context) } catch { throw answer(to: error, context.logger) }
     }
 
-    func run<Answer: Sendable>(
-        _ method: RPCSignature, _ call: @Sendable () async throws -> Answer
-    ) async throws -> Answer {
-        do { return try await call() } catch { throw answer(to: error, logger) }
+    /// Returns `service` with the same responses to its calls.
+    func around(_ service: RPCService) -> RPCService {
+        service.mappingErrors { answer(to: $0, logger) }
     }
 
     private func answer(to error: any Error, _ logger: Logger) -> any Error {

@@ -91,7 +91,7 @@ struct ShopPlatform: Sendable {
         let faults = controls.faults.map { FaultMiddleware(service: instance.service, desk: $0) }
         var (services, rpc) = (services, rpc.map { [$0] } ?? [])
         if let site { (services, rpc) = (services + site.services + [site.replica], rpc + site.rpc + site.replica.rpc) }
-        rpc = rpc.map { $0.internalOnly.withinEach(nonescaping: { DatabaseProblems(logger: logger) }) }
+        rpc = rpc.map { DatabaseProblems(logger: logger).around($0.internalOnly) }
         if let faults { rpc = rpc.map { $0.within(faults) } }
         let host = try ServiceHost(
             instance.service, id: instance.id, store: store, settings: settings,

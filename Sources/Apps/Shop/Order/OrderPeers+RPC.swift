@@ -67,17 +67,24 @@ private struct StepCaller {
     {
         do {
             return try await client.call(method, input, of: part)
-        } catch let problem as Problem {
-            if problem.isUnexpectedRejection {
-                logger.warning(
-                    "a service rejected a step of an order",
-                    metadata: [
-                        "service": "\(part.rawValue)", "status": "\(problem.status)", "title": "\(problem.title)",
-                        "detail": "\(problem.detail ?? "")",
-                    ])
-            }
-            throw problem.asStepError
+        } catch {
+            throw stepError(of: error, from: part)
         }
+    }
+
+    /// Not inlined, because a problem would enlarge the async frame of every call.
+    @inline(never)
+    private func stepError(of error: any Error, from part: ShopPart) -> any Error {
+        guard let problem = error as? Problem else { return error }
+        if problem.isUnexpectedRejection {
+            logger.warning(
+                "a service rejected a step of an order",
+                metadata: [
+                    "service": "\(part.rawValue)", "status": "\(problem.status)", "title": "\(problem.title)",
+                    "detail": "\(problem.detail ?? "")",
+                ])
+        }
+        return problem.asStepError
     }
 }
 

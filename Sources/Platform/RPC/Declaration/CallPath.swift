@@ -45,18 +45,28 @@ extension RPCSignature {
 
 extension RPCService {
     /// The same service, for other services only: a gateway that hides or guards `/internal` does so with its methods.
-    package var internalOnly: RPCService { withinEach(nonescaping: InternalCalls.init) }
+    package var internalOnly: RPCService {
+        replacingBodies { method, body in
+            let paths = [CallPath(method: "POST", path: "/internal/\(method.service)/\(method.method)", isREST: false)]
+            return switch body {
+            case .unary(let body):
+                .unary { payload in
+                    try GatewayRules.checkCurrent(paths)
+                    return try await body(payload)
+                }
+            case .streaming(let body):
+                .streaming { payload in
+                    try GatewayRules.checkCurrent(paths)
+                    try await body(payload)
+                }
+            }
+        }
+    }
 }
 
-private struct InternalCalls: NonescapingRPCMiddleware {
-    func run<Answer: Sendable>(
-        _ method: RPCSignature, _ call: @Sendable () async throws -> Answer
-    ) async throws -> Answer {
-        if let rules = GatewayRules.current {
-            try rules.check([
-                CallPath(method: "POST", path: "/internal/\(method.service)/\(method.method)", isREST: false)
-            ])
-        }
-        return try await call()
+extension GatewayRules {
+    @inline(never)
+    fileprivate static func checkCurrent(_ paths: [CallPath]) throws {
+        try current?.check(paths)
     }
 }

@@ -1,3 +1,5 @@
+package import NIOCore
+
 /// Runs around each call of a service, whatever its types and its wire: a host admits, measures and logs calls here.
 public protocol RPCMiddleware: Sendable {
     /// - Parameter call: decodes the input, runs the handler and encodes its answer; return what it returns, or throw.
@@ -6,12 +8,10 @@ public protocol RPCMiddleware: Sendable {
     ) async throws -> Answer
 }
 
-/// A middleware that does not keep the call, which saves an allocation for each.
-package protocol NonescapingRPCMiddleware: Sendable {
-    /// See `RPCMiddleware.run`.
-    func run<Answer: Sendable>(
-        _ method: RPCSignature, _ call: @Sendable () async throws -> Answer
-    ) async throws -> Answer
+/// A middleware of one method that neither keeps the call nor is generic, which saves allocations for each call.
+package protocol MethodMiddleware: AnyObject, Sendable {
+    /// See `RPCMiddleware.run`. The answer of a call with streams is empty.
+    func run(_ call: @Sendable () async throws -> ByteBuffer) async throws -> ByteBuffer
 }
 
 extension RPCService {
@@ -31,20 +31,35 @@ extension RPCService {
         }
     }
 
-    /// The same for a middleware whose calls do not escape.
-    package func withinEach(nonescaping make: () -> some NonescapingRPCMiddleware) -> RPCService {
+    /// The same with a middleware that is made for the method.
+    package func withinEach(method make: (RPCSignature) -> any MethodMiddleware) -> RPCService {
         replacingBodies { signature, body in
-            let middleware = make()
+            let middleware = make(signature)
             return switch body {
             case .unary(let body):
-                .unary { payload in try await middleware.run(signature) { try await body(payload) } }
+                .unary { payload in try await middleware.run { try await body(payload) } }
             case .streaming(let body):
-                .streaming { payload in try await middleware.run(signature) { try await body(payload) } }
+                .streaming { payload in
+                    _ = try await middleware.run {
+                        try await body(payload)
+                        return ByteBuffer()
+                    }
+                }
             }
         }
     }
 
-    private func replacingBodies(_ wrap: (RPCSignature, RPCHandler.Body) -> RPCHandler.Body) -> RPCService {
+    /// The same service, which throws what `transform` returns for each error of a call.
+    package func mappingErrors(_ transform: @escaping @Sendable (any Error) -> any Error) -> RPCService {
+        replacingBodies { _, body in
+            switch body {
+            case .unary(let body): .unary { do { return try await body($0) } catch { throw transform(error) } }
+            case .streaming(let body): .streaming { do { try await body($0) } catch { throw transform(error) } }
+            }
+        }
+    }
+
+    func replacingBodies(_ wrap: (RPCSignature, RPCHandler.Body) -> RPCHandler.Body) -> RPCService {
         var service = self
         service.handlers = handlers.map { handler in
             RPCHandler(

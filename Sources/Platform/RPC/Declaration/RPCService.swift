@@ -1,3 +1,5 @@
+import NIOCore
+
 /// A service: handlers for methods, which every wire can call.
 ///
 ///     let arith = RPCService("Arith") { service in
@@ -32,12 +34,7 @@ public struct RPCService: Sendable {
                 guard let check = CallPath.check else {
                     return try payload.encode(try await handler(try payload.decode(Input.self)))
                 }
-                // Before decoding where possible, so that errors do not describe the input of a hidden method.
-                let hasMembers = !method.signature.route.members.isEmpty
-                if !hasMembers { try await check(method.signature.paths(for: nil)) }
-                let input = try payload.decode(Input.self)
-                if hasMembers { try await check(method.signature.paths(for: input)) }
-                return try payload.encode(try await CallPath.unchecked { try await handler(input) })
+                return try await method.answer(payload, checkedBy: check, handler)
             })
     }
 
@@ -69,5 +66,20 @@ public struct RPCService: Sendable {
             !handlers.contains { $0.signature.method == signature.method }, "\(signature.name) has two handlers")
         handlers.append(
             RPCHandler(signature: signature, input: input, output: output, body: body, batchQueue: batchQueue))
+    }
+}
+
+extension RPCMethod {
+    /// Runs a call that came through a gateway or the mesh. It is not inlined, so that other calls have a small frame.
+    @inline(never)
+    fileprivate func answer(
+        _ payload: any RPCPayload, checkedBy check: CallPath.Check, _ handler: (Input) async throws -> Output
+    ) async throws -> ByteBuffer {
+        // Before decoding where possible, so that errors do not describe the input of a hidden method.
+        let hasMembers = !signature.route.members.isEmpty
+        if !hasMembers { try await check(signature.paths(for: nil)) }
+        let input = try payload.decode(Input.self)
+        if hasMembers { try await check(signature.paths(for: input)) }
+        return try payload.encode(try await CallPath.unchecked { try await handler(input) })
     }
 }

@@ -17,6 +17,7 @@ package final class LocalEndpoint: Sendable {
     }
 
     private static let all = Locked<[String: LocalEndpoint]>([:])
+    private static let skipped: any Error = Problem(status: 500, detail: "A middleware did not run the call.")
 
     /// Random, since a host in another process may have the same name and address.
     package let token = (0..<2).map { _ in String(UInt64.random(in: 0 ... .max), radix: 36) }.joined()
@@ -58,7 +59,10 @@ package final class LocalEndpoint: Sendable {
 
     /// - Returns: nil when it is closed.
     /// - Throws: the `Problem` of the handler, `CancellationError`.
-    func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> (any RPCPayload)? {
+    @inline(__always)
+    func call<Input: Encodable, Output>(_ name: String, _ input: Input, returning output: Output.Type) async throws -> (
+        any RPCPayload
+    )? {
         let isOpen = state.withLock { state in
             state.calls += 1
             return state.isOpen
@@ -66,18 +70,26 @@ package final class LocalEndpoint: Sendable {
         defer { update { $0.calls -= 1 } }
         guard isOpen else { return nil }
         do {
-            guard let index = indexOfDirect(method.signature.name, Input.self, Output.self) else {
-                let handler = try methods.find(method.signature.name, withStreams: false)
-                guard case .unary(let body) = handler.body else { return nil }
-                return FrameValue(bytes: try await body(FrameValue(bytes: try FrameValue.encode(input))))
-            }
+            guard let index = indexOfDirect(name, Input.self, output) else { return try await callEncoded(name, input) }
             let values = LocalValues<Input, Output>(input)
             _ = try await direct[index].body(values)
-            guard values.hasOutput else { throw Problem(status: 500, detail: "A middleware did not run the call.") }
+            guard values.hasOutput else { throw Self.skipped }
             return values
         } catch {
-            throw Task.isCancelled ? error : Problem(answering: error) ?? .internalError()
+            throw Self.problem(of: error)
         }
+    }
+
+    /// Calls a method whose values must be copied, by encoding them.
+    @inline(never)
+    private func callEncoded(_ name: String, _ input: some Encodable) async throws -> (any RPCPayload)? {
+        guard case .unary(let body) = try methods.find(name, withStreams: false).body else { return nil }
+        return FrameValue(bytes: try await body(FrameValue(bytes: try FrameValue.encode(input))))
+    }
+
+    @inline(never)
+    private static func problem(of error: any Error) -> any Error {
+        Task.isCancelled ? error : Problem(answering: error) ?? .internalError()
     }
 
     private func update(_ change: (inout (isOpen: Bool, calls: Int)) -> Void) {
@@ -88,6 +100,7 @@ package final class LocalEndpoint: Sendable {
         if isDrained { drained.send() }
     }
 
+    @inline(never)
     private func indexOfDirect(_ name: String, _ input: Any.Type, _ output: Any.Type) -> Int? {
         direct.indices.first {
             direct[$0].input == ObjectIdentifier(input) && direct[$0].output == ObjectIdentifier(output)
@@ -106,7 +119,13 @@ private final class LocalValues<Input, Output>: RPCPayload, @unchecked Sendable 
     init(_ input: Input) { self.input = input }
 
     func decode<Value: Decodable>(_ type: Value.Type) -> Value {
-        if let output { unsafeBitCast(output, to: type) } else { unsafeBitCast(input, to: type) }
+        hasOutput ? decodeOutput() : unsafeBitCast(input, to: type)
+    }
+
+    /// A function of its own, so that reading the input does not look up the layout of `Output?`.
+    @inline(never)
+    private func decodeOutput<Value>() -> Value {
+        unsafeBitCast(output!, to: Value.self)
     }
 
     func encode(_ value: some Encodable) -> ByteBuffer {
