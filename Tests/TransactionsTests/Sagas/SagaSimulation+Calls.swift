@@ -107,8 +107,8 @@ extension SagaSimulation {
         check(
             !sent.contains(.confirm) || sent.isDisjoint(with: [.cancel, .compensation]),
             "one step was confirmed, and one undone")
-        // The bugs about marks are to be found by the harm that they do.
-        if isClaimed, execution.token == token, bug?.needsSkipping != true {
+        // These two bugs are to be found by the harm that they do.
+        if isClaimed, execution.token == token, bug != .marksNotSaved, bug != .decisionNotSaved {
             let (step, isUndo) = (disk.steps[index], operation == .cancel || operation == .compensation)
             let isMarked = skipping == .steps && step.isMarked && (operation == .action || operation == .try)
             check(

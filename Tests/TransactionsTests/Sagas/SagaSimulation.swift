@@ -153,7 +153,6 @@ final class SagaSimulation {
         guard now >= nodes[node].downUntil else { return }
         if let execution = nodes[node].execution, !execution.isOver {
             if isClaimed, execution.token == token { due = clock(node) + Self.claimTTL }
-            saveIfSlow(execution)
             if isFault(), chance(10) { tell(execution, .stopRequested) }
         } else if due <= clock(node) {
             (token, due, isClaimed) = (token + 1, clock(node) + Self.claimTTL, true)
@@ -168,7 +167,9 @@ final class SagaSimulation {
 
     /// The coordinator's save of skipped progress, which races with the execution's own.
     private func saveIfSlow(_ execution: Execution) {
-        guard let unsaved = execution.progress.takeUnsaved(since: clock(execution.node) - 10) else { return }
+        guard !execution.isOver, let unsaved = execution.progress.takeUnsaved(since: clock(execution.node)) else {
+            return
+        }
         let record = bug == .slowSaveWithoutMarks ? execution.machine.record : unsaved.record
         after(isFault() ? 1...4_000 : 1...20) { [self] in
             guard isClaimed, execution.token == token, !dies(execution) else { return }
@@ -202,6 +203,7 @@ final class SagaSimulation {
         if execution.machine.hasUnsavedProgress {
             execution.progress.skippedSave(of: execution.machine, at: clock(execution.node))
             skippedSaves += 1
+            if chance(50) { after(1...100) { self.saveIfSlow(execution) } }
         }
         for action in actions where !execution.isOver {
             switch action {
