@@ -93,11 +93,11 @@ import Testing
         let claimed = try #require(found.sagas.first)
         let token = claimed.fencingToken
         try await store.renew(["s1"], until: now + 60_000)
-        let saved = try await store.save(claimed.record, token: token, claim: .kept)
+        let saved = try await store.write(.init(claimed.record, token: token, claim: .kept, in: store))
         #expect(saved)
         let later = try await store.claim(["trip"], limit: 1, excluding: [], at: now + 30_000, until: now + 90_000)
         #expect(later.sagas.isEmpty)
-        let old = try await store.save(claimed.record, token: token - 1, claim: .kept)
+        let old = try await store.write(.init(claimed.record, token: token - 1, claim: .kept, in: store))
         #expect(!old)
     }
 

@@ -42,14 +42,20 @@ public struct SagaContext: Sendable, Hashable {
         self.operation = operation
         self.attempt = attempt
         self.fencingToken = fencingToken
-        let key = sagaID + "/" + step
-        idempotencyKey =
+        let suffix =
             switch operation {
-            case .action, .try: key
-            case .compensation: key + "/compensate"
-            case .confirm: key + "/confirm"
-            case .cancel: key + "/cancel"
+            case .action, .try: ""
+            case .compensation: "/compensate"
+            case .confirm: "/confirm"
+            case .cancel: "/cancel"
             }
+        var key = ""
+        key.reserveCapacity(sagaID.utf8.count + 1 + step.utf8.count + suffix.utf8.count)
+        key += sagaID
+        key += "/"
+        key += step
+        if !suffix.isEmpty { key += suffix }
+        idempotencyKey = key
     }
 
     /// The context of an action, or of a compensation if the key is that of one.

@@ -55,32 +55,48 @@ extension SagaCoordinator {
         }
     }
 
-    /// Prepares a saga, and runs it from memory once `commit` has inserted its row and returned nil.
+    /// A saga on its way into the database.
+    private enum Start {
+        /// It has a place here, and runs from memory once its row is committed.
+        case admitted(ClaimedSaga, session: Int)
+        case queued(id: String, hasTrace: Bool)
+    }
+
+    /// Creates a saga if `commit` inserts its row and returns nil.
     func create<State, Reason>(
         _ saga: Saga<State>, id: String, state: State, commit: (SagaStore.NewRow) async throws -> Reason?
     ) async throws -> Reason? {
-        let record = try record(of: saga, id: id, state: state)
-        let trace = SagaTraces.active
+        let (start, row) = try prepare(saga, id: id, state: state)
         var isCreated = false
-        if let claimed = begin(record, fixedState: saga.hasFixedState ? state : nil, trace: trace),
-            let session = active.withLock({ $0.admit(claimed) })
-        {
-            defer {
-                if active.withLock({ $0.hand(over: claimed, isCreated: isCreated, of: session) }) { announceNews() }
-            }
-            let stored = claimed.begun?.machine.recordToSave ?? record
-            let reason = try await commit(store.newRow(stored, isClaimed: true))
-            isCreated = reason == nil
-            if isCreated { claimed.progress.saved(claimed.record) }
-            return reason
-        }
-        let isRemembered = traces.remember(id, startedIn: trace)
-        defer {
-            if isCreated { wake() } else if isRemembered { traces.forget(id) }
-        }
-        let reason = try await commit(store.newRow(record, isClaimed: false))
+        defer { finish(start, isCreated: isCreated) }
+        let reason = try await commit(row)
         isCreated = reason == nil
         return reason
+    }
+
+    @inline(never)
+    private func prepare<State>(_ saga: Saga<State>, id: String, state: State) throws -> (Start, SagaStore.NewRow) {
+        let record = try record(of: saga, id: id, state: state)
+        let trace = SagaTraces.active
+        if let claimed = begin(record, fixedState: saga.hasFixedState ? state : nil, trace: trace) {
+            let row = try store.newRow(claimed.begun?.machine.recordToSave ?? record, isClaimed: true)
+            if let session = active.withLock({ $0.admit(claimed) }) {
+                return (.admitted(claimed, session: session), row)
+            }
+        }
+        let row = try store.newRow(record, isClaimed: false)
+        return (.queued(id: id, hasTrace: traces.remember(id, startedIn: trace)), row)
+    }
+
+    @inline(never)
+    private func finish(_ start: Start, isCreated: Bool) {
+        switch start {
+        case .admitted(let saga, let session):
+            if isCreated { saga.progress.saved(saga.record) }
+            if active.withLock({ $0.hand(over: saga, isCreated: isCreated, of: session) }) { announceNews() }
+        case .queued(let id, let hasTrace):
+            if isCreated { wake() } else if hasTrace { traces.forget(id) }
+        }
     }
 
     func insert(_ rows: [SagaStore.NewRow], in connection: any SQLConnection) throws {

@@ -145,6 +145,13 @@ public final class SagaCoordinator: Service {
             skipping: definition.skipping)
     }
 
+    func logger(for saga: ClaimedSaga) -> Logger {
+        var logger = logger
+        logger[metadataKey: "saga"] = "\(saga.record.name)"
+        logger[metadataKey: "saga_id"] = "\(saga.record.id)"
+        return logger
+    }
+
     /// Whether a new saga would have to queue here.
     public var isSaturated: Bool { active.withLock { $0.hasBacklog || $0.room <= 0 } }
 

@@ -1,26 +1,37 @@
-import ApusPrimitives
 import ApusResilience
 
 /// A saga without the type of its state: the state is JSON between steps, as it is on disk.
 final class SagaDefinition: Sendable {
-    /// The state of one saga, as its steps get it.
-    struct Held: Sendable {
-        var json: [UInt8]
-        /// Kept between steps only for `Saga.hasFixedState`.
-        var value: (any Sendable)?
+    /// Runs the code of a step, and returns the state that it leaves.
+    ///
+    /// - Throws: what the step throws, or `SagaState.Unreadable`.
+    typealias Body = @Sendable (SagaAttempt) async throws -> [UInt8]
+
+    /// The action of a step, or its compensation.
+    final class Operation: Sendable {
+        /// The name in the context, which for a confirm is that of its try.
+        let branch: String
+        let timeout: Duration
+        let classify: @Sendable (any Error) -> RetryDecision
+        let body: Body
+        let metrics: SagaMetrics.Step
+
+        init<State>(_ step: SagaStep<State>, of saga: String, body: @escaping Body) {
+            branch = step.branch ?? step.name
+            timeout = step.timeout
+            classify = step.classify
+            self.body = body
+            metrics = SagaMetrics.Step(saga: saga, step: step.name)
+        }
     }
 
     let name: String
     let plans: [String: SagaMachine.Plan]
-    /// The name of the try, by that of its confirm.
-    let branches: [String: String]
+    let actions: [String: Operation]
+    let compensations: [String: Operation]
     let skipping: SagaMachine.Skipping
-    /// Returns the outcome of an attempt that has failed with an error.
-    let failure: @Sendable (_ step: String, any Error) -> SagaMachine.Outcome
-    /// Runs one attempt. Throws `CancellationError` only when the task was cancelled.
-    let attempt:
-        @Sendable (_ step: String, inout Held, SagaContext, TimeSource) async throws(CancellationError) ->
-            SagaMachine.Outcome
+    /// Decodes the state for all steps. Returns nil unless it is fixed and readable.
+    let fixedState: @Sendable ([UInt8]) -> (any Sendable)?
 
     init<State>(_ saga: Saga<State>) {
         precondition(
@@ -35,52 +46,39 @@ final class SagaDefinition: Sendable {
                 compensationRetry: step.compensationRetry, deadline: step.deadline, role: step.role,
                 confirmStep: step.confirm?.name)
         }
-        branches = byName.compactMapValues(\.branch)
         let merges = saga.stages.contains { $0.count > 1 } || byName.values.contains { $0.role == .try }
-        failure = { name, error in
-            let decision = error is SagaAbort ? .stop : byName[name]?.classify(error) ?? .retry
-            return .failed(message: SagaState.message(of: error), decision: decision)
+        func operation(_ body: @escaping SagaStep<State>.Body, of step: SagaStep<State>) -> Operation {
+            Operation(
+                step, of: saga.name, body: saga.hasFixedState ? Self.reading(body) : Self.changing(body, merges: merges)
+            )
         }
-        attempt = { [failure] name, held, context, time throws(CancellationError) in
-            let isCompensation = context.operation == .compensation || context.operation == .cancel
-            guard let step = byName[name], let body = isCompensation ? step.compensation : step.action else {
-                return .unreadable(message: "the saga \(saga.name) has no step \(name)")
-            }
-            let decoded: State
-            do {
-                decoded = try held.value.flatMap { $0 as? State } ?? SagaState.decode(held.json)
-                if saga.hasFixedState, held.value == nil { held.value = decoded }
-            } catch {
-                return .unreadable(
-                    message:
-                        "cannot decode the stored state of the saga \(saga.name): \(SagaState.message(of: error))")
-            }
-            do {
-                // A set is written in another order once it has been read, which would look like a change of this branch.
-                let before = merges && !saga.hasFixedState ? try SagaState.encode(decoded) : nil
-                let deadline = Deadline(after: step.timeout, from: time.now())
-                let changed = try await deadline.run(on: time) {
-                    var state = decoded
-                    try await body(&state, context)
-                    return saga.hasFixedState ? nil : try SagaState.encode(state)
-                }
-                guard let changed, let before else { return .succeeded(state: changed ?? held.json) }
-                return .succeeded(
-                    state: SagaState.merge(changed, from: before, into: held.json, overwriting: true) ?? changed)
-            } catch let unreadable as SagaState.Unreadable {
-                return .unreadable(message: SagaState.message(unreadable.message))
-            } catch let abort as SagaAbort {
-                return .aborted(reason: SagaState.message(abort.reason), isFinal: abort.isFinal)
-            } catch let wait as SagaWait {
-                return .waits(reason: SagaState.message(wait.reason), pause: wait.pause)
-            } catch is CancellationError {
-                // Only the end of the coordinator cancels a step; anything else is the step's own doing, and a failure.
-                if Task.isCancelled { throw CancellationError() }
-                return .failed(message: "cancelled", decision: .retry)
-            } catch {
-                if Task.isCancelled { throw CancellationError() }
-                return failure(name, error)
-            }
+        actions = byName.mapValues { operation($0.action, of: $0) }
+        compensations = byName.compactMapValues { step in step.compensation.map { operation($0, of: step) } }
+        fixedState = { [isFixed = saga.hasFixedState] json in
+            guard isFixed else { return nil }
+            do { return try SagaState.decode(json) as State } catch { return nil }
+        }
+    }
+
+    private static func reading<State: Codable & Sendable>(_ body: @escaping SagaStep<State>.Body) -> Body {
+        { attempt in
+            var state: State = try attempt.state()
+            try await body(&state, attempt.context)
+            return attempt.work.state
+        }
+    }
+
+    private static func changing<State: Codable & Sendable>(_ body: @escaping SagaStep<State>.Body, merges: Bool)
+        -> Body
+    {
+        { attempt in
+            var state: State = try attempt.state()
+            // A set is written in another order once it has been read, which would look like a change of this branch.
+            let before = merges ? try SagaState.encode(state) : nil
+            try await body(&state, attempt.context)
+            let changed = try SagaState.encode(state)
+            guard let before else { return changed }
+            return SagaState.merge(changed, from: before, into: attempt.work.state, overwriting: true) ?? changed
         }
     }
 }

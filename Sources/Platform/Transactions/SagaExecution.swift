@@ -3,42 +3,72 @@ import ApusPrimitives
 import ApusResilience
 import Logging
 
-/// One claimed saga on its way: does what its machine says, and tells it what came of it.
-final class SagaExecution: Sendable {
+/// One claimed saga on its way: does what its machine says, and reports the results to it.
+///
+/// It belongs to one task. Its decisions are synchronous and not inlined, so that the frames of its asynchronous functions stay
+/// small: a task allocates for those that exceed its first kilobyte.
+final class SagaExecution {
+    /// The result of an attempt, or of a wait beside one.
+    private enum Report: Sendable {
+        case finished(SagaAttempt, SagaMachine.Outcome)
+        case woke(for: Int64)
+    }
+
+    /// The next thing to wait for.
+    private enum Next {
+        case save(SagaStore.Save, revision: Int)
+        /// The only attempt, which needs no task of its own.
+        case run(SagaAttempt)
+        case report
+        case leave(hasEnded: Bool)
+    }
+
+    /// A success whose writes belong to the next save, and the machine to go back to if they fail.
+    private struct Writing {
+        let attempt: SagaAttempt
+        let writes: [SagaWrite]
+        let before: SagaMachine
+    }
+
+    private typealias Group = ThrowingTaskGroup<Report, any Error>
+
     let saga: ClaimedSaga
     let definition: SagaDefinition
     let coordinator: SagaCoordinator
+    let fixedState: (any Sendable)?
+    /// Those of all attempts that have not been reported yet.
+    let writes = Locked<[SagaWrite]>([])
+    private var machine: SagaMachine
+    private var storedState: [UInt8]
+    private var wakes = Set<Int64>()
+    private var writing: Writing?
 
     init(_ saga: ClaimedSaga, definition: SagaDefinition, coordinator: SagaCoordinator) {
         self.saga = saga
         self.definition = definition
         self.coordinator = coordinator
+        fixedState = saga.begun?.fixedState ?? definition.fixedState(saga.record.state)
+        machine = saga.begun?.machine ?? coordinator.machine(for: saga.record, of: definition)
+        storedState = saga.record.state
     }
 
-    var logger: Logger {
-        var logger = coordinator.logger
-        logger[metadataKey: "saga"] = "\(saga.record.name)"
-        logger[metadataKey: "saga_id"] = "\(saga.record.id)"
-        return logger
-    }
-
-    /// The result of an attempt, or of a wait beside one.
-    private enum Report: Sendable {
-        case finished(Attempt)
-        case woke(for: Int64)
-    }
+    private var logger: Logger { coordinator.logger(for: saga) }
 
     /// Returns when the saga ended, waits, is lost, or the task is cancelled, which counts as a crash.
     ///
     /// - Returns: whether the saga ended.
     func run() async -> Bool {
-        guard TelemetryRecorder.isOn else { return await supervise() }
+        await TelemetryRecorder.isOn ? runInSpan() : supervise()
+    }
+
+    @inline(never)
+    private func runInSpan() async -> Bool {
         let (id, traces) = (saga.record.id, coordinator.traces)
         let span = saga.begun.map { $0.trace?.child() ?? .root() } ?? traces.span(of: id)
         let hasEnded = await span.run {
             await supervise()
         } facts: {
-            SpanFacts("saga \(saga.record.name)", .internal, attributes)
+            SpanFacts("saga \(saga.record.name)", .internal, saga.attributes)
         }
         if let begun = saga.begun {
             if !hasEnded { traces.remember(id, startedIn: begun.trace) }
@@ -48,100 +78,127 @@ final class SagaExecution: Sendable {
         return hasEnded
     }
 
-    var attributes: [TelemetryAttribute] {
-        [.init("saga.name", saga.record.name), .init("saga.id", saga.record.id)]
-    }
-
     private func supervise() async -> Bool {
         await withThrowingTaskGroup(of: Report.self) { group in
-            defer { group.cancelAll() }
+            defer { if !group.isEmpty { group.cancelAll() } }
             do {
                 return try await drive(&group)
             } catch {
-                logger.debug("stopped in the middle of the saga", metadata: ["reason": "\(error)"])
+                stopped(by: error)
                 return false
             }
         }
     }
 
-    private func drive(_ group: inout ThrowingTaskGroup<Report, any Error>) async throws -> Bool {
-        var machine = saga.begun?.machine ?? coordinator.machine(for: saga.record, of: definition)
-        var (fixedState, wakes, random) = (saga.begun?.fixedState, Set<Int64>(), SystemRandomNumberGenerator())
-        var storedState = saga.record.state
-        // A success whose writes belong to the next save, and the machine to go back to if they fail.
-        var writing: (attempt: Attempt, before: SagaMachine)?
-        var now = coordinator.clock.now()
-        var event: SagaMachine.Event =
-            saga.begun.map { .saved(revision: $0.revision) } ?? .claimed(postponed: postponed(in: machine, at: now))
+    private func drive(_ group: inout Group) async throws -> Bool {
+        var next = try begin(in: &group)
         while true {
-            let actions = machine.step(event, at: now, using: &random)
-            if machine.hasUnsavedProgress { saga.progress.skippedSave(of: machine, at: now) }
-            var next: SagaMachine.Event?
-            var report: Report?
-            for action in actions {
-                switch action {
-                case .save(let revision, let claim):
-                    do {
-                        let isSaved = try await save(
-                            machine, claim, writesState: machine.record.state != storedState,
-                            writes: writing?.attempt.writes ?? [])
-                        storedState = machine.record.state
-                        next = isSaved ? .saved(revision: revision) : .claimLost
-                    } catch let error as SagaWriteError {
-                        guard let writing else { throw error }
-                        machine = writing.before
-                        next = failure(of: writing.attempt.work, by: error)
-                    }
-                    writing = nil
-                case .run(let work) where actions.count == 1 && group.isEmpty:
-                    // Alone, it needs no task of its own.
-                    report = .finished(try await tracedAttempt(work, at: machine.record.steps[work.index], &fixedState))
-                case .run(let work):
-                    group.addTask { [self, step = machine.record.steps[work.index], known = fixedState] in
-                        var fixedState = known
-                        return .finished(try await tracedAttempt(work, at: step, &fixedState))
-                    }
-                case .wake(let due):
-                    guard wakes.insert(due).inserted else { continue }
-                    group.addTask { [coordinator] in
-                        try await coordinator.time.sleep(for: .milliseconds(max(0, due - coordinator.clock.now())))
-                        return .woke(for: due)
-                    }
-                case .alert(let index):
-                    alert(index, of: machine.record)
-                case .leave(let departure):
-                    left(departure, machine.record)
-                    return departure == .ended
+            switch next {
+            case .save(let save, let revision):
+                do {
+                    let isSaved = try await store(save)
+                    next = try saved(save, revision: isSaved ? revision : nil, in: &group)
+                } catch let error as SagaWriteError {
+                    next = try writesFailed(with: error, in: &group)
                 }
-            }
-            if next == nil, report == nil { report = try await group.next() }
-            now = coordinator.clock.now()
-            if coordinator.isStopping { _ = machine.step(.stopRequested, at: now, using: &random) }
-            switch report {
-            case .finished(let attempt):
-                event = .finished(ticket: attempt.work.ticket, attempt.outcome)
-                guard !attempt.writes.isEmpty, machine.isSuccess(attempt.outcome, of: attempt.work) else { continue }
-                _ = machine.step(.saveRequested, at: now, using: &random)
-                writing = (attempt, machine)
-            case .woke(let due):
-                wakes.remove(due)
-                event = .woke(postponed: postponed(in: machine, at: now))
-            case nil:
-                guard let next else { return false }
-                event = next
+            case .run(let attempt):
+                let outcome = try await attempt.run()
+                next = try hear(.finished(attempt, outcome), in: &group)
+            case .report:
+                guard let report = try await group.next() else { return false }
+                next = try hear(report, in: &group)
+            case .leave(let hasEnded):
+                return hasEnded
             }
         }
     }
 
-    private func failure(of work: SagaMachine.Work, by error: SagaWriteError) -> SagaMachine.Event {
-        let step = saga.record.steps[work.index].name
-        let outcome = definition.failure(step, error.cause)
-        logFailure(outcome, of: work, step: step)
-        return .finished(ticket: work.ticket, outcome)
+    @inline(never)
+    private func begin(in group: inout Group) throws -> Next {
+        let now = coordinator.clock.now()
+        guard let revision = saga.begun?.revision else {
+            return try step(.claimed(postponed: postponed(at: now)), at: now, in: &group)
+        }
+        return try step(.saved(revision: revision), at: now, in: &group)
+    }
+
+    /// - Parameter revision: nil if the claim was lost.
+    @inline(never)
+    private func saved(_ save: SagaStore.Save, revision: Int?, in group: inout Group) throws -> Next {
+        writing = nil
+        storedState = machine.record.state
+        if revision != nil { saga.progress.saved(save.record) }
+        return try step(revision.map { .saved(revision: $0) } ?? .claimLost, at: checkTime(), in: &group)
+    }
+
+    @inline(never)
+    private func writesFailed(with error: SagaWriteError, in group: inout Group) throws -> Next {
+        guard let failed = writing.take() else { throw error }
+        machine = failed.before
+        let outcome = failed.attempt.writesFailed(with: error.cause)
+        return try step(.finished(ticket: failed.attempt.work.ticket, outcome), at: checkTime(), in: &group)
+    }
+
+    @inline(never)
+    private func hear(_ report: Report, in group: inout Group) throws -> Next {
+        let now = checkTime()
+        switch report {
+        case .finished(let attempt, let outcome):
+            let writes = attempt.context.writes.take()
+            if !writes.isEmpty, machine.isSuccess(outcome, of: attempt.work) {
+                tell(.saveRequested, at: now)
+                writing = Writing(attempt: attempt, writes: writes, before: machine)
+            }
+            return try step(.finished(ticket: attempt.work.ticket, outcome), at: now, in: &group)
+        case .woke(let due):
+            wakes.remove(due)
+            return try step(.woke(postponed: postponed(at: now)), at: now, in: &group)
+        }
+    }
+
+    /// Returns the time after a wait, and passes on a shutdown that has begun meanwhile.
+    private func checkTime() -> Int64 {
+        let now = coordinator.clock.now()
+        if coordinator.isStopping { tell(.stopRequested, at: now) }
+        return now
+    }
+
+    @discardableResult
+    private func tell(_ event: SagaMachine.Event, at now: Int64) -> [SagaMachine.Action] {
+        var random = SystemRandomNumberGenerator()
+        return machine.step(event, at: now, using: &random)
+    }
+
+    /// Passes an event to the machine and carries out its actions, of which a save is always the last.
+    private func step(_ event: SagaMachine.Event, at now: Int64, in group: inout Group) throws -> Next {
+        let actions = tell(event, at: now)
+        if machine.hasUnsavedProgress { saga.progress.skippedSave(of: machine, at: now) }
+        for action in actions {
+            switch action {
+            case .save(let revision, let claim):
+                return .save(try makeSave(claim), revision: revision)
+            case .run(let work):
+                let attempt = SagaAttempt(work, at: machine.record.steps[work.index], of: self)
+                if actions.count == 1, group.isEmpty { return .run(attempt) }
+                group.addTask { .finished(attempt, try await attempt.run()) }
+            case .wake(let due):
+                guard wakes.insert(due).inserted else { continue }
+                group.addTask { [coordinator] in
+                    try await coordinator.time.sleep(for: .milliseconds(max(0, due - coordinator.clock.now())))
+                    return .woke(for: due)
+                }
+            case .alert(let index):
+                alert(index, of: machine.record)
+            case .leave(let departure):
+                left(departure, machine.record)
+                return .leave(hasEnded: departure == .ended)
+            }
+        }
+        return .report
     }
 
     /// Asks the retry budget for each attempt that is due.
-    private func postponed(in machine: SagaMachine, at now: Int64) -> [Int: Duration] {
+    private func postponed(at now: Int64) -> [Int: Duration] {
         var waits: [Int: Duration] = [:]
         for index in machine.dueSteps(at: now) where machine.record.steps[index].needsBudget {
             let step = machine.record.steps[index]
@@ -155,31 +212,41 @@ final class SagaExecution: Sendable {
         return waits
     }
 
-    /// Tries until the database answers: nothing may be done before.
-    ///
-    /// - Throws: `SagaWriteError` or `CancellationError`.
-    private func save(_ machine: SagaMachine, _ claim: SagaMachine.Claim, writesState: Bool, writes: [SagaWrite])
-        async throws -> Bool
-    {
+    private func makeSave(_ claim: SagaMachine.Claim) throws -> SagaStore.Save {
         saga.progress.beginSave()
         var record = machine.recordToSave
         // It is a date for others to read, and no wait depends on it.
         record.endedAt = record.endedAt.map { $0 - coordinator.clock.lead }
+        return try SagaStore.Save(
+            record, token: saga.fencingToken, claim: claim, writesState: record.state != storedState,
+            writes: writing?.writes ?? [], in: coordinator.store)
+    }
+
+    /// Tries until the database responds: nothing may be done before.
+    ///
+    /// - Throws: `SagaWriteError` or `CancellationError`.
+    private func store(_ save: SagaStore.Save) async throws -> Bool {
         var attempt = 1
         while true {
             do {
-                let isSaved = try await coordinator.store.save(
-                    record, token: saga.fencingToken, claim: claim, writesState: writesState, writes: writes,
-                    isRepeated: attempt > 1)
-                if isSaved { saga.progress.saved(record) }
-                return isSaved
+                return try await coordinator.store.write(save, isRepeated: attempt > 1)
             } catch let error where !(error is SagaWriteError) {
-                try Task.checkCancellation()
-                logger.warning("cannot save the saga", metadata: ["error": "\(error)", "attempt": "\(attempt)"])
-                try await coordinator.time.sleep(for: .milliseconds(min(10 << min(attempt, 7), 1_000)))
+                try await backOff(after: error, attempt: attempt)
                 attempt += 1
             }
         }
+    }
+
+    @inline(never)
+    private func backOff(after error: any Error, attempt: Int) async throws {
+        try Task.checkCancellation()
+        logger.warning("cannot save the saga", metadata: ["error": "\(error)", "attempt": "\(attempt)"])
+        try await coordinator.time.sleep(for: .milliseconds(min(10 << min(attempt, 7), 1_000)))
+    }
+
+    @inline(never)
+    private func stopped(by error: any Error) {
+        logger.debug("stopped in the middle of the saga", metadata: ["reason": "\(error)"])
     }
 
     private func alert(_ index: Int, of record: SagaRecord) {

@@ -1,4 +1,3 @@
-import ApusPrimitives
 import ApusResilience
 
 /// The state machine of a saga: a value that turns events into actions.
@@ -65,7 +64,8 @@ struct SagaMachine: Sendable {
                 stage = .left
                 return next
             }
-            return proceed(with: next) + hear(at: now, using: &random)
+            let begun = proceed(with: next)
+            return unheard.isEmpty ? begun : begun + hear(at: now, using: &random)
         case (.finished(let ticket, let outcome), .working), (.finished(let ticket, let outcome), .saving):
             guard let position = running.firstIndex(where: { $0.ticket == ticket }) else { return [] }
             unheard.append((running.remove(at: position), outcome))
@@ -129,11 +129,13 @@ struct SagaMachine: Sendable {
         guard !unheard.isEmpty else { return [] }
         var damage: String?
         var maySkip = skipping != .nothing && !isSaveRequested && !isStopping
-        for (work, outcome) in exchange(&unheard, with: []) {
+        for index in unheard.indices {
+            let (work, outcome) = unheard[index]
             if case .unreadable(let message) = outcome { damage = message }
             if case .succeeded = outcome {} else { maySkip = false }
             finish(work, outcome, at: now, using: &random)
         }
+        unheard.removeAll(keepingCapacity: true)
         return damage.map { stick($0) } ?? advance(maySkip: maySkip, at: now)
     }
 

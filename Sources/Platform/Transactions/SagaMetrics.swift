@@ -8,17 +8,48 @@ struct SagaMetrics: Sendable {
         let phase: SagaPhase
     }
 
-    private struct Attempt: Hashable {
-        let saga: String
-        let step: String
-        let operation: SagaOperation
-        let result: String
+    /// The attempts of one action or compensation.
+    final class Step: Sendable {
+        private let saga: String
+        private let step: String
+        private let timers = Locked<[(operation: SagaOperation, result: String, timer: Timer)]>([])
+
+        init(saga: String, step: String) {
+            self.saga = saga
+            self.step = step
+        }
+
+        func attempted(_ operation: SagaOperation, outcome: SagaMachine.Outcome, took: Duration) {
+            let result =
+                switch outcome {
+                case .succeeded: "succeeded"
+                case .aborted: "aborted"
+                case .waits: "waits"
+                case .failed, .unreadable: "failed"
+                }
+            timer(of: operation, result: result).recordNanoseconds(took.nanoseconds)
+            guard operation == .compensation || operation == .cancel else { return }
+            Counter(
+                label: "apus_saga_compensations_total",
+                dimensions: [("saga", saga), ("step", step), ("outcome", result)]
+            ).increment()
+        }
+
+        private func timer(of operation: SagaOperation, result: String) -> Timer {
+            timers.withLock { timers in
+                for known in timers where known.operation == operation && known.result == result { return known.timer }
+                let timer = Timer(
+                    label: "apus_saga_step_duration_seconds",
+                    dimensions: [("saga", saga), ("step", step), ("kind", operation.rawValue), ("outcome", result)])
+                timers.append((operation, result, timer))
+                return timer
+            }
+        }
     }
 
     // Every saga reports to these, and looking one up by its labels costs several times as much as reporting. They are bounded
     // by the registered sagas.
     private let ends = Locked<[End: Counter]>([:])
-    private let attempts = Locked<[Attempt: Timer]>([:])
     private let active = Locked<Meter?>(nil)
 
     /// A saga left the machine for good.
@@ -29,34 +60,6 @@ struct SagaMetrics: Sendable {
             label: "apus_saga_total", dimensions: [("saga", record.name), ("outcome", record.phase.rawValue)])
         ends.withLock { $0[key] = counter }
         counter.increment()
-    }
-
-    func attempted(_ saga: String, step: String, operation: SagaOperation, outcome: SagaMachine.Outcome, took: Duration)
-    {
-        let result =
-            switch outcome {
-            case .succeeded: "succeeded"
-            case .aborted: "aborted"
-            case .waits: "waits"
-            case .failed, .unreadable: "failed"
-            }
-        timer(for: Attempt(saga: saga, step: step, operation: operation, result: result)).recordNanoseconds(
-            took.nanoseconds)
-        guard operation == .compensation || operation == .cancel else { return }
-        Counter(
-            label: "apus_saga_compensations_total", dimensions: [("saga", saga), ("step", step), ("outcome", result)]
-        ).increment()
-    }
-
-    private func timer(for key: Attempt) -> Timer {
-        if let timer = attempts.withLock({ $0[key] }) { return timer }
-        let timer = Timer(
-            label: "apus_saga_step_duration_seconds",
-            dimensions: [
-                ("saga", key.saga), ("step", key.step), ("kind", key.operation.rawValue), ("outcome", key.result),
-            ])
-        attempts.withLock { $0[key] = timer }
-        return timer
     }
 
     /// The retry budget allowed no further attempt yet.

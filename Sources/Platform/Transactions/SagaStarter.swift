@@ -21,7 +21,10 @@ extension SagaCoordinator {
             calls, connection in
             let reasons = try body(calls.map { $0.input }, connection)
             var rows: [SagaStore.NewRow] = []
-            for (call, reason) in zip(calls, reasons) where reason == nil { rows.append(call.row) }
+            rows.reserveCapacity(calls.count)
+            for index in 0..<min(calls.count, reasons.count) where reasons[index] == nil {
+                rows.append(calls[index].row)
+            }
             try self.insert(rows, in: connection)
             return reasons
         }
@@ -31,9 +34,14 @@ extension SagaCoordinator {
 
 /// Creates sagas in batches, together with their callers' own writes. See `SagaCoordinator.batchedStart(_:key:_:)`.
 public struct SagaStarter<State: Codable & Sendable, Input: Sendable, Reason: Sendable>: Sendable {
-    struct Call: Sendable {
+    final class Call: Sendable {
         let input: Input
         let row: SagaStore.NewRow
+
+        init(input: Input, row: SagaStore.NewRow) {
+            self.input = input
+            self.row = row
+        }
     }
 
     let coordinator: SagaCoordinator

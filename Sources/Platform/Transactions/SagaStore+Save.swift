@@ -2,7 +2,7 @@ import ApusSQL
 
 extension SagaStore {
     /// The row of a new saga.
-    struct NewRow: Sendable {
+    final class NewRow: Sendable {
         let id: String
         let name: String
         let state: String
@@ -10,29 +10,63 @@ extension SagaStore {
         let createdAt: Int64
         /// Whether this run has the claim from the beginning.
         let isClaimed: Bool
+
+        fileprivate init(_ record: SagaRecord, steps: String, isClaimed: Bool) {
+            id = record.id
+            name = record.name
+            state = SagaStore.text(record.state)
+            self.steps = steps
+            createdAt = record.createdAt
+            self.isClaimed = isClaimed
+        }
     }
 
-    /// A change to the row of a claimed saga. The caller builds the statement, so that the database's thread need not.
-    struct Save: Sendable {
-        let id: String
-        let token: Int64
-        let update: SQLQuery
-        let shape: Shape
-        var writes: [SagaWrite] = []
-        /// The steps that the row has if an earlier try of this save was committed without a response.
-        var stepsIfStored: [SagaStepRecord]?
-        var isOutdated: (@Sendable () -> Bool)?
+    /// A change to the row of a claimed saga.
+    final class Save: Sendable {
+        /// One try to write it.
+        struct Call: Sendable {
+            let save: Save
+            /// Whether an earlier try has failed, and may have been committed.
+            let isRepeated: Bool
+        }
+
+        let record: SagaRecord
+        fileprivate let token: Int64
+        fileprivate let claim: SagaMachine.Claim
+        fileprivate let state: String?
+        fileprivate let steps: String
+        fileprivate let shape: Shape
+        fileprivate let writes: [SagaWrite]
+        fileprivate let isOutdated: (@Sendable () -> Bool)?
+
+        /// - Parameters:
+        ///   - writesState: false if the row has this state already.
+        ///   - writes: committed with the record, once.
+        ///   - isOutdated: checked in the transaction; true leaves the row as it is.
+        init(
+            _ record: SagaRecord, token: Int64, claim: SagaMachine.Claim, writesState: Bool = true,
+            writes: [SagaWrite] = [],
+            isOutdated: (@Sendable () -> Bool)? = nil, in store: SagaStore
+        ) throws {
+            self.record = record
+            self.token = token
+            self.claim = claim
+            self.writes = writes
+            self.isOutdated = isOutdated
+            state = writesState ? SagaStore.text(record.state) : nil
+            steps = try store.text(of: record.steps)
+            let isPlain = record.steps.allSatisfy { $0.overdueAt == nil && !$0.awaitsSignal }
+            shape = !isPlain ? .other : claim == .kept ? .kept : .released
+        }
     }
 
     /// Statements of one shape have the same text, and so become one on PostgreSQL.
-    enum Shape: CaseIterable {
+    fileprivate enum Shape: CaseIterable {
         case kept, released, other
     }
 
     func newRow(_ record: SagaRecord, isClaimed: Bool) throws -> NewRow {
-        NewRow(
-            id: record.id, name: record.name, state: Self.text(record.state), steps: try text(of: record.steps),
-            createdAt: record.createdAt, isClaimed: isClaimed)
+        NewRow(record, steps: try text(of: record.steps), isClaimed: isClaimed)
     }
 
     /// On PostgreSQL, a later statement or the commit throws the error for a duplicate ID.
@@ -49,102 +83,86 @@ extension SagaStore {
         """
     }
 
-    /// Writes `record` if the claim still holds.
+    /// Writes `save` if the claim still holds.
     ///
-    /// - Parameters:
-    ///   - writesState: false if the row has this state already.
-    ///   - writes: committed with the record, once.
-    ///   - isRepeated: whether an earlier try of this save has failed, and may have been committed.
     /// - Returns: false when another run has claimed the saga since.
-    /// - Throws: `SagaWriteError` if the save was rolled back because of `writes`.
-    func save(
-        _ record: SagaRecord, token: Int64, claim: SagaMachine.Claim, writesState: Bool = true,
-        writes: [SagaWrite] = [], isRepeated: Bool = false
-    ) async throws -> Bool {
-        var save = try makeSave(record, token: token, claim: claim, writesState: writesState)
-        save.writes = writes
-        if isRepeated, !writes.isEmpty { save.stepsIfStored = record.steps }
+    /// - Throws: `SagaWriteError` if the save was rolled back because of its writes.
+    func write(_ save: Save, isRepeated: Bool = false) async throws -> Bool {
         do {
-            return try await saves(save)
-        } catch let error as SQLError where error.isAboutStatement && !writes.isEmpty {
+            return try await saves(Save.Call(save: save, isRepeated: isRepeated))
+        } catch {
+            guard !save.writes.isEmpty, (error as? SQLError)?.isAboutStatement == true else { throw error }
             throw SagaWriteError(cause: error)
         }
     }
 
     /// Writes the progress of a saga whose execution is waiting for a step, unless that has saved it meanwhile.
     func save(_ unsaved: SagaProgress.Unsaved) async throws {
-        var save = try makeSave(unsaved.record, token: unsaved.fencingToken, claim: .kept, writesState: false)
-        save.isOutdated = unsaved.isOutdated
-        _ = try await saves(save)
+        _ = try await write(
+            Save(
+                unsaved.record, token: unsaved.fencingToken, claim: .kept, writesState: false,
+                isOutdated: unsaved.isOutdated,
+                in: self))
     }
 
     /// The body of `saves`. A batch has one transaction at a time, so a save that is not outdated here precedes any newer one.
-    static func write(_ saves: [Save], of run: String, in connection: any SQLConnection) throws -> [Bool] {
-        let claims = try connection.query(each: saves) {
-            "SELECT 1 FROM apus_sagas WHERE id = \($0.id) AND token = \($0.token) AND run = \(run)"
+    static func write(_ calls: [Save.Call], of run: String, in connection: any SQLConnection) throws -> [Bool] {
+        let claims = try connection.query(each: calls) {
+            "SELECT 1 FROM apus_sagas WHERE id = \($0.save.record.id) AND token = \($0.save.token) AND run = \(run)"
         }
         var results = claims.map { !$0.isEmpty }
-        var accepted: [Int] = []
-        for index in saves.indices {
-            if try saves[index].stepsIfStored != nil && isStored(saves[index], in: connection) {
+        var accepted: [Save] = []
+        accepted.reserveCapacity(calls.count)
+        for index in calls.indices {
+            let save = calls[index].save
+            if try calls[index].isRepeated && !save.writes.isEmpty && isStored(save, in: connection) {
                 results[index] = true
-            } else if results[index], saves[index].isOutdated?() != true {
-                accepted.append(index)
+            } else if results[index], save.isOutdated?() != true {
+                accepted.append(save)
             }
         }
         for shape in Shape.allCases {
-            try connection.execute(each: accepted.filter { saves[$0].shape == shape }) { saves[$0].update }
+            try connection.execute(each: accepted.filter { $0.shape == shape }) { update(for: $0) }
         }
-        try SagaWrite.run(accepted.map { saves[$0].writes }, in: connection)
+        try SagaWrite.run(accepted.map { $0.writes }, in: connection)
         return results
     }
 
     private static func isStored(_ save: Save, in connection: any SQLConnection) throws -> Bool {
         let stored: String? = try connection.queryValue(
-            "SELECT steps FROM apus_sagas WHERE id = \(save.id) AND token = \(save.token)")
-        return try stored.map { try [SagaStepRecord](stored: $0) } == save.stepsIfStored
+            "SELECT steps FROM apus_sagas WHERE id = \(save.record.id) AND token = \(save.token)")
+        return stored == save.steps
     }
 
     /// Sets no more than can have changed, since each column costs its index; `renew` keeps the claim. The usual statements are
     /// literals, which need not be put together and looked up each time.
-    private func makeSave(
-        _ record: SagaRecord, token: Int64, claim: SagaMachine.Claim, writesState: Bool
-    ) throws -> Save {
-        let steps = try text(of: record.steps)
-        let state = writesState ? Self.text(record.state) : nil
-        let isPlain = record.steps.allSatisfy { $0.overdueAt == nil && !$0.awaitsSignal }
-        let update: SQLQuery
-        let shape: Shape
-        switch (claim, isPlain) {
-        case (.kept, true):
-            shape = .kept
-            update = """
-                UPDATE apus_sagas SET phase = \(record.phase.rawValue), state = COALESCE(\(state), state), steps = \(steps),
-                    error = \(record.error)
-                WHERE id = \(record.id) AND token = \(token) AND run = \(run)
-                """
-        case (.released(let due), true):
-            shape = .released
-            update = """
-                UPDATE apus_sagas SET phase = \(record.phase.rawValue), stuck_phase = \(record.stuckPhase?.rawValue),
-                    state = COALESCE(\(state), state), steps = \(steps), error = \(record.error),
-                    ended_at_ms = \(record.endedAt), owner = NULL, run = NULL, due_at_ms = \(due)
-                WHERE id = \(record.id) AND token = \(token) AND run = \(run)
-                """
-        case (_, false):
+    private static func update(for save: Save) -> SQLQuery {
+        switch (save.shape, save.claim) {
+        case (.other, _):
             var release: SQLQuery = ""
-            if case .released(let due) = claim {
-                release = ", owner = NULL, run = NULL, due_at_ms = \(Self.due(due, of: record))"
+            if case .released(let due) = save.claim {
+                release = ", owner = NULL, run = NULL, due_at_ms = \(Self.due(due, of: save.record))"
             }
-            shape = .other
-            update = """
-                UPDATE apus_sagas SET phase = \(record.phase.rawValue), stuck_phase = \(record.stuckPhase?.rawValue),
-                    state = COALESCE(\(state), state), steps = \(steps), error = \(record.error),
-                    ended_at_ms = \(record.endedAt), overdue_at_ms = \(record.overdueAt)\(release)
-                WHERE id = \(record.id) AND token = \(token) AND run = \(run)
+            return """
+                UPDATE apus_sagas SET phase = \(save.record.phase.rawValue), stuck_phase = \(save.record.stuckPhase?.rawValue),
+                    state = COALESCE(\(save.state), state), steps = \(save.steps), error = \(save.record.error),
+                    ended_at_ms = \(save.record.endedAt), overdue_at_ms = \(save.record.overdueAt)\(release)
+                WHERE id = \(save.record.id) AND token = \(save.token)
+                """
+        case (_, .kept):
+            return """
+                UPDATE apus_sagas SET phase = \(save.record.phase.rawValue), state = COALESCE(\(save.state), state),
+                    steps = \(save.steps), error = \(save.record.error)
+                WHERE id = \(save.record.id) AND token = \(save.token)
+                """
+        case (_, .released(let due)):
+            return """
+                UPDATE apus_sagas SET phase = \(save.record.phase.rawValue), stuck_phase = \(save.record.stuckPhase?.rawValue),
+                    state = COALESCE(\(save.state), state), steps = \(save.steps), error = \(save.record.error),
+                    ended_at_ms = \(save.record.endedAt), owner = NULL, run = NULL, due_at_ms = \(due)
+                WHERE id = \(save.record.id) AND token = \(save.token)
                 """
         }
-        return Save(id: record.id, token: token, update: update, shape: shape)
     }
 
     /// At once if a signal has come since its step looked: its sender saw a claimed saga, and left it alone.

@@ -3,7 +3,7 @@ import ApusPrimitives
 import ApusSQL
 
 /// A saga that this run of a coordinator has claimed.
-struct ClaimedSaga: Sendable {
+final class ClaimedSaga: Sendable {
     /// The part of a saga that begins in the commit that creates it, and so is never read back.
     struct Begun: Sendable {
         let machine: SagaMachine
@@ -23,12 +23,15 @@ struct ClaimedSaga: Sendable {
         self.begun = begun
         progress = SagaProgress(fencingToken: fencingToken)
     }
+
+    /// Those of its spans.
+    var attributes: [TelemetryAttribute] { [.init("saga.name", record.name), .init("saga.id", record.id)] }
 }
 
 /// The rows of sagas. `due_at_ms` says from when on anybody may claim one: at once, when its next attempt is due, when
 /// its claim expires, or never (the largest number) once it has ended or is stuck. A search by it says
 /// `ended_at_ms IS NULL`, which is the condition of its index after `compactMigration`.
-struct SagaStore: Sendable {
+final class SagaStore: Sendable {
     static let never = Int64.max
     static let clockTable = "apus_saga_clock"
 
@@ -39,7 +42,7 @@ struct SagaStore: Sendable {
     let run: String
     /// Synchronized by `takeOver` and `claim`.
     let clock: SteadyClock
-    let saves: SQLBatch<Save, Bool>
+    let saves: SQLBatch<Save.Call, Bool>
     /// Whether the database had `compactMigration` at the last `takeOver` or `claim`.
     private let isCompact = Locked(false)
 
@@ -87,7 +90,7 @@ struct SagaStore: Sendable {
         self.owner = owner
         self.run = run
         self.clock = clock
-        saves = database.batched { try Self.write($0, of: run, in: $1) }
+        saves = database.batched { try SagaStore.write($0, of: run, in: $1) }
     }
 
     /// Returns the steps in the most compact format that all programs on this database can read.
@@ -108,7 +111,7 @@ struct SagaStore: Sendable {
         _ names: [String], limit: Int, excluding active: Set<String>, at now: Int64, until expiry: Int64,
         room: @escaping @Sendable (Int) -> Int = { $0 }
     ) async throws -> (sagas: [ClaimedSaga], nextDue: Int64?) {
-        try await database.transaction { connection in
+        try await database.transaction { [self] connection in
             if !isCompact.withLock({ $0 }) { try readFormat(in: connection) }
             let due = try connection.query(
                 """
@@ -166,7 +169,7 @@ struct SagaStore: Sendable {
 
     /// Puts off the expiry of these claims. Others of this run were committed without an answer, and are left to expire.
     func renew(_ ids: [String], until expiry: Int64) async throws {
-        try await database.transaction { connection in
+        try await database.transaction { [self] connection in
             try connection.execute(each: ids) {
                 "UPDATE apus_sagas SET due_at_ms = \(expiry) WHERE id = \($0) AND run = \(run)"
             }
@@ -175,7 +178,7 @@ struct SagaStore: Sendable {
 
     /// Gives up the claims of this run, so that another may go on at once.
     func release(at now: Int64) async throws {
-        _ = try await database.transaction { connection in
+        _ = try await database.transaction { [self] connection in
             try connection.execute(
                 """
                 UPDATE apus_sagas SET owner = NULL, run = NULL, due_at_ms = \(now)
@@ -189,7 +192,7 @@ struct SagaStore: Sendable {
     ///
     /// - Returns: how many claims and how many stuck sagas that were.
     func takeOver(_ names: [String], at now: Int64) async throws -> (claims: Int, stuck: Int) {
-        try await database.transaction { connection in
+        try await database.transaction { [self] connection in
             try clock.synchronize(in: connection, isNeeded: false)
             try readFormat(in: connection)
             let claims = try connection.execute(

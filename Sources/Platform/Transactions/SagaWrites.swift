@@ -8,7 +8,12 @@ public struct SagaWrites<Input: Sendable>: Sendable {
     /// - Parameter body: gets 1 to 256 inputs, each of another saga. If it throws, the inputs are halved until the one at
     ///   fault is alone, and only the step of that one fails.
     public init(_ body: @escaping @Sendable ([Input], any SQLConnection) throws -> Void) {
-        self.body = SagaWrite.Body { inputs, connection in try body(inputs.compactMap { $0 as? Input }, connection) }
+        self.body = SagaWrite.Body { erased, connection in
+            var inputs: [Input] = []
+            inputs.reserveCapacity(erased.count)
+            for input in erased { if let input = input as? Input { inputs.append(input) } }
+            try body(inputs, connection)
+        }
     }
 }
 
@@ -32,7 +37,7 @@ extension SagaContext {
         guard let list = self.writes.list else {
             preconditionFailure("atCommit needs the context that a coordinator has passed to the step")
         }
-        let write = SagaWrite(body: writes.body, input: input)
+        let write = SagaWrite(body: writes.body, input: input, ticket: self.writes.ticket)
         list.withLock { $0.append(write) }
     }
 }
@@ -50,7 +55,18 @@ struct SagaWrite: Sendable {
 
     /// Collects the writes of one attempt. It takes no part in the comparison of contexts.
     struct Collector: Hashable, Sendable {
+        /// Shared by the attempts of a saga.
         var list: Locked<[SagaWrite]>?
+        var ticket = 0
+
+        /// Removes and returns those of this attempt.
+        func take() -> [SagaWrite] {
+            list?.withLock { all in
+                if all.allSatisfy({ $0.ticket == ticket }) { return exchange(&all, with: []) }
+                defer { all.removeAll { $0.ticket == ticket } }
+                return all.filter { $0.ticket == ticket }
+            } ?? []
+        }
 
         static func == (_: Self, _: Self) -> Bool { true }
         func hash(into _: inout Hasher) {}
@@ -66,10 +82,12 @@ struct SagaWrite: Sendable {
 
     let body: Body
     let input: any Sendable
+    /// That of its attempt.
+    let ticket: Int
 
     /// Runs the writes of several attempts: the first of each, then the second of each, so that each attempt's keep their order.
     static func run(_ attempts: [[SagaWrite]], in connection: any SQLConnection) throws {
-        for position in 0..<(attempts.map(\.count).max() ?? 0) {
+        for position in 0..<(attempts.reduce(0) { max($0, $1.count) }) {
             var groups: [(body: Body, inputs: [any Sendable])] = []
             var places: [ObjectIdentifier: Int] = [:]
             for writes in attempts where position < writes.count {

@@ -65,7 +65,8 @@ struct SagaOutsideTests {
         var record = try #require(try await claim()).record
         try await coordinator.send(approval, 1, to: "s")
         (record.steps[0].phase, record.steps[0].retryAt) = (.running, now + 1_000)
-        #expect(try await coordinator.store.save(record, token: 1, claim: .released(due: now + 1_000)))
+        let save = try SagaStore.Save(record, token: 1, claim: .released(due: now + 1_000), in: coordinator.store)
+        #expect(try await coordinator.store.write(save))
         #expect(try await claim() != nil)
     }
 

@@ -1,0 +1,169 @@
+import ApusObservability
+import ApusPrimitives
+import ApusResilience
+import Logging
+
+/// One attempt at a step or at its compensation.
+///
+/// It is a class, and its synchronous parts are not inlined, so that the frames of its asynchronous functions stay small.
+final class SagaAttempt: Sendable {
+    let work: SagaMachine.Work
+    let context: SagaContext
+    private let step: String
+    private let role: SagaStepRole?
+    private let operation: SagaDefinition.Operation
+    private let saga: ClaimedSaga
+    private let fixedState: (any Sendable)?
+    private let coordinator: SagaCoordinator
+
+    /// - Parameter step: the machine has checked that the definition has it.
+    init(_ work: SagaMachine.Work, at step: SagaStepRecord, of execution: SagaExecution) {
+        let definition = execution.definition
+        guard let operation = work.isCompensation ? definition.compensations[step.name] : definition.actions[step.name]
+        else {
+            preconditionFailure("the saga \(definition.name) has no step \(step.name)")
+        }
+        self.work = work
+        self.step = step.name
+        self.operation = operation
+        role = step.role
+        saga = execution.saga
+        fixedState = execution.fixedState
+        coordinator = execution.coordinator
+        var context = SagaContext(
+            sagaID: saga.record.id, step: role == .confirm ? operation.branch : step.name,
+            operation: step.operation(isCompensation: work.isCompensation), attempt: work.attempt,
+            fencingToken: saga.fencingToken)
+        context.writes = SagaWrite.Collector(list: execution.writes, ticket: work.ticket)
+        if role == .timer || role == .signal {
+            // The time comes before the signal: a timeout then means that there was no signal at a later moment.
+            context.waiting = .init(since: step.startedAt ?? 0, now: coordinator.clock.now())
+            context.waiting.lead = coordinator.clock.lead
+        }
+        self.context = context
+    }
+
+    private init(_ other: SagaAttempt, signal: [UInt8]) {
+        work = other.work
+        step = other.step
+        operation = other.operation
+        role = other.role
+        saga = other.saga
+        fixedState = other.fixedState
+        coordinator = other.coordinator
+        var context = other.context
+        context.waiting.signal = signal
+        self.context = context
+    }
+
+    /// Returns the state that the attempt starts from.
+    func state<State: Decodable>() throws(SagaState.Unreadable) -> State {
+        if let fixedState, let state = fixedState as? State { return state }
+        do {
+            return try SagaState.decode(work.state)
+        } catch {
+            throw SagaState.Unreadable(
+                message:
+                    "cannot decode the stored state of the saga \(saga.record.name): \(SagaState.message(of: error))")
+        }
+    }
+
+    /// - Throws: `CancellationError`, only when the task was cancelled.
+    func run() async throws -> SagaMachine.Outcome {
+        try await TelemetryRecorder.isOn ? runInSpan() : runMeasured()
+    }
+
+    /// Returns the outcome of this attempt if its `SagaContext.atCommit` has thrown.
+    func writesFailed(with error: any Error) -> SagaMachine.Outcome {
+        let outcome = failure(error)
+        logFailure(outcome)
+        return outcome
+    }
+
+    @inline(never)
+    private func runInSpan() async throws -> SagaMachine.Outcome {
+        try await TraceContext.next().run {
+            try await runMeasured()
+        } failure: { outcome in
+            switch outcome {
+            case .failed(let message, _), .unreadable(let message): message
+            case .succeeded, .aborted, .waits: nil
+            }
+        } facts: {
+            SpanFacts(
+                "\(context.operation.rawValue) \(step)", .internal,
+                saga.attributes + [.init("saga.step", step), .init("apus.attempt", work.attempt)])
+        }
+    }
+
+    private func runMeasured() async throws -> SagaMachine.Outcome {
+        let start = coordinator.time.now()
+        let outcome = try await role == .signal ? receiveSignal() : runBody(from: start)
+        report(outcome, since: start)
+        return outcome
+    }
+
+    private func runBody(from start: MonotonicTime) async throws -> SagaMachine.Outcome {
+        do {
+            let deadline = Deadline(after: operation.timeout, from: start)
+            return .succeeded(state: try await deadline.run(on: coordinator.time) { try await operation.body(self) })
+        } catch {
+            return try outcome(of: error)
+        }
+    }
+
+    /// An outcome without the signal counts only if none has come since the step looked, and none can come afterwards.
+    @inline(never)
+    private func receiveSignal() async throws -> SagaMachine.Outcome {
+        do {
+            let signal = try await coordinator.store.signal(step, for: context.sagaID)
+            let now = coordinator.time.now()
+            if let signal { return try await SagaAttempt(self, signal: signal).runBody(from: now) }
+            let outcome = try await runBody(from: now)
+            switch outcome {
+            case .waits, .unreadable, .failed(_, .retry): return outcome
+            case .succeeded, .aborted, .failed:
+                let isClosed = try await coordinator.store.close(signal: step, for: context.sagaID)
+                return isClosed ? outcome : .waits(reason: "the signal has just come", pause: .zero)
+            }
+        } catch {
+            try Task.checkCancellation()
+            return .failed(message: SagaState.message(of: error), decision: .retry)
+        }
+    }
+
+    @inline(never)
+    private func outcome(of error: any Error) throws -> SagaMachine.Outcome {
+        switch error {
+        case let unreadable as SagaState.Unreadable: return .unreadable(message: SagaState.message(unreadable.message))
+        case let abort as SagaAbort: return .aborted(reason: SagaState.message(abort.reason), isFinal: abort.isFinal)
+        case let wait as SagaWait: return .waits(reason: SagaState.message(wait.reason), pause: wait.pause)
+        default:
+            // Only the end of the coordinator cancels a step; anything else is the step's own doing, and a failure.
+            try Task.checkCancellation()
+            return error is CancellationError ? .failed(message: "cancelled", decision: .retry) : failure(error)
+        }
+    }
+
+    private func failure(_ error: any Error) -> SagaMachine.Outcome {
+        .failed(message: SagaState.message(of: error), decision: error is SagaAbort ? .stop : operation.classify(error))
+    }
+
+    @inline(never)
+    private func report(_ outcome: SagaMachine.Outcome, since start: MonotonicTime) {
+        let end = coordinator.time.now()
+        operation.metrics.attempted(context.operation, outcome: outcome, took: end - start)
+        guard case .succeeded = outcome else { return logFailure(outcome) }
+        coordinator.budgets.succeeded(saga.record.name, step, isCompensation: work.isCompensation, at: end)
+    }
+
+    private func logFailure(_ outcome: SagaMachine.Outcome) {
+        guard case .failed(let message, _) = outcome else { return }
+        coordinator.logger(for: saga).notice(
+            "a saga step failed",
+            metadata: [
+                "step": "\(step)", "attempt": "\(work.attempt)", "compensation": "\(work.isCompensation)",
+                "error": "\(message)",
+            ])
+    }
+}
