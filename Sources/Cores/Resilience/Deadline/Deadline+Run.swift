@@ -98,7 +98,7 @@ extension Deadline {
     ///
     /// It has a task of its own because the deadline cancels the body and not its caller. The task starts immediately, on
     /// this thread, so a body that never suspends costs neither a hop nor an alarm.
-    @inlinable
+    @inlinable @inline(never)
     func keep<Value: Sendable>(on time: TimeSource, _ body: @Sendable () async throws -> Value) async throws -> Value {
         try await withoutActuallyEscaping(body) { body in
             let keeper = DeadlineKeeper()

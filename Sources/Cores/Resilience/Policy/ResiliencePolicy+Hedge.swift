@@ -4,11 +4,13 @@ extension ResiliencePolicy {
     /// One attempt of a policy that hedges: each call of it asks the breakers and has a timeout of its own.
     ///
     /// - Parameter safety: what must not be done twice is not.
-    @usableFromInline
+    @usableFromInline @inline(never)
     func hedged<Value: Sendable>(
-        _ call: PolicyCall, _ safety: RetrySafety, _ outcome: @Sendable (any Error) -> CircuitBreaker.Outcome,
+        _ call: inout PolicyCall, _ safety: RetrySafety, _ outcome: @Sendable (any Error) -> CircuitBreaker.Outcome,
         _ body: @Sendable (Attempt) async throws -> Value
     ) async throws -> Value {
+        // It is passed `inout` only so that the frame of `run` has no second copy.
+        let call = call
         do {
             guard let hedge = call.hedge, safety != .never else { return try await single(call, 1, outcome, body) }
             // The policy's own verdicts are no answers of the callee, whatever `outcome` makes of them.

@@ -32,7 +32,7 @@ extension ResiliencePolicy {
             do {
                 let value: Value
                 if start.isHedged {
-                    value = try await hedged(call, safety, outcome, body)
+                    value = try await hedged(&call, safety, outcome, body)
                 } else if let deadline = start.cutOff {
                     // A task of its own, to be cancelled apart from its caller.
                     value = try await deadline.keep(on: time) { [attempt = start.attempt] in try await body(attempt) }
