@@ -14,18 +14,21 @@ package enum Timestamp {
         let seconds = unixMilliseconds / 1000
         let (days, second) = (seconds / 86_400, seconds % 86_400)
         let date = CivilDate(daysSince1970: days)
-        var text = Array("0000-00-00T00:00:00.000Z".utf8)
-        func write(_ number: Int64, at places: Range<Int>) {
-            var rest = number.magnitude
-            for place in places.reversed() { (text[place], rest) = (UInt8(48 + rest % 10), rest / 10) }
+        let template: StaticString = "0000-00-00T00:00:00.000Z"
+        return String(unsafeUninitializedCapacity: template.utf8CodeUnitCount) { text in
+            let count = template.withUTF8Buffer { text.initialize(fromContentsOf: $0) }
+            func write(_ number: Int64, at places: Range<Int>) {
+                var rest = number.magnitude
+                for place in places.reversed() { (text[place], rest) = (UInt8(48 + rest % 10), rest / 10) }
+            }
+            write(date.year, at: 0..<4)
+            write(date.month, at: 5..<7)
+            write(date.day, at: 8..<10)
+            write(second / 3600, at: 11..<13)
+            write(second / 60 % 60, at: 14..<16)
+            write(second % 60, at: 17..<19)
+            write(unixMilliseconds % 1000, at: 20..<23)
+            return count
         }
-        write(date.year, at: 0..<4)
-        write(date.month, at: 5..<7)
-        write(date.day, at: 8..<10)
-        write(second / 3600, at: 11..<13)
-        write(second / 60 % 60, at: 14..<16)
-        write(second % 60, at: 17..<19)
-        write(unixMilliseconds % 1000, at: 20..<23)
-        return String(decoding: text, as: UTF8.self)
     }
 }
