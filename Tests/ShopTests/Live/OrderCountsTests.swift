@@ -1,5 +1,6 @@
 import ApusChannels
 import ApusPrimitives
+import ApusRPC
 import ApusResilience
 import AsyncHTTPClient
 import NIOCore
@@ -27,6 +28,11 @@ extension LiveTests {
             try await shop.start()
             let boss = try Operator(of: shop, client: .shared)
             try await boss.makeSignUpCheap()
+            // These cost a fixed amount each second, which would dominate at the rate of a debug build.
+            try await boss.mustSet("order", "auditing", to: false)
+            for service in ["payment", "inventory"] {
+                try await boss.mustSet(service, "sweep_milliseconds", to: 60_000)
+            }
             let dashboard = boss.url.replacing("/internal/settings", with: "")
             let stock = try await Customer.call(
                 .shared, .PUT, dashboard + "/internal/stock/sky-notebook", body: ["available": 1_000_000])
