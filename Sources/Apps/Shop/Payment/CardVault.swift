@@ -25,7 +25,7 @@ struct CardVault: Sendable {
             Array(number.digits.utf8), using: sealing, nonce: AES.GCM.Nonce(data: Secrets.randomBytes(Self.nonceBytes)),
             authenticating: Array(tokenDigest.utf8))
         guard let combined = box.combined else { throw CryptoKitError.incorrectParameterSize }
-        return Array(combined)
+        return combined.withUnsafeBytes { Array($0) }
     }
 
     /// - Throws: `CryptoKitError` when the bytes were sealed with another key or for another token.

@@ -8,8 +8,8 @@ extension PaymentService {
         [
             PeriodicWork(
                 name: "deleting expired cards",
-                pause: { .milliseconds(tunables[PaymentTunable.sweepMilliseconds]) }, time: time, logger: logger,
-                work: { try await sweep() })
+                pause: { .milliseconds(self.tunables[PaymentTunable.sweepMilliseconds]) }, time: time, logger: logger,
+                work: { try await self.sweep() })
         ]
     }
 }

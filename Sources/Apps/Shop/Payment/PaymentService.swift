@@ -6,7 +6,7 @@ import ApusSecurity
 import Logging
 
 /// Takes and gives back the money of orders at the test bank; each at most once for an order.
-struct PaymentService: Sendable {
+final class PaymentService: Sendable {
     static var migrations: [SQLMigration] { PaymentStore.migrations }
 
     /// The largest charge, in minor units.
