@@ -68,9 +68,10 @@ final class SagaAttempt: Sendable {
         }
     }
 
-    /// - Throws: `CancellationError`, only when the task was cancelled.
-    func run() async throws -> SagaMachine.Outcome {
-        try await TelemetryRecorder.isOn ? runInSpan() : runMeasured()
+    /// - Parameter task: the current task, if the step's timeout may cancel it; with nil the step gets a task of its own.
+    /// - Throws: `CancellationError`, only when the saga's task was cancelled.
+    func run(in task: DeadlineTask? = nil) async throws -> SagaMachine.Outcome {
+        try await TelemetryRecorder.isOn ? runInSpan(in: task) : runMeasured(in: task)
     }
 
     /// Returns the outcome of this attempt if its `SagaContext.atCommit` has thrown.
@@ -81,9 +82,9 @@ final class SagaAttempt: Sendable {
     }
 
     @inline(never)
-    private func runInSpan() async throws -> SagaMachine.Outcome {
+    private func runInSpan(in task: DeadlineTask?) async throws -> SagaMachine.Outcome {
         try await TraceContext.next().run {
-            try await runMeasured()
+            try await runMeasured(in: task)
         } failure: { outcome in
             switch outcome {
             case .failed(let message, _), .unreadable(let message): message
@@ -96,19 +97,26 @@ final class SagaAttempt: Sendable {
         }
     }
 
-    private func runMeasured() async throws -> SagaMachine.Outcome {
+    private func runMeasured(in task: DeadlineTask?) async throws -> SagaMachine.Outcome {
         let start = coordinator.time.now()
-        let outcome = try await role == .signal ? receiveSignal() : runBody(from: start)
+        let outcome = try await role == .signal ? receiveSignal() : runBody(from: start, in: task)
         report(outcome, since: start)
         return outcome
     }
 
-    private func runBody(from start: MonotonicTime) async throws -> SagaMachine.Outcome {
+    private func runBody(from start: MonotonicTime, in task: DeadlineTask? = nil) async throws -> SagaMachine.Outcome {
         do {
             let deadline = Deadline(after: operation.timeout, from: start)
-            return .succeeded(state: try await deadline.run(on: coordinator.time) { try await operation.body(self) })
+            guard let task else {
+                return .succeeded(
+                    state: try await deadline.run(on: coordinator.time) { try await operation.body(self) })
+            }
+            return .succeeded(
+                state: try await task.run(until: deadline, on: coordinator.time, from: start) {
+                    try await operation.body(self)
+                })
         } catch {
-            return try outcome(of: error)
+            return try outcome(of: error, isCancelled: task?.isCallerCancelled ?? Task.isCancelled)
         }
     }
 
@@ -133,14 +141,14 @@ final class SagaAttempt: Sendable {
     }
 
     @inline(never)
-    private func outcome(of error: any Error) throws -> SagaMachine.Outcome {
+    private func outcome(of error: any Error, isCancelled: Bool) throws -> SagaMachine.Outcome {
         switch error {
         case let unreadable as SagaState.Unreadable: return .unreadable(message: SagaState.message(unreadable.message))
         case let abort as SagaAbort: return .aborted(reason: SagaState.message(abort.reason), isFinal: abort.isFinal)
         case let wait as SagaWait: return .waits(reason: SagaState.message(wait.reason), pause: wait.pause)
         default:
             // Only the end of the coordinator cancels a step; anything else is the step's own doing, and a failure.
-            try Task.checkCancellation()
+            if isCancelled { throw CancellationError() }
             return error is CancellationError ? .failed(message: "cancelled", decision: .retry) : failure(error)
         }
     }

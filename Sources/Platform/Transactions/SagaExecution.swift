@@ -5,7 +5,7 @@ import Logging
 
 /// One claimed saga on its way: does what its machine says, and reports the results to it.
 ///
-/// It belongs to one task. Its decisions are synchronous and not inlined, so that the frames of its asynchronous functions stay
+/// It belongs to one task at a time. Its decisions are synchronous and not inlined, so that the frames of its asynchronous functions stay
 /// small: a task allocates for those that exceed its first kilobyte.
 final class SagaExecution {
     /// The result of an attempt, or of a wait beside one.
@@ -42,6 +42,10 @@ final class SagaExecution {
     private var storedState: [UInt8]
     private var wakes = Set<Int64>()
     private var writing: Writing?
+    /// The result of an attempt whose task was cancelled, for the next task.
+    private var unheard: Report?
+    /// Nil while the saga is driven.
+    private var hasEnded: Bool?
 
     init(_ saga: ClaimedSaga, definition: SagaDefinition, coordinator: SagaCoordinator) {
         self.saga = saga
@@ -79,10 +83,20 @@ final class SagaExecution {
     }
 
     private func supervise() async -> Bool {
-        await withThrowingTaskGroup(of: Report.self) { group in
+        // Safe: this task waits while the other one uses it.
+        nonisolated(unsafe) let execution = self
+        while true {
+            await DeadlineTask.run { await execution.drive(in: $0) }
+            if let hasEnded { return hasEnded }
+        }
+    }
+
+    /// Sets `hasEnded`, unless a step's timeout has cancelled `task` and the saga must continue in another.
+    private func drive(in task: DeadlineTask) async {
+        hasEnded = await withThrowingTaskGroup(of: Report.self) { group in
             defer { if !group.isEmpty { group.cancelAll() } }
             do {
-                return try await drive(&group)
+                return try await drive(&group, in: task)
             } catch {
                 stopped(by: error)
                 return false
@@ -90,7 +104,7 @@ final class SagaExecution {
         }
     }
 
-    private func drive(_ group: inout Group) async throws -> Bool {
+    private func drive(_ group: inout Group, in task: DeadlineTask) async throws -> Bool? {
         var next = try begin(in: &group)
         while true {
             switch next {
@@ -102,7 +116,11 @@ final class SagaExecution {
                     next = try writesFailed(with: error, in: &group)
                 }
             case .run(let attempt):
-                let outcome = try await attempt.run()
+                let outcome = try await attempt.run(in: task)
+                if task.isSpent {
+                    unheard = .finished(attempt, outcome)
+                    return nil
+                }
                 next = try hear(.finished(attempt, outcome), in: &group)
             case .report:
                 guard let report = try await group.next() else { return false }
@@ -115,6 +133,7 @@ final class SagaExecution {
 
     @inline(never)
     private func begin(in group: inout Group) throws -> Next {
+        if let report = unheard.take() { return try hear(report, in: &group) }
         let now = coordinator.clock.now()
         guard let revision = saga.begun?.revision else {
             return try step(.claimed(postponed: postponed(at: now)), at: now, in: &group)

@@ -53,7 +53,7 @@ extension Deadline {
 
     /// Runs `body` as `run(on:_:)` does, but in the current task, which saves creating another one.
     ///
-    /// The owner of the task must cancel it when this deadline passes, and `current` must be nil.
+    /// The owner of the task must cancel it when this deadline passes, and `current` must not be earlier.
     @inlinable
     package func runInCurrentTask<Value>(on time: TimeSource, _ body: () async throws -> Value) async throws -> Value {
         try check(at: time.now())

@@ -1,0 +1,78 @@
+public import ApusChannels
+public import ApusPrimitives
+
+/// A task in which several bodies with deadlines run one after the other, where `Deadline.run` would create one for each.
+///
+/// A deadline that passes cancels the whole task, and cancellation is permanent. So its user checks `isSpent` after each
+/// body, and then returns and continues in another task.
+@usableFromInline
+package final class DeadlineTask: Sendable {
+    private struct State {
+        /// Nil until the task first suspends.
+        var task: Task<Void, any Error>?
+        /// Grows when a body ends, so that its alarm cannot cancel what follows.
+        var endedBodies = 0
+        var hasExpired = false
+        var isCallerCancelled = Task.isCancelled
+    }
+
+    private let state = Locked(State())
+    // Safe: only the task itself touches it.
+    nonisolated(unsafe) private var alarm: TimeSource.Alarm?
+
+    /// Runs `operation` in a new task, which starts immediately and is cancelled with the current one.
+    package static func run(_ operation: @escaping @Sendable (DeadlineTask) async -> Void) async {
+        let owner = DeadlineTask()
+        let task = Task.startImmediately {
+            if owner.isCallerCancelled { withUnsafeCurrentTask { $0?.cancel() } }
+            await operation(owner)
+        }
+        let hasExpired = owner.state.withLock { state in
+            state.task = task
+            return state.hasExpired
+        }
+        if hasExpired { task.cancel() }
+        await withTaskCancellationHandler {
+            _ = await task.result
+        } onCancel: {
+            owner.state.withLock { $0.isCallerCancelled = true }
+            task.cancel()
+        }
+    }
+
+    /// Whether the task that called `run(_:)` is cancelled. `Task.isCancelled` is also true after a deadline.
+    package var isCallerCancelled: Bool { state.withLock { $0.isCallerCancelled } }
+
+    /// Whether this task is cancelled or about to be. Read it in the task, between bodies.
+    package var isSpent: Bool { Task.isCancelled || state.withLock { $0.hasExpired } }
+
+    /// Runs `body` as `Deadline.run(on:_:)` does. Call it in the task, for one body at a time.
+    @inlinable
+    package func run<Value>(
+        until deadline: Deadline, on time: TimeSource, from start: MonotonicTime, _ body: () async throws -> Value
+    ) async throws -> Value {
+        let deadline = try deadline.narrowed(at: start).deadline
+        setAlarm(at: deadline.expires, on: time)
+        defer { endBody() }
+        return try await deadline.runInCurrentTask(on: time, body)
+    }
+
+    @usableFromInline
+    func setAlarm(at moment: MonotonicTime, on time: TimeSource) {
+        let body = state.withLock { $0.endedBodies }
+        alarm = time.setAlarm(at: moment) { [state] in
+            let task: Task<Void, any Error>? = state.withLock { state in
+                guard state.endedBodies == body else { return nil }
+                state.hasExpired = true
+                return state.task
+            }
+            task?.cancel()
+        }
+    }
+
+    @usableFromInline
+    func endBody() {
+        state.withLock { $0.endedBodies += 1 }
+        alarm.take()?.cancel()
+    }
+}
