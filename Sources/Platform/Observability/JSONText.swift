@@ -48,7 +48,8 @@ package struct JSONText {
     /// A number, `true`, `false` or `null`.
     package mutating func literal(_ value: String) {
         separate()
-        bytes.append(contentsOf: value.utf8)
+        var value = value
+        value.withUTF8 { bytes.append(contentsOf: $0) }
         needsComma = true
     }
 
