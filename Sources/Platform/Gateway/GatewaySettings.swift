@@ -70,6 +70,9 @@ public struct GatewaySettings: Sendable {
     public var connectTimeout: Duration = .seconds(1)
     /// The most idle connections to each instance, for each thread.
     public var maxIdlePerInstance: Int = 64
+    /// Whether plaintext HTTP/1 connections to a `ServiceHost` in this process that has `requestsOnEventLoop` pass
+    /// through memory instead of a socket.
+    package var connectsInProcess = false
     /// How long to keep an idle connection to an instance.
     public var upstreamIdleTimeout: Duration = .seconds(30)
     /// A request that is unsafe to retry uses a connection only if it was idle for less than this, since the instance

@@ -99,18 +99,26 @@ extension ServiceHost {
         let tls = try tlsFront(logger: logger)
         // Without them, as when no descriptors are left, requests take the default path.
         let directBodies = settings.requestsOnEventLoop ? await DirectBodies(logger: logger) : nil
+        let channel = ServiceChannel(
+            responder: responder, tls: tls, directBodies: directBodies, connections: connections, logger: logger)
+        // Its handlers begin on the gateway's event loop, and its connections have no certificates.
+        let inProcess =
+            directBodies != nil && tls == nil && settings.mesh == nil
+            ? InProcessListener(channel, all: connections, logger: logger) : nil
         let server = Server(
-            childChannelSetup: ServiceChannel(
-                responder: responder, tls: tls, directBodies: directBodies, connections: connections, logger: logger),
+            childChannelSetup: channel,
             configuration: ServerConfiguration(
                 address: .hostname(settings.host, port: settings.port), backlog: Self.listenBacklog,
                 availableConnectionsDelegate: .maximum(settings.maxConnections, logger: logger)),
             onServerRunning: { [address, host = settings.host] channel in
                 let local = channel.localAddress
+                if let local { inProcess?.open(at: local) }
                 address.send(ServiceAddress(host: local?.ipAddress ?? host, port: local?.port ?? 0, isTLS: tls != nil))
             },
             eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: logger)
-        return DrainingServer(server: server, tls: tls, settings: settings, connections: connections, logger: logger)
+        return DrainingServer(
+            server: server, inProcess: inProcess, tls: tls, settings: settings, connections: connections, logger: logger
+        )
     }
 
     private func tlsFront(logger: Logger) throws -> TLSFront? {

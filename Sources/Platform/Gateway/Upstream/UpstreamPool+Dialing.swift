@@ -1,5 +1,6 @@
 import ApusCoordination
 import ApusHTTP
+import ApusRPC
 import ApusTraffic
 import Logging
 import NIOCore
@@ -20,6 +21,12 @@ extension UpstreamPool {
     /// - Parameter done: called before the channel delivers any bytes; with nil when there is no connection.
     func dial(_ endpoint: Endpoint, offersHTTP2: Bool, done: @escaping ((any Channel)?) -> Void) {
         let settings = worker.settings
+        if settings.connectsInProcess, !offersHTTP2, plan.tls == nil, endpoint.identity == nil,
+            let channel = endpoint.address.flatMap({ InProcessPorts.connect(to: $0, on: worker.loop) })
+        {
+            // Callers expect `done` after this method has returned.
+            return worker.loop.assumeIsolated().execute { done(channel.isActive ? channel : nil) }
+        }
         let bootstrap = ClientBootstrap(group: worker.loop)
             .connectTimeout(connectTimeout)
             .channelOption(.maxMessagesPerRead, value: 1)

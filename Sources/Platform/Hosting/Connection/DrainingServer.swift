@@ -8,6 +8,7 @@ import ServiceLifecycle
 /// The HTTP server, whose graceful stop ends at a time.
 struct DrainingServer: Service {
     let server: Server<ServiceChannel>
+    let inProcess: InProcessListener?
     let tls: TLSFront?
     let settings: HostSettings
     let connections: OpenConnections
@@ -28,7 +29,14 @@ struct DrainingServer: Service {
     private func serve() async throws {
         async let _ = tls?.announceExpiry()
         try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask { try await server.run() }
+            group.addTask {
+                async let served: Void? = inProcess?.run()
+                do {
+                    defer { inProcess?.stop() }
+                    try await server.run()
+                }
+                await served
+            }
             group.addTask {
                 do {
                     try await gracefulShutdown()

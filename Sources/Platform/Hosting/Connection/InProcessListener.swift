@@ -1,0 +1,74 @@
+import ApusPrimitives
+import ApusRPC
+import Logging
+import NIOCore
+import ServiceLifecycle
+
+/// Accepts the connections of a gateway in the same process, which need no socket and no system calls.
+final class InProcessListener: Sendable {
+    /// Connections that wait for their task to begin; a further one uses a socket.
+    private static let maxWaiting = 1024
+
+    private let service: ServiceChannel
+    private let all: OpenConnections
+    private let own = OpenConnections()
+    private let logger: Logger
+    private let accepted = AsyncStream<ServiceChannel.Value>.makeStream(bufferingPolicy: .bufferingOldest(maxWaiting))
+    private let state = Locked((address: SocketAddress?.none, isStopped: false))
+
+    /// - Parameter all: all connections of the host, for its limit.
+    init(_ service: ServiceChannel, all: OpenConnections, logger: Logger) {
+        self.service = service
+        self.all = all
+        self.logger = logger
+    }
+
+    /// Begins to accept connections to the address of the host's socket.
+    func open(at bound: SocketAddress) {
+        let loopback = bound.ipAddress.flatMap { ["0.0.0.0": "127.0.0.1", "::": "::1"][$0] }
+        let address = loopback.flatMap { try? SocketAddress(ipAddress: $0, port: bound.port ?? 0) } ?? bound
+        InProcessPorts.set({ self.accept(at: address, on: $0) }, at: address)
+        let isStopped = state.withLock { state in
+            state.address = address
+            return state.isStopped
+        }
+        if isStopped { stop() }
+    }
+
+    /// Serves the connections, and returns when it has been stopped and the last one has ended.
+    func run() async {
+        await withGracefulShutdownHandler {
+            await withDiscardingTaskGroup { group in
+                for await value in accepted.stream {
+                    group.addTask { await self.service.handle(value: value, logger: self.logger) }
+                }
+            }
+        } onGracefulShutdown: {
+            self.stop()
+        }
+    }
+
+    /// Accepts no more connections, and ends each after its current request.
+    func stop() {
+        let address = state.withLock { state in
+            state.isStopped = true
+            return state.address.take()
+        }
+        if let address { InProcessPorts.set(nil, at: address) }
+        accepted.continuation.finish()
+        own.quiesce()
+    }
+
+    private func accept(at address: SocketAddress, on loop: any EventLoop) -> (any Channel)? {
+        guard all.count < service.responder.settings.current.maxConnections else { return nil }
+        let (client, server) = MemoryChannel.pair(at: address, on: loop)
+        // Before it is queued, so that `stop` reaches every connection that is served.
+        own.add(server)
+        // The future is already complete.
+        service.setup(channel: server, logger: logger).whenComplete { [accepted] result in
+            if case .success(let value) = result, case .enqueued = accepted.continuation.yield(value) { return }
+            server.close(promise: nil)
+        }
+        return server.isActive ? client : nil
+    }
+}

@@ -1,0 +1,133 @@
+import NIOCore
+
+/// One end of a byte stream between two pipelines on the same event loop.
+///
+/// It has no half-closure: closing either direction ends the connection, after the other end has read what was written.
+// Safe: what changes is used on the event loop only, where the pipeline brings every call.
+final class MemoryChannel: Channel, ChannelCore, @unchecked Sendable {
+    /// An end is not writable while the other has more unread bytes.
+    static let maxUnreadBytes = 64 << 10
+
+    let eventLoop: any EventLoop
+    let allocator = ByteBufferAllocator()
+    private(set) lazy var pipeline = ChannelPipeline(channel: self)
+    private(set) var isActive = true
+    private(set) var isWritable = true
+
+    private let address: SocketAddress
+    private let closePromise: EventLoopPromise<Void>
+    /// Nil once either end has closed.
+    private var peer: MemoryChannel?
+    private var unread: ByteBuffer?
+    private var isReadWanted = true
+    private var isDeliveryDue = false
+
+    /// Returns two connected ends, which both report `address` as their local and their remote address.
+    static func pair(at address: SocketAddress, on loop: any EventLoop) -> (MemoryChannel, MemoryChannel) {
+        let (first, second) = (MemoryChannel(address, loop), MemoryChannel(address, loop))
+        first.peer = second
+        second.peer = first
+        return (first, second)
+    }
+
+    private init(_ address: SocketAddress, _ loop: any EventLoop) {
+        self.address = address
+        eventLoop = loop
+        closePromise = loop.makePromise()
+        // Created here, because other threads may ask for it later.
+        _ = pipeline
+    }
+
+    var closeFuture: EventLoopFuture<Void> { closePromise.futureResult }
+
+    func write0(_ data: NIOAny, promise: EventLoopPromise<Void>?) {
+        guard let peer else { return promise?.fail(ChannelError.ioOnClosedChannel) ?? () }
+        let bytes = unwrapData(data, as: ByteBuffer.self)
+        // A copy, so that the writer can use its buffer again.
+        if peer.unread == nil { peer.unread = allocator.buffer(capacity: bytes.readableBytes) }
+        peer.unread?.writeImmutableBuffer(bytes)
+        if peer.unread?.readableBytes ?? 0 > Self.maxUnreadBytes { setWritable(false) }
+        promise?.succeed()
+    }
+
+    func flush0() { peer?.deliverSoon() }
+
+    func read0() {
+        isReadWanted = true
+        deliverSoon()
+    }
+
+    func close0(error: any Error, mode: CloseMode, promise: EventLoopPromise<Void>?) {
+        guard isActive else { return promise?.fail(ChannelError.alreadyClosed) ?? () }
+        isActive = false
+        unread = nil
+        if let peer = peer.take() {
+            peer.peer = nil
+            peer.deliverSoon()
+        }
+        promise?.succeed()
+        pipeline.syncOperations.fireChannelInactive()
+        // Later, as a socket does: the handler that closed may still use its context.
+        eventLoop.execute {
+            self.removeHandlers(pipeline: self.pipeline)
+            self.closePromise.succeed()
+        }
+    }
+
+    /// As with a socket, the rest is delivered without being asked for once the other end has closed.
+    private var canDeliver: Bool { isActive && (peer == nil || isReadWanted && unread != nil) }
+
+    /// Never immediately, so that a write does not call back into the writer.
+    private func deliverSoon() {
+        guard canDeliver, !isDeliveryDue else { return }
+        isDeliveryDue = true
+        eventLoop.execute { self.deliver() }
+    }
+
+    private func deliver() {
+        isDeliveryDue = false
+        guard canDeliver else { return }
+        let operations = pipeline.syncOperations
+        if let bytes = unread.take() {
+            isReadWanted = false
+            peer?.setWritable(true)
+            if bytes.readableBytes > 0 { operations.fireChannelRead(NIOAny(bytes)) }
+            operations.fireChannelReadComplete()
+            if isActive { operations.read() }
+        }
+        if peer == nil, unread == nil { close0(error: ChannelError.eof, mode: .all, promise: nil) }
+    }
+
+    private func setWritable(_ isWritable: Bool) {
+        guard isWritable != self.isWritable else { return }
+        self.isWritable = isWritable
+        pipeline.syncOperations.fireChannelWritabilityChanged()
+    }
+
+    // MARK: The parts of a socket that it does not have
+
+    var parent: (any Channel)? { nil }
+    var localAddress: SocketAddress? { address }
+    var remoteAddress: SocketAddress? { address }
+    var _channelCore: any ChannelCore { self }
+
+    func localAddress0() -> SocketAddress { address }
+    func remoteAddress0() -> SocketAddress { address }
+
+    func getOption<Option: ChannelOption>(_ option: Option) -> EventLoopFuture<Option.Value> {
+        eventLoop.makeFailedFuture(ChannelError.operationUnsupported)
+    }
+
+    func setOption<Option: ChannelOption>(_ option: Option, value: Option.Value) -> EventLoopFuture<Void> {
+        eventLoop.makeFailedFuture(ChannelError.operationUnsupported)
+    }
+
+    func register0(promise: EventLoopPromise<Void>?) { decline(promise) }
+    func bind0(to: SocketAddress, promise: EventLoopPromise<Void>?) { decline(promise) }
+    func connect0(to: SocketAddress, promise: EventLoopPromise<Void>?) { decline(promise) }
+    func triggerUserOutboundEvent0(_ event: Any, promise: EventLoopPromise<Void>?) { decline(promise) }
+    func channelRead0(_ data: NIOAny) {}
+    func errorCaught0(error: any Error) {}
+
+    private func decline(_ promise: EventLoopPromise<Void>?) { promise?.fail(ChannelError.operationUnsupported) }
+}
