@@ -24,10 +24,16 @@ final class SagaExecution {
     }
 
     /// A success whose writes belong to the next save, and the machine to go back to if they fail.
-    private struct Writing {
+    private final class Writing {
         let attempt: SagaAttempt
         let writes: [SagaWrite]
         let before: SagaMachine
+
+        init(attempt: SagaAttempt, writes: [SagaWrite], before: SagaMachine) {
+            self.attempt = attempt
+            self.writes = writes
+            self.before = before
+        }
     }
 
     private typealias Group = ThrowingTaskGroup<Report, any Error>

@@ -5,11 +5,18 @@ import ApusSQL
 /// A saga that this run of a coordinator has claimed.
 final class ClaimedSaga: Sendable {
     /// The part of a saga that begins in the commit that creates it, and so is never read back.
-    struct Begun: Sendable {
+    final class Begun: Sendable {
         let machine: SagaMachine
         let revision: Int
         let fixedState: (any Sendable)?
         let trace: TraceContext?
+
+        init(machine: SagaMachine, revision: Int, fixedState: (any Sendable)?, trace: TraceContext?) {
+            self.machine = machine
+            self.revision = revision
+            self.fixedState = fixedState
+            self.trace = trace
+        }
     }
 
     let record: SagaRecord
