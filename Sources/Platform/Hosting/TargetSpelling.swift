@@ -40,14 +40,14 @@ struct TargetSpelling: Sendable {
         return try path.joined(separator: "/") + respelled(query: target[end...])
     }
 
-    /// In a query a plus sign is a blank, as forms write it: Hummingbird knows that in some places only. It decodes values, and
-    /// looks names up as they are spelled. A percent sign that begins no escape is one, as in `?off=10%`, which browsers send so.
     /// Returns whether `target` may need another spelling.
     static func hasEscapes(_ target: String) -> Bool {
         var target = target
         return target.withUTF8 { $0.contains { $0 == UInt8(ascii: "%") || $0 == UInt8(ascii: "+") } }
     }
 
+    /// In a query a plus sign is a blank, as forms write it: Hummingbird knows that in some places only. It decodes values, and
+    /// looks names up as they are spelled. A percent sign that begins no escape is one, as in `?off=10%`, which browsers send so.
     private func respelled(query: Substring) throws -> String {
         let pairs = try query.utf8.split(separator: UInt8(ascii: "&"), omittingEmptySubsequences: false).map { pair in
             let end = pair.firstIndex(of: UInt8(ascii: "=")) ?? pair.endIndex
