@@ -99,7 +99,7 @@ enum OrderHost {
     }
 
     /// Each batch costs a write that orders share the database with, and no mail is urgent.
-    private static let relayInterval = Duration.milliseconds(250)
+    private static let relayInterval = Duration.milliseconds(100)
 
     /// How long the steps of an order that has ended can be looked at.
     private static let sagaRetention = Duration.seconds(90 * 86_400)

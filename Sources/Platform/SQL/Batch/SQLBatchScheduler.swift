@@ -5,20 +5,18 @@ import Foundation
 ///
 /// If every database committed as soon as it could, callers that pass through several batches would spread evenly over them, and
 /// each commit would serve a few. So the lanes take turns, the longest queue first, and the callers of one commit reach the next
-/// together. While callers keep arriving, a queue that is short for the current load waits for more of them. A lane that has
-/// waited for `maxWait` runs without a turn, so a slow or blocked database holds up no other.
+/// together. A lane that has waited for `maxWait` runs without a turn, so a slow or blocked database holds up no other.
 final class SQLBatchScheduler: Sendable {
     private struct Entry {
         let lane: SQLBatchLane
         var sources: [SQLBatchQueue] = []
         var count = 0
-        /// The inputs of its current transaction; nil while it has none.
-        var running: Int?
+        var isRunning = false
         var hasTurn = false
         /// When it could have begun.
         var readySince = DispatchTime.now()
 
-        var isReady: Bool { running == nil && !sources.isEmpty }
+        var isReady: Bool { !isRunning && !sources.isEmpty }
     }
 
     private struct Start {
@@ -30,14 +28,8 @@ final class SQLBatchScheduler: Sendable {
         /// The lanes that wait or run.
         var entries: [Entry] = []
         var freeTurns: Int
-        /// An estimate of the callers that are on their way: the most inputs that were recently waiting or running at once.
-        var crowd = 0.0
-        var lastArrival = DispatchTime.now()
         var isChoiceQueued = false
-        var alarm: DispatchTime?
-
-        /// The length from which a queue does not wait for more inputs.
-        var enough: Int { min(Int(crowd * crowdShare), SQLBatchQueue.maxInputs) }
+        var isAlarmSet = false
 
         /// Gives a free turn to the longest queue, if that has `least` inputs.
         mutating func takeTurn(least: Int) -> Start? {
@@ -53,25 +45,21 @@ final class SQLBatchScheduler: Sendable {
         }
 
         mutating func begin(_ place: Int) -> Start {
-            let present = entries.reduce(0) { $0 + $1.count + ($1.running ?? 0) }
-            // A queue that begins short suggests that the load has fallen.
-            crowd = max(Double(present), crowd * (entries[place].count < enough ? fastDecay : slowDecay))
-            entries[place].running = exchange(&entries[place].count, with: 0)
+            entries[place].isRunning = true
+            entries[place].count = 0
             return Start(lane: entries[place].lane, sources: exchange(&entries[place].sources, with: []))
         }
 
         mutating func plan() -> Plan {
-            guard !isChoiceQueued, let since = entries.lazy.filter(\.isReady).map(\.readySince).min() else {
-                return .nothing
-            }
-            if freeTurns > 0, entries.contains(where: { $0.isReady && $0.count >= enough }) {
+            guard !isChoiceQueued, freeTurns > 0 || !isAlarmSet,
+                let since = entries.lazy.filter(\.isReady).map(\.readySince).min()
+            else { return .nothing }
+            if freeTurns > 0 {
                 isChoiceQueued = true
                 return .choose
             }
-            let due = freeTurns > 0 ? min(since + maxWait, lastArrival + lull) : since + maxWait
-            if let alarm, alarm <= due { return .nothing }
-            alarm = due
-            return .setAlarm(due)
+            isAlarmSet = true
+            return .setAlarm(since + maxWait)
         }
     }
 
@@ -82,15 +70,10 @@ final class SQLBatchScheduler: Sendable {
 
     /// Half of the cores are left to the callers.
     static let shared = SQLBatchScheduler(turns: max(1, ProcessInfo.processInfo.activeProcessorCount / 2))
-    private static let waitMilliseconds =
+    /// Longer than most transactions of 256 inputs take, so that a turn is seldom skipped for one that is merely large.
+    private static let maxWait = DispatchTimeInterval.milliseconds(
         ProcessInfo.processInfo.environment["APUS_SQL_BATCH_WAIT_MS"].flatMap { Int($0) }.map { min(max($0, 1), 1_000) }
-        ?? 5
-    private static let maxWait = DispatchTimeInterval.milliseconds(waitMilliseconds)
-    /// After this time without an arrival, no queue waits for more inputs.
-    private static let lull = DispatchTimeInterval.microseconds(waitMilliseconds * 1_000 / 5)
-    private static let crowdShare = 0.3
-    private static let slowDecay = 0.99
-    private static let fastDecay = 0.95
+            ?? 10)
 
     private let state: Locked<State>
 
@@ -102,35 +85,30 @@ final class SQLBatchScheduler: Sendable {
     ///
     /// - Parameter source: their batch, unless the scheduler already knows that it has waiting inputs.
     func add(_ count: Int, to lane: SQLBatchLane, from source: SQLBatchQueue?) {
-        let now = DispatchTime.now()
         follow(
             state.withLock { state in
-                state.lastArrival = now
                 guard let place = state.entries.firstIndex(where: { $0.lane === lane }) else {
                     guard let source else { return .nothing }
-                    state.entries.append(Entry(lane: lane, sources: [source], count: count, readySince: now))
+                    state.entries.append(Entry(lane: lane, sources: [source], count: count))
                     return state.plan()
                 }
                 state.entries[place].count += count
                 if let source { state.entries[place].sources.append(source) }
-                return state.freeTurns > 0 && state.entries[place].count >= state.enough ? state.plan() : .nothing
+                return .nothing
             })
     }
 
     /// Ends the run of a lane that has served `count` inputs. `answer` resumes their callers.
     func finish(_ lane: SQLBatchLane, count: Int, answer: () -> Void) {
-        let now = DispatchTime.now()
         let next = state.withLock { state -> Start? in
             guard let place = state.entries.firstIndex(where: { $0.lane === lane }) else { return nil }
             let ended = state.entries.remove(at: place)
             if ended.hasTurn { state.freeTurns += 1 }
             if !ended.sources.isEmpty {
-                state.entries.append(Entry(lane: lane, sources: ended.sources, count: ended.count, readySince: now))
+                state.entries.append(Entry(lane: lane, sources: ended.sources, count: ended.count))
             }
-            // These callers are about to arrive somewhere.
-            state.lastArrival = now
-            // A queue of similar size runs while they do. A shorter one waits for them, since they may join it.
-            return state.takeTurn(least: max((count + 1) / 2, state.enough))
+            // A queue of similar size runs while these callers do. A shorter one waits for them, since they may join it.
+            return state.takeTurn(least: (count + 1) / 2)
         }
         if let next { next.lane.start(next.sources) }
         answer()
@@ -142,7 +120,7 @@ final class SQLBatchScheduler: Sendable {
         case .nothing: break
         // The task runs after those that are ready now, which may add inputs; in an idle process, immediately.
         case .choose: Task.detached { self.choose() }
-        case .setAlarm(let time): DispatchQueue.global().asyncAfter(deadline: time) { self.ring(for: time) }
+        case .setAlarm(let time): DispatchQueue.global().asyncAfter(deadline: time) { self.startOverdue() }
         }
     }
 
@@ -150,21 +128,19 @@ final class SQLBatchScheduler: Sendable {
         start { state in
             state.isChoiceQueued = false
             var starts: [Start] = []
-            while let start = state.takeTurn(least: state.enough) { starts.append(start) }
+            while let start = state.takeTurn(least: 0) { starts.append(start) }
             return starts
         }
     }
 
-    private func ring(for time: DispatchTime) {
-        let now = max(time, .now())
+    private func startOverdue() {
+        let now = DispatchTime.now()
         start { state in
-            if state.alarm == time { state.alarm = nil }
-            var starts: [Start] = []
-            while state.lastArrival + Self.lull <= now, let start = state.takeTurn(least: 0) { starts.append(start) }
+            state.isAlarmSet = false
             let overdue = state.entries.indices.filter {
                 state.entries[$0].isReady && state.entries[$0].readySince + Self.maxWait <= now
             }
-            return starts + overdue.map { state.begin($0) }
+            return overdue.map { state.begin($0) }
         }
     }
 
