@@ -1,8 +1,6 @@
-import ApusChannels
-import ApusPrimitives
 import ApusRPC
-import ApusResilience
 import AsyncHTTPClient
+import Foundation
 import NIOCore
 import NIOHTTP1
 import NIOPosix
@@ -15,7 +13,7 @@ extension LiveTests {
     /// Orders are fast because they share commits and round trips.
     struct OrderCountsTests {
         private static let buyers = 512
-        private static let ordersEach = Search.count(2, of: 10)
+        private static let mailsPerOrder = 2
         /// Callers take many times longer to reach a batch in a debug build on a busy machine, so batches may wait longer too.
         private static let environment = ["APUS_SQL_BATCH_WAIT_MS": "500"]
 
@@ -37,48 +35,61 @@ extension LiveTests {
             let stock = try await Customer.call(
                 .shared, .PUT, dashboard + "/internal/stock/sky-notebook", body: ["available": 1_000_000])
             try #require(stock.status == 200)
-            let tally = BenchTally()
-            let buyers = try await Self.signUp(at: shop, tally: tally)
+            let client = BenchClient(
+                [try BenchClient.Address(shop.url, from: "test")], connections: Self.buyers,
+                on: MultiThreadedEventLoopGroup.singleton.next())
+            var logins: [String] = []
+            for number in 0..<Self.buyers { logins.append(try await Self.signUp(number, client)) }
 
             let before = try await Self.counts(of: system, at: dashboard)
-            try await withThrowingDiscardingTaskGroup { group in
-                for buyer in buyers { group.addTask { try await Self.order(as: buyer) } }
+            let orders = try await withThrowingTaskGroup(of: Placed.self) { group in
+                for login in logins { group.addTask { try await Self.order(as: login, client) } }
+                return try await group.reduce(into: []) { $0.append($1) }
+            }
+            // A request that waits for a slow order polls the database, so the mails tell when the orders have ended.
+            try await eventually(within: .seconds(120)) {
+                try FileManager.default.contentsOfDirectory(atPath: shop.data + "/mail").count { $0.hasSuffix(".eml") }
+                    >= Self.mailsPerOrder * Self.buyers
             }
             let after = try await Self.counts(of: system, at: dashboard)
 
-            let orders = Self.buyers * Self.ordersEach
-            try #require(tally.state.counts.confirmed == orders, "\(shop.log)")
-            let commits = (after.commits - before.commits) / Double(orders)
-            let roundTrips = (after.roundTrips - before.roundTrips) / Double(orders)
+            for order in orders {
+                let answer = try await client.send("GET", "/orders/\(order.id)", headers: order.login)
+                try #require(answer["status"] == "confirmed", "\(answer.text)")
+            }
+            let commits = (after.commits - before.commits) / Double(orders.count)
+            let roundTrips = (after.roundTrips - before.roundTrips) / Double(orders.count)
             print("\(system): \(commits) commits and \(roundTrips) round trips an order")
             #expect(commits > 0 && commits <= 0.25)
             if system == "postgresql" { #expect(roundTrips > 0 && roundTrips <= 2) }
             try await shop.kill()
         }
 
-        private static func signUp(at shop: LiveShop, tally: BenchTally) async throws -> [BenchBuyer] {
-            let client = BenchClient(
-                [try BenchClient.Address(shop.url, from: "test")], connections: buyers,
-                on: MultiThreadedEventLoopGroup.singleton.next())
-            let signedUp = Locked([BenchBuyer]())
-            try await withWaitGroup(atMost: 16) { group in
-                for number in 0..<buyers {
-                    try await group.go {
-                        let buyer = try await BenchBuyer(number, of: "order-counts", client: client, tally: tally)
-                        signedUp.withLock { $0.append(buyer) }
-                    }
-                }
-            }
-            return signedUp.withLock { $0 }
+        private struct Placed {
+            let id: String
+            let login: String
         }
 
-        private static func order(as buyer: BenchBuyer) async throws {
-            var buyer = buyer
-            for _ in 0..<ordersEach {
-                let now = TimeSource.continuous.now()
-                try await buyer.add(1, of: "sky-notebook", due: now)
-                try await buyer.order(with: .approves, due: now)
+        /// Returns the buyer's `Authorization` line.
+        private static func signUp(_ number: Int, _ client: BenchClient) async throws -> String {
+            let credentials = #""email":"buyer-\#(number)@counts.example","password":"order-counts aloft""#
+            _ = try await client.send("POST", "/users", body: #"{"name":"Buyer",\#(credentials)}"#)
+            let answer = try await client.send("POST", "/auth/login", body: "{\(credentials)}")
+            let token = try #require(answer["access_token"], "\(answer.text)")
+            return "Authorization: Bearer \(token)\r\n"
+        }
+
+        private static func order(as login: String, _ client: BenchClient) async throws -> Placed {
+            _ = try await client.untilAnswered("POST /cart") {
+                try await client.send(
+                    "POST", "/cart", headers: login, body: #"{"product_id":"sky-notebook","quantity":1}"#)
             }
+            let answer = try await client.untilAnswered("POST /orders") {
+                try await client.send(
+                    "POST", "/orders", headers: login + "Idempotency-Key: 1\r\n",
+                    body: #"{"card_number":"\#(TestCard.approves.rawValue)"}"#)
+            }
+            return Placed(id: try #require(answer["id"], "\(answer.text)"), login: login)
         }
 
         private static func counts(of system: String, at url: String) async throws -> (
