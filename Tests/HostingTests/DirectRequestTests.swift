@@ -159,10 +159,8 @@ import Testing
     @Test func `after a handler has waited, requests begin on the pool, and the host still stops`() async throws {
         try await run { bench in
             let connection = try await bench.connect()
-            try await connection.send(HostBench.text("GET", "/wait") + Self.post("a") + Self.post("b"))
-            try await eventually { latch.arrived == 1 }
-            latch.open()
-            for expected in ["done", "pool a", "pool b"] {
+            try await connection.send(HostBench.text("GET", "/yield") + Self.post("a") + Self.post("b"))
+            for expected in ["resumed", "pool a", "pool b"] {
                 #expect(try await connection.response().bodyText == expected)
             }
             await bench.stop()

@@ -84,7 +84,7 @@ import Testing
             for size in [0, 3, 500_000, 4] {
                 try await send(HostBench.text("POST", "/count", headers: "Content-Length: \(size)\r\n"), on: channel)
                 try await send(String(repeating: "x", count: size), on: channel)
-                try await client.waitFor("\n\(size) bytes")
+                try await client.waitFor("\r\n\(size) bytes")
             }
         }
     }
