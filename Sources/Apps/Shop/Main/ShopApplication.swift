@@ -83,6 +83,7 @@ struct ShopApplication: Sendable {
         gatewaySettings.maxIdlePerInstance = 4 * WaitingRoom.maxRunning
         // Parking saves memory in a flash sale, but costs system calls for every request.
         gatewaySettings.parkingThreshold = 4 * WaitingRoom.maxRunning
+        gatewaySettings.connectsInProcess = true
         gatewaySettings.mutualTLS = gatewayMember?.tls
         gatewaySettings.cors = try Self.cors(for: settings.corsOrigins)
         // Every change here needs a token or a password, and OAuth clients may post to the login form.
