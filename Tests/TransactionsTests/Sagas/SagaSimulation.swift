@@ -173,7 +173,13 @@ final class SagaSimulation {
         let record = bug == .slowSaveWithoutMarks ? execution.machine.record : unsaved.record
         after(isFault() ? 1...4_000 : 1...20) { [self] in
             guard isClaimed, execution.token == token, !dies(execution) else { return }
-            if !unsaved.isOutdated() || bug == .slowSaveOutOfOrder { disk = record }
+            guard !unsaved.isOutdated() || bug == .slowSaveOutOfOrder else { return }
+            func isDecided(_ record: SagaRecord) -> Bool {
+                record.phase != .running || record.steps.contains { $0.role == .confirm && $0.attempts > 0 }
+            }
+            check(
+                !isDecided(disk) || isDecided(record), "a slow save took back the decision to confirm or to compensate")
+            disk = record
         }
     }
 
