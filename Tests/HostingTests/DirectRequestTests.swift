@@ -33,7 +33,8 @@ import Testing
             return "done"
         }
         router.get("/yield") { _, _ in
-            await Task.yield()
+            // The loop cannot run this before the handler has left it.
+            try await MultiThreadedEventLoopGroup.currentEventLoop?.submit {}.get()
             return "resumed"
         }
         router.get("/cancelled") { _, _ in "\(Task.isCancelled)" }

@@ -71,7 +71,8 @@ public struct GatewaySettings: Sendable {
     /// The most idle connections to each instance, for each thread.
     public var maxIdlePerInstance: Int = 64
     /// Whether plaintext HTTP/1 connections to a `ServiceHost` in this process that has `requestsOnEventLoop` pass
-    /// through memory instead of a socket.
+    /// through memory instead of a socket. It needs an `eventLoopGroup` that outlives the hosts, whose ends of the
+    /// connections use the gateway's loops.
     package var connectsInProcess = false
     /// How long to keep an idle connection to an instance.
     public var upstreamIdleTimeout: Duration = .seconds(30)

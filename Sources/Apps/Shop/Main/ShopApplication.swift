@@ -12,6 +12,8 @@ import ApusSites
 import ApusStorage
 import Foundation
 import Logging
+import NIOCore
+import NIOPosix
 import ServiceLifecycle
 
 /// The parts of a shop in one process, ready to run: a store that they register in, the services, and the gateway.
@@ -84,6 +86,7 @@ struct ShopApplication: Sendable {
         // Parking saves memory in a flash sale, but costs system calls for every request.
         gatewaySettings.parkingThreshold = 4 * WaitingRoom.maxRunning
         gatewaySettings.connectsInProcess = true
+        gatewaySettings.eventLoopGroup = MultiThreadedEventLoopGroup.singleton.next()
         gatewaySettings.mutualTLS = gatewayMember?.tls
         gatewaySettings.cors = try Self.cors(for: settings.corsOrigins)
         // Every change here needs a token or a password, and OAuth clients may post to the login form.
