@@ -19,6 +19,7 @@ import subprocess
 import sys
 import tempfile
 import time
+import urllib.request
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from urllib.parse import urlsplit
@@ -51,6 +52,13 @@ def seconds_until_quiet(directory: str) -> float:
     return max(0.0, os.stat(directory).st_mtime - start)
 
 
+def sql_counts(dashboard: str) -> Figures:
+    """Returns the commits and round trips of a shop's process."""
+    with urllib.request.urlopen(f"{dashboard}/metrics", timeout=10) as response:
+        text = response.read().decode()
+    return {name: sum(map(float, re.findall(rf"(?m)^apus_sql_{name}_total\S* (\S+)", text))) for name in ("commits", "round_trips")}
+
+
 @contextlib.contextmanager
 def database(engine: str) -> Iterator[tuple[str | None, list[int]]]:
     """Yields the URL and the process of a new PostgreSQL server, or neither for SQLite."""
@@ -72,8 +80,8 @@ class Load:
     seconds: float
     warm_up: float
 
-    def buy(self, address: str, pids: list[int], allocations: Callable[[], int] = lambda: 0) -> Figures:
-        """Returns the rate, the latencies, and the costs of one order."""
+    def buy(self, address: str, pids: list[int], counts: Callable[[], Figures] = dict) -> Figures:
+        """Returns the rate, the latencies, and the costs of one order, among them the growth of `counts`."""
         command = [self.goorders, "buy", "-at", address, f"-buyers={self.buyers}", f"-seconds={self.seconds}", f"-warm-up={self.warm_up}"]
         with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as generator:
 
@@ -86,8 +94,7 @@ class Load:
                 return report() | {
                     "cpu": 1e6 * sum(map(tree_cpu_seconds, [generator.pid, *pids])),
                     "kib": sum(map(written_bytes, pids)) / 1024,
-                    "allocations": allocations(),
-                }
+                } | counts()
 
             first, last, latencies = totals(), totals(), report()
         count = last["confirmed"] - first["confirmed"]
@@ -110,7 +117,7 @@ class Load:
 
     def on_shop(self, program: str) -> Figures:
         with database(self.engine) as (url, pids), orders.running(program, url) as shop:
-            figures = self.buy(urlsplit(shop.url).netloc, [shop.pid, *pids])
+            figures = self.buy(urlsplit(shop.url).netloc, [shop.pid, *pids], lambda: sql_counts(shop.dashboard))
             late = seconds_until_quiet(f"{shop.data}/mail")
             mails, count = len(glob.glob(f"{shop.data}/mail/*.eml")), figures["rate"] * self.seconds
             if mails < MAILS_PER_ORDER * count:
@@ -126,8 +133,8 @@ class Load:
             subprocess.run(["cc", "-O2", "-shared", "-fPIC", f"-I{source}/include", f"{source}/allocations.c", "-o", library], check=True)
             variables = {"LD_PRELOAD": library, "ALLOCATIONS_FILE": counter.name}
 
-            def count() -> int:
-                return int.from_bytes(os.pread(counter.fileno(), 8, 0), sys.byteorder)
+            def count() -> Figures:
+                return {"allocations": int.from_bytes(os.pread(counter.fileno(), 8, 0), sys.byteorder)}
 
             with database(self.engine) as (url, _), orders.running(program, url, variables=variables) as shop:
                 return self.buy(urlsplit(shop.url).netloc, [], count)["allocations"]
@@ -140,13 +147,15 @@ def alternate(sides: list[Callable[[], Figures]], rounds: int) -> list[Figures]:
 
 
 def prototype(now: str, loads: list[Load], rounds: int) -> None:
-    print("| on | buyers | prototype /s | shop /s | ratio | CPU µs an order: prototype | shop | KiB written: prototype | shop | allocations |")
-    print("| --- " * 10 + "|")
+    print("| on | buyers | prototype /s | shop /s | ratio | CPU µs an order: prototype | shop | KiB written: prototype | shop | allocations"
+          " | commits | round trips |")
+    print("| --- " * 12 + "|")
     for load in loads:
         peer, ours = alternate([load.on_prototype, functools.partial(load.on_shop, now)], rounds)
         rates = f"{peer['rate']:,.0f} | {ours['rate']:,.0f} | {ours['rate'] / peer['rate']:.2f}"
         costs = " | ".join(f"{side[name]:,.0f}" for name in ("cpu", "kib") for side in (peer, ours))
-        print(f"| {load.engine} | {load.buyers} | {rates} | {costs} | {load.allocations(now):,.0f} |", flush=True)
+        counts = f"{load.allocations(now):,.0f} | {ours['commits']:.2f} | {ours['round_trips']:.1f}"
+        print(f"| {load.engine} | {load.buyers} | {rates} | {costs} | {counts} |", flush=True)
 
 
 def alone(now: str, before: str, loads: list[Load], rounds: int) -> None:

@@ -61,6 +61,8 @@ enum PlatformMetrics {
         "apus_saga_step_duration_seconds": "Time that attempts of steps took.",
         "apus_saga_stuck": "Sagas that cannot go on.",
         "apus_saga_total": "Sagas that have ended.",
+        "apus_sql_commits_total": "Commits of the process, each of which may serve many callers.",
+        "apus_sql_round_trips_total": "Round trips of the process to PostgreSQL.",
         "apus_telemetry_dropped_total": "Spans, log lines and series that no collector got.",
         "apus_telemetry_sent_total": "Spans, log lines and series that a collector took.",
         "apus_two_phase_duration_seconds": "Time that two-phase commits took.",
