@@ -70,10 +70,10 @@ final class SQLBatchScheduler: Sendable {
 
     /// Half of the cores are left to the callers.
     static let shared = SQLBatchScheduler(turns: max(1, ProcessInfo.processInfo.activeProcessorCount / 2))
-    /// Longer than most transactions of 256 inputs take, so that a turn is seldom skipped for one that is merely large.
+    /// A longer wait saves commits, but leaves a core idle while the lane with the turn waits for its disk or server.
     private static let maxWait = DispatchTimeInterval.milliseconds(
         ProcessInfo.processInfo.environment["APUS_SQL_BATCH_WAIT_MS"].flatMap { Int($0) }.map { min(max($0, 1), 1_000) }
-            ?? 10)
+            ?? 4)
 
     private let state: Locked<State>
 
