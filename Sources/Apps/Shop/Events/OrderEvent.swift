@@ -46,8 +46,6 @@ struct OrderEvent: Codable, Sendable, Equatable {
     /// The same for every repetition.
     var id: String { orderID + "." + kind.rawValue }
 
-    func addToOutbox(in connection: any SQLConnection) throws { try Self.addToOutbox([self], in: connection) }
-
     static func addToOutbox(_ events: [OrderEvent], in connection: any SQLConnection) throws {
         let headers = ["content-type": "application/json"]
         let messages = events.map {
