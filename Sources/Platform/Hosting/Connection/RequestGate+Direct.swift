@@ -31,40 +31,42 @@ extension RequestGate {
 
     /// Starts the handler: on the event loop until it first waits, or in the connection's worker if an earlier one waited.
     ///
-    /// - Returns: whether the response has been written, and the connection is ready for the next request.
-    func serve(_ head: HTTPRequest, body: ByteBuffer, _ context: ChannelHandlerContext) -> Bool {
+    /// The handler and then the response are queued, so a busy loop reads all requests, runs all handlers, and writes all
+    /// responses. System calls between the handlers would evict their code from the processor's caches.
+    func serve(_ head: HTTPRequest, body: ByteBuffer, _ context: ChannelHandlerContext) {
         let request = DirectRequest(head, body: body, arrival: service.responder.arrival(of: head, isDirect: true))
+        guard hasWaited else {
+            direct = .starting
+            return context.eventLoop.assumeIsolatedUnsafeUnchecked().execute { self.start(request, context) }
+        }
         if let worker = idleWorker.take() {
             worker.resume(returning: request)
-        } else if hasWaited {
+        } else {
             startWorker(with: request, context)
-        } else if let reply = start(request, context) {
-            // Written here and not in the task, so that pipelined requests do not nest.
-            return send(reply, context)
         }
-        hasWaited = true
-        // Only now, so that a handler that never waits costs no alarm.
-        let expires = request.arrival.deadline.expires
-        direct = .waiting(service.responder.time.setAlarm(at: expires) { [control] in control.deadlinePassed(expires) })
-        return false
+        setAlarm(for: request)
     }
 
-    /// Runs the handler on the event loop, and returns its reply if it did not wait.
-    private func start(_ request: DirectRequest, _ context: ChannelHandlerContext) -> DirectReply? {
+    /// Runs the handler on the event loop until it returns or waits.
+    private func start(_ request: DirectRequest, _ context: ChannelHandlerContext) {
+        guard !isFinishing else { return }
         let loop = context.eventLoop
         let bound = NIOLoopBound((gate: self, context: context), eventLoop: loop)
-        direct = .starting
         let task = Task.startImmediatelyDetached { [service, control, peer, channel = context.channel] in
             let reply = await service.reply(to: request, on: channel, control: control, peer: peer)
-            if loop.inEventLoop, case .starting = bound.value.gate.direct {
-                bound.value.gate.direct = .finished(reply)
-            } else {
-                loop.execute { bound.value.gate.completed(reply, by: nil, bound.value.context) }
-            }
+            if loop.inEventLoop, case .starting = bound.value.gate.direct { bound.value.gate.direct = .finished }
+            loop.execute { bound.value.gate.completed(reply, by: nil, bound.value.context) }
         }
-        if case .finished(let reply) = direct { return reply }
+        if case .finished = direct { return }
         control.directTask = task
-        return nil
+        hasWaited = true
+        // Only now, so that a handler that never waits costs no alarm.
+        setAlarm(for: request)
+    }
+
+    private func setAlarm(for request: DirectRequest) {
+        let expires = request.arrival.deadline.expires
+        direct = .waiting(service.responder.time.setAlarm(at: expires) { [control] in control.deadlinePassed(expires) })
     }
 
     /// Starts a task that serves one request after the other on the global pool.

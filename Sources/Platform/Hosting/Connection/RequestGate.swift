@@ -71,10 +71,10 @@ final class RequestGate: ChannelDuplexHandler {
     enum Direct {
         /// Its body is being taken from the reader.
         case reading(HTTPRequest, body: ByteBuffer?)
-        /// Its handler runs on the event loop.
+        /// Its handler is queued on the event loop, or runs there.
         case starting
-        /// Its handler returned without waiting.
-        case finished(DirectReply)
+        /// Its handler has returned on the event loop, where its response is queued.
+        case finished
         /// Its handler has left the event loop, and is cancelled by the alarm.
         case waiting(TimeSource.Alarm)
     }
@@ -135,7 +135,7 @@ final class RequestGate: ChannelDuplexHandler {
     }
 
     private func decode(_ context: ChannelHandlerContext) {
-        var begins = reading == .idle
+        let begins = reading == .idle
         do {
             while reading != .paused, reading != .discarding, let part = try reader.next() {
                 switch part {
@@ -145,9 +145,7 @@ final class RequestGate: ChannelDuplexHandler {
                     reading = .paused
                     awaitAnswer(context)
                     if case .reading(let head, let body) = direct {
-                        guard serve(head, body: body ?? ByteBuffer(), context) else { return }
-                        awaitRequest(context)
-                        begins = true
+                        serve(head, body: body ?? ByteBuffer(), context)
                     } else {
                         context.fireChannelRead(wrapInboundOut(.end(nil)))
                     }
@@ -190,11 +188,6 @@ final class RequestGate: ChannelDuplexHandler {
         direct = .reading(head, body: body)
     }
 
-    private func awaitRequest(_ context: ChannelHandlerContext) {
-        reading = .idle
-        expire(in: limits.idleTimeout, context)
-    }
-
     /// Nothing is expected of the client but that it takes the answer, for which it has as long as for sending its request.
     private func awaitAnswer(_ context: ChannelHandlerContext) {
         if context.channel.isWritable { expires = nil } else { expire(in: limits.readTimeout, context) }
@@ -202,7 +195,8 @@ final class RequestGate: ChannelDuplexHandler {
 
     /// After an answer that the connection survives.
     func resume(_ context: ChannelHandlerContext) {
-        awaitRequest(context)
+        reading = .idle
+        expire(in: limits.idleTimeout, context)
         if reader.bufferedBytes > 0 {
             decode(context)
             context.fireChannelReadComplete()
@@ -213,7 +207,7 @@ final class RequestGate: ChannelDuplexHandler {
 
     func channelReadComplete(context: ChannelHandlerContext) {
         if reading == .discarding { context.read() }
-        context.fireChannelReadComplete()
+        if direct == nil { context.fireChannelReadComplete() }
     }
 
     func read(context: ChannelHandlerContext) {
