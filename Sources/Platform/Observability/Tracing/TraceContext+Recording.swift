@@ -1,7 +1,8 @@
-import ApusPrimitives
+public import ApusPrimitives
 import ApusResilience
 
 /// What is said of a span once it is known to be kept.
+@usableFromInline
 package struct SpanFacts {
     package var name: String
     package var kind: SpanRecord.Kind
@@ -70,25 +71,34 @@ extension TraceContext {
     /// Runs `body` in this span.
     ///
     /// - Parameter failure: why a result that was not thrown is a failure; nil if it is none.
+    @inlinable
     package func run<Value>(
         _ body: () async throws -> Value, failure: (Value) -> String? = { _ in nil }, facts: () -> SpanFacts
     ) async rethrows -> Value {
-        let start = TimeSource.continuous.now()
-        var reason: String?
-        defer {
-            end(after: TimeSource.continuous.now() - start, hasFailed: reason != nil) {
-                var facts = facts()
-                facts.error = reason
-                return facts
-            }
-        }
+        let start = Self.now
         do {
             let value = try await Self.$current.withValue(self) { try await body() }
-            reason = failure(value)
+            end(since: start, failure: failure(value), facts)
             return value
         } catch {
-            if !Self.isCalledOff(error) { reason = error is CancellationError ? "the deadline passed" : "\(error)" }
+            end(since: start, failure: Self.failure(of: error), facts)
             throw error
+        }
+    }
+
+    @usableFromInline static var now: MonotonicTime { TimeSource.continuous.now() }
+
+    @usableFromInline
+    static func failure(of error: any Error) -> String? {
+        isCalledOff(error) ? nil : error is CancellationError ? "the deadline passed" : "\(error)"
+    }
+
+    @usableFromInline
+    func end(since start: MonotonicTime, failure: String?, _ facts: () -> SpanFacts) {
+        end(after: Self.now - start, hasFailed: failure != nil) {
+            var facts = facts()
+            facts.error = failure
+            return facts
         }
     }
 
