@@ -51,6 +51,7 @@ struct TransactionBenchmark {
         guard place.hasPrefix("postgres://") else { return try SQLiteDatabase(path: place) }
         var settings = PostgresDatabase.Settings()
         settings.writesTakeTurns = takingTurns
+        settings.allWritersTakeTurns = takingTurns
         return try await PostgresDatabase(PostgresAddress(place), settings: settings)
     }
 

@@ -27,6 +27,40 @@ struct PostgresBatchTests {
         #expect(try await deleted == 1)
     }
 
+    @Test func `programs that all take turns lose no update, and a deferred error rolls back`() async throws {
+        let server = try await PostgresServer.shared
+        let address = try await server.newDatabase()
+        var programs: [PostgresDatabase] = []
+        defer { for program in programs { program.close() } }
+        for _ in 0..<3 {
+            let program = try await server.open(at: address) {
+                $0.schema = "items"
+                $0.writesTakeTurns = true
+                $0.allWritersTakeTurns = true
+            }
+            programs.append(program)
+        }
+        try await programs[0].execute("INSERT INTO items VALUES (1, 0)")
+        try await withThrowingDiscardingTaskGroup { group in
+            for program in programs {
+                group.addTask {
+                    for round in 0..<40 {
+                        let error = try await failure {
+                            try await program.transaction { connection in
+                                let amount: Int = try connection.queryValue("SELECT amount FROM items") ?? 0
+                                try connection.execute(each: [
+                                    "UPDATE items SET amount = \(amount + 1)", "SELECT 1 / \(round % 4)",
+                                ])
+                            }
+                        }
+                        #expect(error?.code == (round % 4 == 0 ? .invalidValue : nil))
+                    }
+                }
+            }
+        }
+        #expect(try await programs[0].number("SELECT amount FROM items") == 90)
+    }
+
     @Test func `transactions that fail do not make the others commit one by one`() async throws {
         struct Rejection: Error {}
         let database = try await PostgresServer.shared.open { $0.writesTakeTurns = true }

@@ -6,22 +6,25 @@ import TestSupport
 import Testing
 
 @Suite(.serialized) struct PostgresFailureTests {
-    @Test(arguments: [("before", 2), ("after", 1), ("silently", 2)])
-    func `a commit that is cut off takes effect once`(when: String, runs: Int) async throws {
+    @Test(arguments: [("before", 2), ("after", 1), ("silently", 2)], [false, true])
+    func `a commit that is cut off takes effect once`(cut: (when: String, runs: Int), isAlone: Bool) async throws {
         let server = try await PostgresServer.shared
         let script = ForeignProgram.tests.appending(path: "PostgresTests/cut_commit.py").path
-        try await ForeignProgram(["python3", script, "\(server.port)", when]).serving { ports in
+        try await ForeignProgram(["python3", script, "\(server.port)", cut.when]).serving { ports in
             let database = try await server.open(at: "postgres://postgres@127.0.0.1:\(ports[0])") {
                 $0.busyTimeout = .seconds(30)
+                $0.writesTakeTurns = isAlone
+                $0.allWritersTakeTurns = isAlone
             }
             defer { database.close() }
             let counted = Locked(0)
             try await database.transaction { connection in
                 try connection.execute("INSERT INTO items SELECT 1 AS doomed")
+                try connection.execute(each: ["INSERT INTO items SELECT 2"])
                 counted.withLock { $0 += 1 }
             }
-            #expect(try await database.number("SELECT COUNT(*) FROM items") == 1)
-            #expect(counted.withLock { $0 } == runs)
+            #expect(try await database.number("SELECT COUNT(*) FROM items") == 2)
+            #expect(counted.withLock { $0 } == cut.runs)
         }
     }
 

@@ -25,6 +25,7 @@ extension PostgresDatabase: PreparingDatabase {
         return try await pool.run { [turnedOff] session in
             let begun = try session.beginWriting(inTurn: false)
             let value = try PostgresConnection.lend(session, to: body)
+            try session.roundTrip()
             _ = try session.confirm(begun)
             do {
                 // A transaction that has failed is rolled back, and only the tag says so.

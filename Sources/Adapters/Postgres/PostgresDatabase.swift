@@ -26,7 +26,8 @@ public final class PostgresDatabase: SQLDatabase {
         /// where most of them would conflict; slower where they are independent, or one is long.
         public var writesTakeTurns = false
         /// With `writesTakeTurns`: promises that every program that writes to the schema takes turns, and that none prepares
-        /// transactions. The turns then make transactions serializable, and the server need not track what they read.
+        /// transactions. The turns then make transactions serializable, and the server need not track what they read. A body's
+        /// last `execute(each:)` statements travel with the commit, and can then no longer be cancelled.
         public var allWritersTakeTurns = false
         /// Streaming replicas, which serve `read` whenever they have all that was committed before it began.
         public var replicas: [PostgresAddress] = []

@@ -85,7 +85,9 @@ final class PostgresBatch {
         } else {
             for job in jobs { try perform(job) }
         }
-        if route.writes || !replies.isEmpty { try session.roundTrip() }
+        // A commit cannot be cancelled and has a time limit, so only statements that no writer can block may travel with it.
+        let mayDefer = isAlone && !route.isPatient
+        if route.writes && !mayDefer || !replies.isEmpty { try session.roundTrip() }
         for (reply, keep) in replies { keep(reply) }
         return try begun.map(session.confirm)
     }
@@ -129,9 +131,12 @@ final class PostgresBatch {
         let (failure, wasShared) = (session.failure, jobs.count > 1)
         if wasShared { error = failure ?? error }
         if (failure?.cause as? PostgresError)?.isStalePlan == true { _ = session.lose() }
-        session.rollBack()
-        // The winner may still be flushing its commit.
-        if failure?.code == .conflict { usleep(.random(in: 0...500 << min(jobs[0].conflicts, 5))) }
+        session.rollBack(unlocking: route.lane == .turn)
+        if failure?.code == .conflict {
+            // The winner may still be flushing its commit. Among prepared transactions, it still has a whole phase before it.
+            let doublings = route.writes ? min(jobs[0].conflicts, 5) : min(jobs[0].conflicts + 4, 7)
+            usleep(.random(in: 0...500 << doublings))
+        }
         var again: [PostgresJob] = []
         jobs.removeAll { job in
             if session.isBroken, job.isCancelled {

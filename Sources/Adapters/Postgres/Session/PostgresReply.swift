@@ -10,6 +10,8 @@ final class PostgresReply {
         case sync = 10
     }
 
+    private static let changingTags = ["UPDATE", "INSERT", "DELETE", "MERGE"]
+
     var result: LibPQ.Handle?
     private let pq: LibPQ
     private let sql: String?
@@ -26,8 +28,10 @@ final class PostgresReply {
     var tag: String { pq.cmdStatus(result).map { String(cString: $0) } ?? "" }
 
     var changedRows: Int {
-        let words = tag.utf8.split(separator: UInt8(ascii: " ")).map { String(Substring($0)) }
-        return ["UPDATE", "INSERT", "DELETE", "MERGE"].contains(words.first) ? words.last.flatMap { Int($0) } ?? 0 : 0
+        guard let tag = pq.cmdStatus(result),
+            Self.changingTags.contains(where: { strncmp(tag, $0, $0.utf8.count) == 0 })
+        else { return 0 }
+        return strrchr(tag, Int32(UInt8(ascii: " "))).map { strtol($0, nil, 10) } ?? 0
     }
 
     var rows: [SQLRow] {

@@ -31,8 +31,9 @@ extension PostgresSession {
         try ServerFacts.check(version: pq.serverVersion(handle), of: target.address)
         let origin = try run(
             """
-            SELECT source, \(raw: ReadOnlySetting.altered) IS NOT NULL
-            FROM pg_settings WHERE name = 'default_transaction_read_only'
+            SELECT source, \(raw: ReadOnlySetting.altered(database: "own.oid", role: "login.oid")) IS NOT NULL, own.oid, login.oid
+            FROM pg_settings, pg_database AS own, pg_roles AS login
+            WHERE name = 'default_transaction_read_only' AND datname = current_database() AND rolname = session_user
             """
         ).rows[0]
         for (name, value) in limits(target.settings) {
@@ -58,7 +59,9 @@ extension PostgresSession {
             """
         ).rows[0]
         server = ServerFacts(run: try facts.decode("run"), turnKey: try facts.decode("turn"))
-        server.readOnly = try ReadOnlySetting(source: origin.decode(at: 0), isAltered: origin.decode(at: 1))
+        server.readOnly = try ReadOnlySetting(
+            source: origin.decode(at: 0), isAltered: origin.decode(at: 1), database: origin.decode(at: 2),
+            role: origin.decode(at: 3))
         let (encoding, login): (String, String) = (try facts.decode("encoding"), try facts.decode("login"))
         guard ["UTF8", "SQL_ASCII"].contains(encoding) else {
             throw SQLError(

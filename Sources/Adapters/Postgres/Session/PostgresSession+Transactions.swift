@@ -30,7 +30,7 @@ extension PostgresSession {
     ///   - isAlone: there are no others.
     /// - Returns: the reply to pass to `confirm` before the commit.
     func beginWriting(inTurn: Bool, isAlone: Bool = false) throws -> PostgresReply {
-        try queue(command: "BEGIN READ WRITE, ISOLATION LEVEL \(isAlone ? "REPEATABLE READ" : "SERIALIZABLE")")
+        try queue(command: "BEGIN READ WRITE, ISOLATION LEVEL \(isAlone ? "READ COMMITTED" : "SERIALIZABLE")")
         (isInTransaction, isWriting) = (true, true)
         // A reload may have turned synchronous_commit off since the session began.
         let opening = """
@@ -39,8 +39,10 @@ extension PostgresSession {
             CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END
             """
         guard inTurn else { return try queue("SELECT \(raw: opening)") }
-        // A snapshot from before the wait would be stale. So the session takes the lock, and hands it to a new transaction.
         let key = server.turnKey
+        // Each later statement has a new snapshot, in which only this transaction changes anything.
+        if isAlone { return try queue("SELECT \(raw: opening) FROM pg_advisory_xact_lock(\(key))") }
+        // A snapshot from before the wait would be stale. So the session takes the lock, and hands it to a new transaction.
         try queue("SELECT pg_advisory_lock(\(key))")
         try queue(command: "COMMIT AND CHAIN")
         return try queue("SELECT \(raw: opening), pg_advisory_xact_lock(\(key)), pg_advisory_unlock(\(key))")
@@ -50,7 +52,7 @@ extension PostgresSession {
     ///
     /// - Throws: `unavailable` if the transaction has to run again in a new session.
     func confirm(_ begun: PostgresReply) throws -> String {
-        try roundTrip()
+        if begun.result == nil { try roundTrip() }
         let row = begun.rows[0]
         guard try !row.decode(at: 1, as: Bool.self) else {
             throw lose(
@@ -94,13 +96,15 @@ extension PostgresSession {
     }
 
     /// Leaves the session fit for the next transaction, or broken.
-    func rollBack() {
+    ///
+    /// - Parameter unlocking: whether the session itself may hold the turn's lock.
+    func rollBack(unlocking: Bool) {
         // An error in what is still queued would make the server skip the rollback.
         if !isBroken { try? roundTrip() }
         guard !isBroken else { return }
         do {
             try queue(command: "ROLLBACK")
-            try queue(command: "SELECT pg_advisory_unlock_all()")
+            if unlocking { try queue(command: "SELECT pg_advisory_unlock_all()") }
             try roundTrip()
             (isInTransaction, failure) = (false, nil)
         } catch {

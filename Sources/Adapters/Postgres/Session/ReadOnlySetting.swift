@@ -4,14 +4,18 @@
 /// reach only new sessions.
 struct ReadOnlySetting {
     /// The value of `ALTER ROLE` or `ALTER DATABASE`, in the server's order of precedence; NULL if there is none.
-    static let altered = """
+    ///
+    /// The parameters are SQL expressions for the OIDs of the session's database and role.
+    static func altered(database: String, role: String) -> String {
+        """
         (SELECT CAST(CAST(split_part(entry, '=', 2) AS boolean) AS text)
         FROM pg_db_role_setting, unnest(setconfig) AS entry
         WHERE starts_with(entry, 'default_transaction_read_only=')
-            AND setdatabase IN (0, (SELECT oid FROM pg_database WHERE datname = current_database()))
-            AND setrole IN (0, (SELECT oid FROM pg_roles WHERE rolname = session_user))
-        ORDER BY setrole = 0, setdatabase = 0 LIMIT 1)
+            AND setdatabase IN (0, \(database)) AND setrole IN (0, \(role))
+        ORDER BY setrole DESC, setdatabase DESC LIMIT 1)
         """
+    }
+
     /// The value that the session began with, or that a reload of the configuration has given it. NULL means "reset".
     private static let inherited = "set_config('default_transaction_read_only', NULL, true)"
 
@@ -25,17 +29,19 @@ struct ReadOnlySetting {
     /// - Parameters:
     ///   - source: from `pg_settings`, before the session has overridden the setting.
     ///   - isAltered: whether `altered` has a value now.
-    init(source: String, isAltered: Bool) {
+    ///   - database: its OID. Looking it and the `role` up in each transaction would cost as much as the rest.
+    init(source: String, isAltered: Bool, database: Int64, role: Int64) {
+        let altered = Self.altered(database: "\(database)", role: "\(role)")
         switch source {
         case "client":
             // The address sets it, which takes precedence.
             break
         case "global", "database", "user", "database user":
             // The inherited value outlives a RESET, and hides that of the server's configuration.
-            value = "COALESCE(\(Self.altered), 'off')"
-            if isAltered { isOutdated = "\(Self.altered) IS NULL" }
+            value = "COALESCE(\(altered), 'off')"
+            if isAltered { isOutdated = "\(altered) IS NULL" }
         default:
-            value = "COALESCE(\(Self.altered), \(Self.inherited))"
+            value = "COALESCE(\(altered), \(Self.inherited))"
         }
     }
 }
