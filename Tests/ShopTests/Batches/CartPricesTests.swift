@@ -30,16 +30,25 @@ import Testing
         }
     }
 
-    @Test(arguments: [false, true])
-    func `concurrent requests for the same products share a call, and later ones make another`(
-        isShown: Bool
-    ) async throws {
+    @Test func `an order is not priced by a call that began before it arrived`() async throws {
+        let inventory = Inventory()
+        async let first = inventory.ids(of: "mug", isShown: false)
+        try await eventually { inventory.calls.withLock { $0.count } == 1 }
+        async let second = inventory.ids(of: "mug", isShown: false)
+        try await eventually { inventory.prices.waiting == 2 }
+        inventory.isOpen.send()
+        #expect(try await first + second == ["mug", "mug"])
+        #expect(inventory.calls.withLock { $0.count } == 2)
+    }
+
+    @Test func `concurrent requests to show the same products share a call, and later ones make another`() async throws
+    {
         let inventory = Inventory()
         try await withThrowingDiscardingTaskGroup { requests in
             for number in 0..<20 {
                 let id = number < 15 ? "mug" : "pen"
                 requests.addTask {
-                    let found = try await inventory.ids(of: id, isShown: isShown)
+                    let found = try await inventory.ids(of: id, isShown: true)
                     #expect(found == [id])
                 }
             }
@@ -47,7 +56,7 @@ import Testing
             inventory.isOpen.send()
         }
         #expect(inventory.calls.withLock { $0.flatMap(\.ids).sorted() } == ["mug", "pen"])
-        _ = try await inventory.ids(of: "mug", isShown: isShown)
+        _ = try await inventory.ids(of: "mug", isShown: true)
         #expect(inventory.calls.withLock { $0.count } == 3)
     }
 
@@ -67,6 +76,6 @@ import Testing
         await #expect(throws: CancellationError.self) { try await first.value }
         inventory.isOpen.send()
         #expect(try await second.value == ["mug"])
-        #expect(inventory.calls.withLock { $0.map { $0.deadline == passed } } == [false])
+        #expect(inventory.calls.withLock { $0.allSatisfy { $0.deadline != passed } })
     }
 }

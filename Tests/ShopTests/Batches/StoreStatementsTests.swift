@@ -10,7 +10,6 @@ import Testing
 
     /// Fills a cart for each ID, and takes it through an order with the same ID.
     private static func buy(_ ids: [String], _ connection: any SQLConnection) throws {
-        _ = try InventoryStore.lookUp(ids.map { _ in ["sky-notebook"] }, connection)
         _ = try CartStore.add(ids.map { .init(userID: $0, productID: "sky-notebook", quantity: 1) }, connection)
         _ = try CartStore.checkout(ids.map { .init(orderID: $0, userID: $0, version: 1, now: 0) }, connection)
         try run(.reserve(lines, expiresAt: nil, waiting: nil), ids, connection)
@@ -54,7 +53,7 @@ import Testing
             try Self.cancel(ids, recorder)
             return (bought: bought, cancelled: recorder.calls)
         }
-        #expect(calls.bought.count == 19)
+        #expect(calls.bought.count == 18)
         #expect(calls.cancelled.count == 13)
         for queries in calls.bought + calls.cancelled {
             #expect(Set(queries.map(\.sql)).count == 1)

@@ -1,16 +1,24 @@
+import ApusChannels
+import ApusObservability
 import ApusRPC
 import ApusResilience
 import ApusSecurity
 
 /// Gets names and prices from the inventory. Concurrent requests for the same products share one call.
 final class CartPrices: Sendable {
+    private typealias Prices = Degradable<KnownProducts.Found>
+    private typealias Calls = SingleFlight<[String], Prices>
+
+    /// Ends a call that hangs although an operator has removed the deadlines of its policies.
+    private static let maxDuration = Duration.seconds(30)
+
     /// For the calls whose result is only displayed.
     let display: ResiliencePolicy
     private let clock: WallClock
     private let lookUp: @Sendable ([String]) async throws -> [Product]
     private let known = KnownProducts()
-    private let currentCalls = SharedLookups()
-    private let shownCalls = SharedLookups()
+    private let currentCalls = Calls()
+    private let shownCalls = Calls()
 
     init(
         display: ResiliencePolicy, clock: WallClock, lookUp: @escaping @Sendable ([String]) async throws -> [Product]
@@ -23,16 +31,31 @@ final class CartPrices: Sendable {
     /// The number of requests that wait for a shared call.
     var waiting: Int { currentCalls.waiting + shownCalls.waiting }
 
-    /// Returns those of the products that exist.
+    /// Returns those of the products that exist, as the inventory had them at some time during this call.
     ///
     /// - Throws: the inventory's error.
     func current(_ ids: [String]) async throws -> [Product] {
-        try await currentCalls.run(ids) { .full(try await self.fetch(ids)) }.value.products
+        try await share(ids, in: currentCalls) { [self] in
+            // A request that joined from now on could get a price that was changed before it arrived.
+            currentCalls.forget(ids)
+            return .full(try await fetch(ids))
+        }.value.products
     }
 
-    /// Returns the same as `current`, or the last known products while the inventory is unavailable.
+    /// Returns the products of a call that may be under way already, or the last known ones while the inventory is unavailable.
     func shown(_ ids: [String]) async throws -> Degradable<KnownProducts.Found> {
-        try await shownCalls.run(ids) { try await self.fetchOrRecall(ids) }
+        try await share(ids, in: shownCalls) { try await self.fetchOrRecall(ids) }
+    }
+
+    private func share(
+        _ ids: [String], in calls: Calls, _ call: @escaping @Sendable () async throws -> Prices
+    ) async throws -> Prices {
+        // A sampled trace must show its own call.
+        if TraceContext.active?.isSampled == true { return try await call() }
+        return try await calls.run(ids) {
+            // The first request's deadline must not fail the others.
+            try await Deadline.$current.withValue(nil) { try await Deadline.within(Self.maxDuration, call) }
+        }
     }
 
     private func fetch(_ ids: [String]) async throws -> KnownProducts.Found {

@@ -7,13 +7,11 @@ final class InventoryStore: Sendable {
     let site: String?
     /// Reservations, commits and releases share one batch, so that a product's row is updated once for all of them.
     let step: SQLBatch<ReservationStep, ReservationOutcome>
-    private let lookUp: SQLBatch<[String], [Product]>
 
     init(database: any SQLDatabase, site: String? = nil) {
         self.database = database
         self.site = site
         step = database.batched(key: { $0.orderID }) { try ReservationStep.run($0, site: site, $1) }
-        lookUp = database.batchedRead(Self.lookUp)
     }
 
     /// `initial = available + reserved + sold` holds in every row at every moment: the database checks it.
@@ -83,19 +81,13 @@ final class InventoryStore: Sendable {
     }
 
     /// Returns those of `ids` that exist, in the same order.
+    ///
+    /// It is no batch: one call stands for all carts that share it, and as the shortest queue it would be served last.
     func products(ids: [String]) async throws -> [Product] {
-        try await lookUp(ids)
-    }
-
-    /// Reads each product once, however many of the lists name it.
-    @Sendable static func lookUp(_ lists: [[String]], _ connection: any SQLConnection) throws -> [[Product]] {
-        let ids = Set(lists.joined())
-        let found = try connection.query(each: ids) {
-            "SELECT id, name, description, price, currency, available FROM products WHERE id = \($0)"
-        }
-        var products: [String: Product] = [:]
-        for (id, rows) in zip(ids, found) { products[id] = try rows.first.map(product) }
-        return lists.map { $0.compactMap { products[$0] } }
+        let found = try await database.query(
+            "SELECT id, name, description, price, currency, available FROM products WHERE id IN (\(list: ids))"
+        ).map(Self.product)
+        return ids.compactMap { id in found.first { $0.id == id } }
     }
 
     /// Sets how many pieces may still be reserved; those that are reserved or sold stay so.
