@@ -2,7 +2,7 @@ import ApusChannels
 import ApusPrimitives
 
 /// Runs the batches that write to one database, or those that read from it: all in one transaction, and one transaction at a time.
-final class SQLBatchLane: Sendable {
+final class SQLBatchLane: Identifiable, Sendable {
     private struct Key: Hashable {
         let database: ObjectIdentifier
         let writes: Bool
@@ -56,7 +56,7 @@ final class SQLBatchLane: Sendable {
     /// - Parameter groups: the transactions that are still to run, in order.
     private func start(_ groups: [[SQLBatchPart]]) {
         let groups = groups.filter { !$0.isEmpty }
-        guard let parts = groups.first else { return SQLBatchScheduler.shared.finish(self, count: 0) {} }
+        guard let parts = groups.first else { return SQLBatchScheduler.shared.finish(self, count: 0) }
         let number = attempt.withLock { attempt in
             attempt.parts = parts
             return attempt.number
@@ -65,14 +65,10 @@ final class SQLBatchLane: Sendable {
             let (error, again) = await run(parts)
             attempt.withLock { $0 = Attempt(number: number + 1) }
             let rest = (again ?? []) + groups.dropFirst()
-            func answer() {
-                if again == nil { for part in parts { part.answer(error) } }
-            }
-            guard !rest.isEmpty else {
-                return SQLBatchScheduler.shared.finish(self, count: parts.reduce(0) { $0 + $1.count }, answer: answer)
-            }
-            answer()
-            start(rest.map { $0.compactMap { $0.droppingCancelled() } })
+            // First, so that the next lane works while these callers do.
+            if rest.isEmpty { SQLBatchScheduler.shared.finish(self, count: parts.reduce(0) { $0 + $1.count }) }
+            if again == nil { for part in parts { part.answer(error) } }
+            if !rest.isEmpty { start(rest.map { $0.compactMap { $0.droppingCancelled() } }) }
         }
         attempt.withLock { if $0.number == number { $0.task = task } }
         interruptIfCancelled()

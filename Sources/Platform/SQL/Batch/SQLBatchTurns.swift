@@ -1,0 +1,122 @@
+import ApusPrimitives
+
+/// Decides when the lanes of a process commit. It is a value without I/O, which `SQLBatchScheduler` drives.
+///
+/// If every database committed as soon as it could, callers that pass through several batches would spread evenly over them, and
+/// each commit would serve a few. So the lanes take turns, the longest queue first. After a large commit, a short queue also
+/// waits while the callers of that commit are still arriving.
+struct SQLBatchTurns<Lane: Identifiable, Source> {
+    struct Start {
+        let lane: Lane
+        let sources: [Source]
+    }
+
+    private struct Entry {
+        let lane: Lane
+        var sources: [Source]
+        var count: Int
+        /// When it began to wait or to run.
+        var since: MonotonicTime
+        var isRunning = false
+        var hasTurn = false
+    }
+
+    /// A lane that runs for longer loses its turn, so that a slow or blocked database holds up no other.
+    private let maxTurn: Duration
+    /// After so long without an arrival, no more callers are expected.
+    private let maxGap: Duration
+    /// A lane that has waited for so long runs without a turn.
+    private let maxWait: Duration
+    /// The lanes that wait or run.
+    private var entries: [Entry] = []
+    private var freeTurns: Int
+    /// An estimate of the callers that have left a batch and are on their way to the next.
+    private var expected = 0
+    private var expectedUntil = MonotonicTime.zero
+
+    init(turns: Int, maxTurn: Duration) {
+        freeTurns = turns
+        self.maxTurn = maxTurn
+        maxGap = maxTurn / 4
+        maxWait = maxTurn * 10
+    }
+
+    /// Counts inputs that wait for `lane`.
+    ///
+    /// - Parameter source: their batch, unless an earlier call has named it since the lane last started.
+    mutating func add(_ count: Int, to lane: Lane, from source: Source?, at now: MonotonicTime) {
+        expect(now < expectedUntil || freeTurns == 0 ? expected - 1 : 0, at: now)
+        if let index = entries.firstIndex(where: { $0.lane.id == lane.id }) {
+            entries[index].count += count
+            if let source { entries[index].sources.append(source) }
+        } else if let source {
+            entries.append(Entry(lane: lane, sources: [source], count: count, since: now))
+        }
+    }
+
+    /// Ends the run of a lane that has served `count` inputs.
+    mutating func finish(_ lane: Lane, count: Int, at now: MonotonicTime) {
+        guard let index = entries.firstIndex(where: { $0.lane.id == lane.id }) else { return }
+        let ended = entries.remove(at: index)
+        if ended.hasTurn { freeTurns += 1 }
+        if !ended.sources.isEmpty {
+            entries.append(Entry(lane: lane, sources: ended.sources, count: ended.count, since: now))
+        }
+        // Halving forgets the callers that never return, so batches shrink again after a burst.
+        expect(expected / 2 + count, at: now)
+    }
+
+    /// Returns the lanes that are to start now.
+    mutating func takeStarts(at now: MonotonicTime) -> [Start] {
+        for index in entries.indices where entries[index].hasTurn && entries[index].since + maxTurn <= now {
+            entries[index].hasTurn = false
+            freeTurns += 1
+        }
+        if freeTurns > 0, expectedUntil <= now { expected = 0 }
+        var starts: [Start] = []
+        while let index = next {
+            freeTurns -= 1
+            entries[index].hasTurn = true
+            starts.append(begin(index, at: now))
+        }
+        for index in entries.indices where !entries[index].isRunning && entries[index].since + maxWait <= now {
+            starts.append(begin(index, at: now))
+        }
+        return starts
+    }
+
+    /// When to call `takeStarts` next, which may be in the past; nil if no lane waits.
+    var due: MonotonicTime? {
+        // Entries are appended when they begin to wait.
+        guard let oldest = entries.firstIndex(where: { !$0.isRunning }) else { return nil }
+        if next != nil { return .zero }
+        let limit = entries[oldest].since + maxWait
+        if freeTurns > 0 { return min(limit, expectedUntil) }
+        return entries.reduce(limit) { $1.hasTurn ? min($0, $1.since + maxTurn) : $0 }
+    }
+
+    /// The lane that can take a turn. With half as many inputs as are expected it does not wait for them, so that one group of
+    /// callers commits while another computes.
+    private var next: Int? {
+        guard freeTurns > 0 else { return nil }
+        var least = min(expected / 2, SQLBatchQueue.maxInputs)
+        var longest: Int?
+        for index in entries.indices where !entries[index].isRunning && entries[index].count >= least {
+            longest = index
+            least = entries[index].count + 1
+        }
+        return longest
+    }
+
+    private mutating func expect(_ count: Int, at now: MonotonicTime) {
+        expected = max(0, count)
+        expectedUntil = now + maxGap
+    }
+
+    private mutating func begin(_ index: Int, at now: MonotonicTime) -> Start {
+        entries[index].isRunning = true
+        entries[index].count = 0
+        entries[index].since = now
+        return Start(lane: entries[index].lane, sources: exchange(&entries[index].sources, with: []))
+    }
+}
