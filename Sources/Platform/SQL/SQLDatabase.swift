@@ -95,6 +95,12 @@ extension SQLConnection {
         try execute(each: items.map(statement))
     }
 
+    /// Runs `UPDATE`s without a `RETURNING` like `query(each:)`, and returns for each whether it has changed a row.
+    package func update(each queries: [SQLQuery]) throws -> [Bool] {
+        if let sqlite = self as? SQLiteConnection { return try sqlite.changes(each: queries) }
+        return try query(each: queries) { "\($0) RETURNING 1" }.map { !$0.isEmpty }
+    }
+
     public func insert(_ rows: [[SQLValue]], into table: String, columns: [String]) throws {
         let target = try SQLQuery.target(of: rows, table: table, columns: columns)
         for row in rows { try execute("INSERT INTO \(target) VALUES (\(list: row))") }

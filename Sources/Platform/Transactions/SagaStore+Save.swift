@@ -32,8 +32,8 @@ extension SagaStore {
 
         let record: SagaRecord
         fileprivate let token: Int64
-        fileprivate let claim: SagaMachine.Claim
-        fileprivate let state: String?
+        /// Built by the saga's task, because the thread of the database is the bottleneck.
+        fileprivate let update: SQLQuery
         fileprivate let steps: String
         fileprivate let shape: Shape
         fileprivate let writes: [SagaWrite]
@@ -50,13 +50,14 @@ extension SagaStore {
         ) throws {
             self.record = record
             self.token = token
-            self.claim = claim
             self.writes = writes
             self.isOutdated = isOutdated
-            state = writesState ? SagaStore.text(record.state) : nil
             steps = try store.text(of: record.steps)
             let isPlain = record.steps.allSatisfy { $0.overdueAt == nil && !$0.awaitsSignal }
             shape = !isPlain ? .other : claim == .kept ? .kept : .released
+            update = store.update(
+                record, token: token, claim: claim, shape: shape,
+                state: writesState ? SagaStore.text(record.state) : nil, steps: steps)
         }
     }
 
@@ -106,25 +107,18 @@ extension SagaStore {
     }
 
     /// The body of `saves`. A batch has one transaction at a time, so a save that is not outdated here precedes any newer one.
-    static func write(_ calls: [Save.Call], of run: String, in connection: any SQLConnection) throws -> [Bool] {
-        let claims = try connection.query(each: calls) {
-            "SELECT 1 FROM apus_sagas WHERE id = \($0.save.record.id) AND token = \($0.save.token) AND run = \(run)"
+    static func write(_ calls: [Save.Call], in connection: any SQLConnection) throws -> [Bool] {
+        var results = try calls.map { call in
+            try call.save.isOutdated?() == true
+                || call.isRepeated && !call.save.writes.isEmpty && isStored(call.save, in: connection)
         }
-        var results = claims.map { !$0.isEmpty }
-        var accepted: [Save] = []
-        accepted.reserveCapacity(calls.count)
-        for index in calls.indices {
-            let save = calls[index].save
-            if try calls[index].isRepeated && !save.writes.isEmpty && isStored(save, in: connection) {
-                results[index] = true
-            } else if results[index], save.isOutdated?() != true {
-                accepted.append(save)
-            }
-        }
+        let needed = calls.indices.filter { !results[$0] }
         for shape in Shape.allCases {
-            try connection.execute(each: accepted.filter { $0.shape == shape }) { update(for: $0) }
+            let indices = needed.filter { calls[$0].save.shape == shape }
+            let areClaimed = try connection.update(each: indices.map { calls[$0].save.update })
+            for (index, isClaimed) in zip(indices, areClaimed) { results[index] = isClaimed }
         }
-        try SagaWrite.run(accepted.map { $0.writes }, in: connection)
+        try SagaWrite.run(needed.compactMap { results[$0] ? calls[$0].save.writes : nil }, in: connection)
         return results
     }
 
@@ -136,31 +130,33 @@ extension SagaStore {
 
     /// Sets no more than can have changed, since each column costs its index; `renew` keeps the claim. The usual statements are
     /// literals, which need not be put together and looked up each time.
-    private static func update(for save: Save) -> SQLQuery {
-        switch (save.shape, save.claim) {
+    private func update(
+        _ record: SagaRecord, token: Int64, claim: SagaMachine.Claim, shape: Shape, state: String?, steps: String
+    ) -> SQLQuery {
+        switch (shape, claim) {
         case (.other, _):
             var release: SQLQuery = ""
-            if case .released(let due) = save.claim {
-                release = ", owner = NULL, run = NULL, due_at_ms = \(Self.due(due, of: save.record))"
+            if case .released(let due) = claim {
+                release = ", owner = NULL, run = NULL, due_at_ms = \(Self.due(due, of: record))"
             }
             return """
-                UPDATE apus_sagas SET phase = \(save.record.phase.rawValue), stuck_phase = \(save.record.stuckPhase?.rawValue),
-                    state = COALESCE(\(save.state), state), steps = \(save.steps), error = \(save.record.error),
-                    ended_at_ms = \(save.record.endedAt), overdue_at_ms = \(save.record.overdueAt)\(release)
-                WHERE id = \(save.record.id) AND token = \(save.token)
+                UPDATE apus_sagas SET phase = \(record.phase.rawValue), stuck_phase = \(record.stuckPhase?.rawValue),
+                    state = COALESCE(\(state), state), steps = \(steps), error = \(record.error),
+                    ended_at_ms = \(record.endedAt), overdue_at_ms = \(record.overdueAt)\(release)
+                WHERE id = \(record.id) AND token = \(token) AND run = \(run)
                 """
         case (_, .kept):
             return """
-                UPDATE apus_sagas SET phase = \(save.record.phase.rawValue), state = COALESCE(\(save.state), state),
-                    steps = \(save.steps), error = \(save.record.error)
-                WHERE id = \(save.record.id) AND token = \(save.token)
+                UPDATE apus_sagas SET phase = \(record.phase.rawValue), state = COALESCE(\(state), state),
+                    steps = \(steps), error = \(record.error)
+                WHERE id = \(record.id) AND token = \(token) AND run = \(run)
                 """
         case (_, .released(let due)):
             return """
-                UPDATE apus_sagas SET phase = \(save.record.phase.rawValue), stuck_phase = \(save.record.stuckPhase?.rawValue),
-                    state = COALESCE(\(save.state), state), steps = \(save.steps), error = \(save.record.error),
-                    ended_at_ms = \(save.record.endedAt), owner = NULL, run = NULL, due_at_ms = \(due)
-                WHERE id = \(save.record.id) AND token = \(save.token)
+                UPDATE apus_sagas SET phase = \(record.phase.rawValue), stuck_phase = \(record.stuckPhase?.rawValue),
+                    state = COALESCE(\(state), state), steps = \(steps), error = \(record.error),
+                    ended_at_ms = \(record.endedAt), owner = NULL, run = NULL, due_at_ms = \(due)
+                WHERE id = \(record.id) AND token = \(token) AND run = \(run)
                 """
         }
     }

@@ -97,7 +97,7 @@ final class SagaStore: Sendable {
         self.owner = owner
         self.run = run
         self.clock = clock
-        saves = database.batched { try SagaStore.write($0, of: run, in: $1) }
+        saves = database.batched { try SagaStore.write($0, in: $1) }
     }
 
     /// Returns the steps in the most compact format that all programs on this database can read.

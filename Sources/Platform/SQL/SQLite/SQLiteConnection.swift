@@ -45,6 +45,17 @@ final class SQLiteConnection: SQLConnection {
         try run(each: queries) { statement, bindings, _ in try statement.run(bindings) }
     }
 
+    /// Returns for each statement whether it has changed a row. `RETURNING` would set up a temporary table for each.
+    func changes(each queries: [SQLQuery]) throws -> [Bool] {
+        var results: [Bool] = []
+        results.reserveCapacity(queries.count)
+        try run(each: queries) { statement, bindings, _ in
+            try statement.run(bindings)
+            results.append(database?.changesCount != 0)
+        }
+        return results
+    }
+
     /// Looks a statement up once for all neighbours with its text. `body` may keep the names of its columns for them.
     private func run(each queries: [SQLQuery], _ body: (Statement, [SQLValue], inout [String]?) throws -> Void) throws {
         var rest = queries[...]
