@@ -263,7 +263,7 @@ house.platform(
     using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .nioTLS])
 house.platform(
     "Transactions", on: ["Primitives", "Channels", "Resilience", "Observability", "SQL", "Storage"],
-    using: [.lifecycle, .logging, .metrics])
+    using: [.deque, .lifecycle, .logging, .metrics])
 house.platform(
     "Participants", on: ["Primitives", "Channels", "Resilience", "Observability", "GRPC", "RPC", "Transactions"],
     using: [.asyncHTTPClient, .httpTypes, .hummingbird, .nioCore, .nioHTTP1, .protobuf])
@@ -519,7 +519,8 @@ house.tests(
     support: ["TestSupport"],
     using: [.lifecycle, .logging, .nioCore, .nioPosix])
 house.tests(
-    "Transactions", on: ["Primitives", "Resilience", "SQL", "Transactions", "Postgres"], support: ["TestSupport"],
+    "Transactions", on: ["Primitives", "Channels", "Resilience", "SQL", "Transactions", "Postgres"],
+    support: ["TestSupport"],
     using: [.lifecycle, .logging])
 house.tests("Barrier", on: ["Primitives", "SQL", "Transactions", "Postgres"], support: ["TestSupport"])
 house.tests(

@@ -1,3 +1,6 @@
+import ApusChannels
+import DequeModule
+
 /// Which sagas have one of a coordinator's places: those that run, and new ones on their way to it.
 struct ActiveSagas: Sendable {
     var limit: Int
@@ -13,6 +16,9 @@ struct ActiveSagas: Sendable {
     private var ready: [ClaimedSaga] = []
     /// Odd while claims are being renewed. A claim of an earlier session has been given up.
     private var session = 0
+    /// The number of bodies of `withCapacity` that are running. They hold back only other callers of it.
+    private var reservations = 0
+    private var waiters = Deque<Waiter<Void>>()
 
     init(limit: Int) {
         self.limit = limit
@@ -68,5 +74,35 @@ struct ActiveSagas: Sendable {
         sagas[id] = nil
         wantsLook = wantsLook || !hasEnded || hasBacklog
         return wantsLook || isStopping
+    }
+}
+
+/// The state of `SagaCoordinator.withCapacity`.
+extension ActiveSagas {
+    /// Between sessions no saga ends here, so there is nothing to wait for.
+    private var hasCapacity: Bool { !hasBacklog && room > reservations || isStopping || session % 2 == 0 }
+
+    mutating func reserve(evenIfFull: Bool) -> Bool {
+        guard evenIfFull || hasCapacity && waiters.isEmpty else { return false }
+        reservations += 1
+        return true
+    }
+
+    mutating func releaseReservation() { reservations -= 1 }
+
+    mutating func enqueue(_ waiter: Waiter<Void>) {
+        while waiters.first?.isGone == true { waiters.removeFirst() }
+        waiters.append(waiter)
+    }
+
+    /// Returns the waiters that now have a reservation, and must be resumed.
+    mutating func grantReservations() -> [Waiter<Void>] {
+        var granted: [Waiter<Void>] = []
+        while hasCapacity, let waiter = waiters.popFirst() {
+            guard waiter.begin() else { continue }
+            reservations += 1
+            granted.append(waiter)
+        }
+        return granted
     }
 }

@@ -24,7 +24,7 @@ extension SagaCoordinator {
                 }
             }
         } onGracefulShutdown: {
-            self.active.withLock { $0.isStopping = true }
+            self.changeCapacity { $0.isStopping = true }
             self.announceNews()
         }
         // Not cancelled with this task: whoever goes on need not wait for the claims to expire.
@@ -43,7 +43,7 @@ extension SagaCoordinator {
         }
         let hasExpired = Locked(false)
         active.withLock { $0.beginSession() }
-        defer { active.withLock { $0.endSession() } }
+        defer { changeCapacity { $0.endSession() } }
         try await withThrowingDiscardingTaskGroup { group in
             group.addTask { try await self.renewClaims(hasExpired) }
             group.addTask { await self.keepHouse() }
@@ -84,7 +84,7 @@ extension SagaCoordinator {
                 due in self.active.withLock { $0.setAside(due) }
             }
             let hasBacklog = found.sagas.count == room || found.nextDue == now
-            let hasRoom = active.withLock { active in
+            let hasRoom = changeCapacity { active in
                 active.claimed(found.sagas)
                 active.hasBacklog = hasBacklog
                 return active.room > 0
@@ -122,7 +122,7 @@ extension SagaCoordinator {
         let definition = definitions.withLock { $0[saga.record.name] }
         var hasEnded = false
         if let definition { hasEnded = await SagaExecution(saga, definition: definition, coordinator: self).run() }
-        let (isNews, count) = active.withLock { ($0.leave(saga.record.id, hasEnded: hasEnded), $0.ids.count) }
+        let (isNews, count) = changeCapacity { ($0.leave(saga.record.id, hasEnded: hasEnded), $0.ids.count) }
         metrics.counted(active: count)
         if isNews { announceNews() }
     }

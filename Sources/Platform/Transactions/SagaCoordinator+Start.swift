@@ -93,7 +93,7 @@ extension SagaCoordinator {
         switch start {
         case .admitted(let saga, let session):
             if isCreated { saga.progress.saved(saga.record) }
-            if active.withLock({ $0.hand(over: saga, isCreated: isCreated, of: session) }) { announceNews() }
+            if changeCapacity({ $0.hand(over: saga, isCreated: isCreated, of: session) }) { announceNews() }
         case .queued(let id, let hasTrace):
             if isCreated { wake() } else if hasTrace { traces.forget(id) }
         }

@@ -17,6 +17,14 @@ struct OrderQueueTests {
         #expect(Self.ids(3..<6).map { queue.place(of: $0)?.position } == [nil, nil, 5] && queue.length == 5)
     }
 
+    @Test func `a new order waits in memory only while the queue is shorter than a second`() {
+        var queue = OrderQueue(concurrency: 100)
+        queue.update(Self.ids(0..<150), counts: queue.counts, at: 0)
+        #expect(queue.maxAdmissionWait == .seconds(1))
+        queue.update(Self.ids(0..<150), counts: queue.counts, at: 1_000)
+        #expect(queue.maxAdmissionWait == .zero)
+    }
+
     @Test(arguments: [2, 50, 300])
     func `the estimate follows the rate of all instances, also when it falls`(perTick: Int) throws {
         var (queue, head, now) = (OrderQueue(concurrency: 64), 0, 0.0)

@@ -60,6 +60,8 @@ final class OpenOrders: Sendable {
         return state.withLock { $0.queue.length < length && ($0.isReading || !$0.queue.needsRead(at: now)) }
     }
 
+    var maxAdmissionWait: Duration { state.withLock { $0.queue.maxAdmissionWait } }
+
     private static var now: Double { Double(TimeSource.continuous.now().nanoseconds) / 1e6 }
 
     func update(concurrency: Int) { state.withLock { $0.queue.concurrency = concurrency } }

@@ -22,6 +22,7 @@ struct OrderQueue: Sendable {
         var ended = 0
     }
 
+    private static let admissionWait = Duration.seconds(1)
     /// How quickly the measured rate forgets.
     private static let memory = 2_000.0
     /// The rate that is assumed before any was measured weighs as much as this long a measurement.
@@ -79,6 +80,11 @@ struct OrderQueue: Sendable {
     /// Nil when the order has had its turn.
     func place(of id: String) -> Place? {
         place(behind: open.last.map { id <= $0 } == true ? open.count(before: id) - endedSinceRead : length - 1)
+    }
+
+    /// How long a new order may wait in memory for a running one to end. That is pointless behind a queue that takes longer.
+    var maxAdmissionWait: Duration {
+        time(for: length + 1 - concurrency) < Self.admissionWait ? Self.admissionWait : .zero
     }
 
     /// How long it takes until `count` more orders have ended.

@@ -45,8 +45,16 @@ extension OrderService {
         else { return try await storedOrder(id, of: user, waiting: wait) }
         let time = TimeSource.continuous
         let limit = time.now() + wait
-        let steps = try? await Deadline.within(min(wait, Self.maxWaitInMemory)) { try await known.end.value }
-        try Task.checkCancellation()
+        var steps: [SagaStepStatus]?
+        repeat {
+            let deadline = Deadline(expires: min(time.now() + Self.maxWaitInMemory, limit))
+            do {
+                steps = try await deadline.run { try await known.end.value }
+                break
+            } catch {
+                try Task.checkCancellation()
+            }
+        } while time.now() < limit && coordinator.runningStatus(of: id) != nil
         open.forget(id)
         guard let steps else {
             return try await storedOrder(id, of: user, waiting: max(.zero, limit - time.now()))
@@ -58,7 +66,7 @@ extension OrderService {
 
     /// The age in milliseconds up to which an order that this instance accepted is taken to be still running here.
     private static let maxRememberedAge: Int64 = 2_000
-    /// The longest wait for such an order before the database is read. After a failed step, another instance may end it.
+    /// The longest wait for such an order between checks that it still runs here. After a failed step, another instance may end it.
     private static let maxWaitInMemory = Duration.milliseconds(500)
 
     /// Does what `order(_:of:waiting:)` does, but always reads the database.

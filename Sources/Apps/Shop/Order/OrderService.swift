@@ -57,7 +57,10 @@ final class OrderService: Sendable {
         let attempt = key.map { OrderStore.Attempt(key: $0, fingerprint: fingerprint(card)) }
         do {
             for _ in 0..<Self.maxRounds {
-                if let placed = try await placeOnce(user, card, attempt, condition) { return placed }
+                let placed = try await coordinator.withCapacity(maxWait: open.maxAdmissionWait) {
+                    try await placeOnce(user, card, attempt, condition)
+                }
+                if let placed { return placed }
             }
         } catch {
             return try await placeAgain(attempt, of: user, after: error)
