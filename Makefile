@@ -52,7 +52,7 @@ help:
 	@echo 'make bench-sites  how long traffic takes to move after each fault of three sites, as root;  SITE_SEEDS="1 2 3"'
 	@echo 'make soak     a long, steady load on the control plane and on etcd, one after the other;  SOAK_SECONDS=240'
 	@echo 'make smoke    place orders with curl, as docs/shop.md does'
-	@echo 'make format   format the sources;  make lint  only check them;  make tidy  check the rules of the house'
+	@echo 'make format   format the sources;  make lint  check them and the scripts;  make tidy  check the rules of the house'
 
 run:
 	@scripts/prepare
@@ -257,6 +257,8 @@ format:
 
 lint:
 	swift format lint --strict --parallel --recursive Package.swift Sources Tests Examples Benchmarks/Package.swift Benchmarks/Cache Benchmarks/Channels Benchmarks/Gateway Benchmarks/GRPC Benchmarks/Log Benchmarks/Messages Benchmarks/Raft Benchmarks/Resilience Benchmarks/RPC Benchmarks/SQL Benchmarks/Transactions
+	@scripts/prepare lint
+	scripts/lint
 
 tidy:
 	scripts/tidy

@@ -28,11 +28,20 @@ struct PlantedTree {
         try Self.tidy(folder.path)
     }
 
+    func lint() throws -> Report {
+        _ = try Self.run(["git", "init", folder.path])
+        return try Self.run([Self.repository.appending(path: "scripts/lint").path(), folder.path])
+    }
+
     /// Runs the repository's own `scripts/tidy`.
     static func tidy(_ arguments: String...) throws -> Report {
+        try run(["python3", repository.appending(path: "scripts/tidy").path()] + arguments)
+    }
+
+    private static func run(_ command: [String]) throws -> Report {
         let process = Process()
         process.executableURL = URL(filePath: "/usr/bin/env")
-        process.arguments = ["python3", repository.appending(path: "scripts/tidy").path()] + arguments
+        process.arguments = command
         let pipe = Pipe()
         process.standardOutput = pipe
         process.standardError = FileHandle.nullDevice
