@@ -3,7 +3,7 @@ import ApusResilience
 
 /// What is said of a span once it is known to be kept.
 @usableFromInline
-package struct SpanFacts {
+package struct SpanFacts: Sendable {
     package var name: String
     package var kind: SpanRecord.Kind
     package var error: String?
