@@ -131,9 +131,9 @@ final class PostgresBatch {
         let (failure, wasShared) = (session.failure, jobs.count > 1)
         if wasShared { error = failure ?? error }
         if (failure?.cause as? PostgresError)?.isStalePlan == true { _ = session.lose() }
-        session.rollBack(unlocking: route.lane == .turn)
+        session.rollBack()
         if failure?.code == .conflict {
-            // The winner may still be flushing its commit. Among prepared transactions, it still has a whole phase before it.
+            // The winner may still be flushing its commit. A prepared winner also has to wait for its second phase.
             let doublings = route.writes ? min(jobs[0].conflicts, 5) : min(jobs[0].conflicts + 4, 7)
             usleep(.random(in: 0...500 << doublings))
         }

@@ -96,15 +96,13 @@ extension PostgresSession {
     }
 
     /// Leaves the session fit for the next transaction, or broken.
-    ///
-    /// - Parameter unlocking: whether the session itself may hold the turn's lock.
-    func rollBack(unlocking: Bool) {
+    func rollBack() {
         // An error in what is still queued would make the server skip the rollback.
         if !isBroken { try? roundTrip() }
         guard !isBroken else { return }
         do {
             try queue(command: "ROLLBACK")
-            if unlocking { try queue(command: "SELECT pg_advisory_unlock_all()") }
+            try queue(command: "SELECT pg_advisory_unlock_all()")
             try roundTrip()
             (isInTransaction, failure) = (false, nil)
         } catch {

@@ -29,7 +29,7 @@ struct ReadOnlySetting {
     /// - Parameters:
     ///   - source: from `pg_settings`, before the session has overridden the setting.
     ///   - isAltered: whether `altered` has a value now.
-    ///   - database: its OID. Looking it and the `role` up in each transaction would cost as much as the rest.
+    ///   - database: an OID, like `role`. Both are looked up once for the session, not in each transaction.
     init(source: String, isAltered: Bool, database: Int64, role: Int64) {
         let altered = Self.altered(database: "\(database)", role: "\(role)")
         switch source {

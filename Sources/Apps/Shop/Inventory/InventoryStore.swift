@@ -82,7 +82,7 @@ final class InventoryStore: Sendable {
 
     /// Returns those of `ids` that exist, in the same order.
     ///
-    /// It is no batch: one call stands for all carts that share it, and as the shortest queue it would be served last.
+    /// It is not batched: many carts share one call, and a batch with one input would be served last.
     func products(ids: [String]) async throws -> [Product] {
         let found = try await database.query(
             "SELECT id, name, description, price, currency, available FROM products WHERE id IN (\(list: ids))"
