@@ -7,25 +7,47 @@ import NIOPosix
 import TestSupport
 import Testing
 
+@testable import ApusDeployment
 @testable import shop
 
 extension LiveTests {
     /// Orders are fast because they share commits and round trips; alone, an order takes ten commits.
     ///
-    /// The size of a batch depends on how fast its callers arrive, and a debug build on a busy machine is slow. So the bounds
-    /// here are wide, and `make bench-orders` prints the counts of the release build.
+    /// The size of a batch depends on how many callers arrive during a commit, and a debug build on a busy machine is up to a
+    /// hundred times slower than a release. So the disk and the scheduler's times are slowed down too. `make bench-orders` prints
+    /// the counts of the release build on the real disk.
     struct OrderCountsTests {
         private static let buyers = 512
         private static let mailsPerOrder = 2
-        /// Callers take many times longer to reach a batch in a debug build on a busy machine, so batches may wait longer too.
-        private static let environment = ["APUS_SQL_BATCH_WAIT_MS": "500"]
+        private static let concurrentSignUps: Int = 4
+        private static let syncMicroseconds: Int64 = 100_000
+        private static let maxCommits: Double = 0.25
+        private static let maxRoundTrips: Double = 2
+        /// A stall of the machine splits batches, so a round that exceeds a bound is repeated once.
+        private static let measuredRounds: ClosedRange<Int> = 2...3
 
-        @Test(arguments: ["sqlite", "postgresql"])
-        func `the orders of 512 buyers share their commits and round trips`(system: String)
-            async throws
-        {
-            let database = system == "sqlite" ? [] : ["--database", try await PostgresServer.shared.newDatabase()]
-            let shop = try await LiveShop(arguments: database, environment: Self.environment)
+        @Test func `the orders of 512 buyers share their commits and round trips`() async throws {
+            // One shop computes while the other waits for its disk.
+            async let onSQLite = Self.countsPerOrder(on: nil)
+            let postgres = try await Self.countsPerOrder(on: PostgresServer(["commit_siblings = 0"]))
+            let sqlite = try await onSQLite
+            print("an order takes \(sqlite) on SQLite, and \(postgres) on PostgreSQL")
+            #expect(sqlite.commits > 0 && sqlite.commits <= Self.maxCommits)
+            #expect(postgres.commits > 0 && postgres.commits <= Self.maxCommits)
+            #expect(postgres.roundTrips > 0 && postgres.roundTrips <= Self.maxRoundTrips)
+        }
+
+        /// - Parameter server: nil for SQLite.
+        private static func countsPerOrder(on server: PostgresServer?) async throws -> Counts {
+            let directory = try TemporaryDirectory()
+            defer { withExtendedLifetime((directory, server)) {} }
+            let faults = try FaultFile(creating: directory.file("faults"))
+            let shop = try await LiveShop(
+                arguments: server.map { ["--database", $0.url()] } ?? [],
+                environment: [
+                    "APUS_SQL_BATCH_WAIT_MS": "500", FaultFile.variable: faults.path,
+                    "LD_PRELOAD": BuiltProgram.url(FaultFile.libraryName).path,
+                ])
             try await shop.start()
             let boss = try Operator(of: shop, client: .shared)
             try await boss.makeSignUpCheap()
@@ -41,31 +63,65 @@ extension LiveTests {
             let client = BenchClient(
                 [try BenchClient.Address(shop.url, from: "test")], connections: Self.buyers,
                 on: MultiThreadedEventLoopGroup.singleton.next())
-            var logins: [String] = []
-            for number in 0..<Self.buyers { logins.append(try await Self.signUp(number, client)) }
+            let logins: [String] = try await signUpAll(client)
 
-            let before = try await Self.counts(of: system, at: dashboard)
-            let orders = try await withThrowingTaskGroup(of: Placed.self) { group in
-                for login in logins { group.addTask { try await Self.order(as: login, client) } }
+            // The first orders also open connections, prepare statements and look up each buyer's mail address.
+            _ = try await orderAll(round: 1, as: logins, client, in: shop)
+            if let server {
+                try await server.sql(
+                    "ALTER SYSTEM SET commit_delay = \(syncMicroseconds); SELECT pg_reload_conf();")
+            } else {
+                try faults.begin(.diskSlow, amount: syncMicroseconds * 1_000, detail: 0, for: .seconds(600))
+            }
+            let system: String = server == nil ? "sqlite" : "postgresql"
+            var perOrder = Counts(commits: .infinity, roundTrips: .infinity)
+            for round in measuredRounds where perOrder.commits > maxCommits || perOrder.roundTrips > maxRoundTrips {
+                let before: Counts = try await counts(of: system, at: dashboard)
+                let orders: [Placed] = try await orderAll(round: round, as: logins, client, in: shop)
+                let after: Counts = try await counts(of: system, at: dashboard)
+                perOrder = Counts(
+                    commits: (after.commits - before.commits) / Double(buyers),
+                    roundTrips: (after.roundTrips - before.roundTrips) / Double(buyers))
+                for order in orders {
+                    let answer = try await client.send("GET", "/orders/\(order.id)", headers: order.login)
+                    try #require(answer["status"] == "confirmed", "\(answer.text)")
+                }
+            }
+            try await shop.kill()
+            return perOrder
+        }
+
+        private static func signUpAll(_ client: BenchClient) async throws -> [String] {
+            try await withThrowingTaskGroup(of: String.self) { group in
+                var logins: [String] = []
+                for number in 0..<buyers {
+                    if number >= concurrentSignUps, let login = try await group.next() { logins.append(login) }
+                    group.addTask { try await signUp(number, client) }
+                }
+                return try await group.reduce(into: logins) { $0.append($1) }
+            }
+        }
+
+        /// Places an order for each buyer concurrently, and returns when all have ended. Rounds count from 1.
+        private static func orderAll(
+            round: Int, as logins: [String], _ client: BenchClient, in shop: LiveShop
+        ) async throws -> [Placed] {
+            let orders: [Placed] = try await withThrowingTaskGroup(of: Placed.self) { group in
+                for login in logins { group.addTask { try await order(round: round, as: login, client) } }
                 return try await group.reduce(into: []) { $0.append($1) }
             }
             // A request that waits for a slow order polls the database, so the mails tell when the orders have ended.
+            let mails: Int = mailsPerOrder * buyers * round
             try await eventually(within: .seconds(120)) {
                 try FileManager.default.contentsOfDirectory(atPath: shop.data + "/mail").count { $0.hasSuffix(".eml") }
-                    >= Self.mailsPerOrder * Self.buyers
+                    >= mails
             }
-            let after = try await Self.counts(of: system, at: dashboard)
+            return orders
+        }
 
-            for order in orders {
-                let answer = try await client.send("GET", "/orders/\(order.id)", headers: order.login)
-                try #require(answer["status"] == "confirmed", "\(answer.text)")
-            }
-            let commits = (after.commits - before.commits) / Double(orders.count)
-            let roundTrips = (after.roundTrips - before.roundTrips) / Double(orders.count)
-            print("\(system): \(commits) commits and \(roundTrips) round trips an order")
-            #expect(commits > 0 && commits <= 2)
-            if system == "postgresql" { #expect(roundTrips > 0 && roundTrips <= 12) }
-            try await shop.kill()
+        private struct Counts {
+            let commits: Double
+            let roundTrips: Double
         }
 
         private struct Placed {
@@ -82,28 +138,26 @@ extension LiveTests {
             return "Authorization: Bearer \(token)\r\n"
         }
 
-        private static func order(as login: String, _ client: BenchClient) async throws -> Placed {
+        private static func order(round: Int, as login: String, _ client: BenchClient) async throws -> Placed {
             _ = try await client.untilAnswered("POST /cart") {
                 try await client.send(
                     "POST", "/cart", headers: login, body: #"{"product_id":"sky-notebook","quantity":1}"#)
             }
             let answer = try await client.untilAnswered("POST /orders") {
                 try await client.send(
-                    "POST", "/orders", headers: login + "Idempotency-Key: 1\r\n",
+                    "POST", "/orders", headers: login + "Idempotency-Key: \(round)\r\n",
                     body: #"{"card_number":"\#(TestCard.approves.rawValue)"}"#)
             }
             return Placed(id: try #require(answer["id"], "\(answer.text)"), login: login)
         }
 
-        private static func counts(of system: String, at url: String) async throws -> (
-            commits: Double, roundTrips: Double
-        ) {
+        private static func counts(of system: String, at url: String) async throws -> Counts {
             let lines = try await Customer.call(.shared, .GET, url + "/metrics").text.split(separator: "\n")
             func sum(_ name: String) -> Double {
                 lines.filter { $0.hasPrefix(name + "{") && $0.contains("system=\"\(system)\"") }
                     .compactMap { $0.split(separator: " ").last.flatMap { Double($0) } }.reduce(0, +)
             }
-            return (sum("apus_sql_commits_total"), sum("apus_sql_round_trips_total"))
+            return Counts(commits: sum("apus_sql_commits_total"), roundTrips: sum("apus_sql_round_trips_total"))
         }
     }
 }
