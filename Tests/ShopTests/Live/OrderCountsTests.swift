@@ -13,8 +13,8 @@ import Testing
 extension LiveTests {
     /// Orders are fast because they share commits and round trips; alone, an order takes ten commits.
     ///
-    /// The size of a batch depends on how many callers arrive during a commit, and a debug build on a busy machine is up to a
-    /// hundred times slower than a release. So the disk and the scheduler's times are slowed down too. `make bench-orders` prints
+    /// The size of a batch depends on how many callers arrive during a commit, and a debug build on a busy machine is
+    /// many times slower than a release. So the disk and the scheduler's times are slowed down too. `make bench-orders` prints
     /// the counts of the release build on the real disk.
     struct OrderCountsTests {
         private static let buyers = 512
@@ -23,8 +23,6 @@ extension LiveTests {
         private static let syncMicroseconds: Int64 = 100_000
         private static let maxCommits: Double = 0.25
         private static let maxRoundTrips: Double = 2
-        /// A stall of the machine splits batches, so a round that exceeds a bound is repeated once.
-        private static let measuredRounds: ClosedRange<Int> = 2...3
 
         @Test func `the orders of 512 buyers share their commits and round trips`() async throws {
             // One shop computes while the other waits for its disk.
@@ -74,21 +72,17 @@ extension LiveTests {
                 try faults.begin(.diskSlow, amount: syncMicroseconds * 1_000, detail: 0, for: .seconds(600))
             }
             let system: String = server == nil ? "sqlite" : "postgresql"
-            var perOrder = Counts(commits: .infinity, roundTrips: .infinity)
-            for round in measuredRounds where perOrder.commits > maxCommits || perOrder.roundTrips > maxRoundTrips {
-                let before: Counts = try await counts(of: system, at: dashboard)
-                let orders: [Placed] = try await orderAll(round: round, as: logins, client, in: shop)
-                let after: Counts = try await counts(of: system, at: dashboard)
-                perOrder = Counts(
-                    commits: (after.commits - before.commits) / Double(buyers),
-                    roundTrips: (after.roundTrips - before.roundTrips) / Double(buyers))
-                for order in orders {
-                    let answer = try await client.send("GET", "/orders/\(order.id)", headers: order.login)
-                    try #require(answer["status"] == "confirmed", "\(answer.text)")
-                }
+            let before: Counts = try await counts(of: system, at: dashboard)
+            let orders: [Placed] = try await orderAll(round: 2, as: logins, client, in: shop)
+            let after: Counts = try await counts(of: system, at: dashboard)
+            for order in orders {
+                let answer = try await client.send("GET", "/orders/\(order.id)", headers: order.login)
+                try #require(answer["status"] == "confirmed", "\(answer.text)")
             }
             try await shop.kill()
-            return perOrder
+            return Counts(
+                commits: (after.commits - before.commits) / Double(buyers),
+                roundTrips: (after.roundTrips - before.roundTrips) / Double(buyers))
         }
 
         private static func signUpAll(_ client: BenchClient) async throws -> [String] {
