@@ -51,7 +51,7 @@ help:
 	@echo 'make bench-healing  twelve faults with and without the healer, used-up connections, and quiet days;  SEED=1'
 	@echo 'make bench-sites  how long traffic takes to move after each fault of three sites, as root;  SITE_SEEDS="1 2 3"'
 	@echo 'make soak     a long, steady load on the control plane and on etcd, one after the other;  SOAK_SECONDS=240'
-	@echo 'make smoke    place orders with curl, as docs/shop.md does'
+	@echo 'make smoke    place orders with curl, as docs/shop/shop.md does'
 	@echo 'make format   format the sources;  make lint  check them and the scripts;  make tidy  check the rules of the house'
 
 run:
@@ -83,30 +83,30 @@ test:
 	@scripts/prepare test
 	scripts/build --build-tests
 	@scripts/test
-	@Tests/Packaging/units.py
+	@Tests/System/Packaging/units.py
 
 # What only long searches find; APUS_SEED=7 does one seed of each again.
 prove:
 	@scripts/prepare test
 	scripts/build --build-tests
 	@APUS_PROVE=1 scripts/test
-	scripts/simulate $(if $(APUS_SEED),--seed $(APUS_SEED),--seeds $(PROVE_SEEDS))
+	Tests/Simulation/scripts/simulate $(if $(APUS_SEED),--seed $(APUS_SEED),--seeds $(PROVE_SEEDS))
 	$(MAKE) bench-edge
 	$(MAKE) prove-package
 
 prove-package: package
 	@scripts/prepare prove
-	Tests/Packaging/units.py
-	Tests/Packaging/deb.py
-	Tests/Packaging/image.py
-	Tests/Packaging/dependency.py
-	Tests/Packaging/sites.py --walk restart
-	Tests/Packaging/sites.py --walk rolling
-	Tests/Packaging/sites.py --seeds $(or $(APUS_SEED),$(SITE_SEEDS)) --limits
+	Tests/System/Packaging/units.py
+	Tests/System/Packaging/deb.py
+	Tests/System/Packaging/image.py
+	Tests/System/Packaging/dependency.py
+	Tests/System/Packaging/sites.py --walk restart
+	Tests/System/Packaging/sites.py --walk rolling
+	Tests/System/Packaging/sites.py --seeds $(or $(APUS_SEED),$(SITE_SEEDS)) --limits
 
 simulate:
 	@scripts/prepare
-	scripts/simulate --seeds $(SEEDS)
+	Tests/Simulation/scripts/simulate --seeds $(SEEDS)
 
 attack:
 	@scripts/prepare
@@ -146,17 +146,17 @@ bench-anomaly:
 # TRACES names a clone of Caffeine, whose simulator has public traces. The last table is a simulated day with each defence.
 bench-cache:
 	@scripts/prepare bench
-	Benchmarks/cache.py $(if $(TRACES),--traces "$(TRACES)")
+	Benchmarks/Data/cache/run.py $(if $(TRACES),--traces "$(TRACES)")
 	@APUS_PROVE=1 swift test --filter 'CacheTests\.SimulatedDayTests' --no-parallel 2>&1 | grep -aE '^\||✘|error:'; test $${PIPESTATUS[0]} -eq 0
 
 bench-channels:
 	@scripts/prepare bench
-	Benchmarks/channels.py
+	Benchmarks/Base/channels/run.py
 
 # `apus dns` beside NSD.
 bench-dns:
 	@scripts/prepare bench
-	Benchmarks/dns.py
+	Benchmarks/Sites/dns/run.py
 
 # Needs three open files for each node.
 bench-edge:
@@ -167,96 +167,96 @@ bench-edge:
 
 bench-gateway:
 	@scripts/prepare bench
-	Benchmarks/gateway.py
+	Benchmarks/Traffic/gateway/run.py
 
 bench-grpc:
 	@scripts/prepare bench
-	Benchmarks/grpc.py
+	Benchmarks/Network/grpc/run.py
 
 # On the debug build; takes a quarter of an hour.
 bench-healing:
 	@scripts/prepare
 	scripts/build
 	swift run --configuration release quiet-day 101
-	status=0; Benchmarks/healing.py connections || status=1; Benchmarks/healing.py matrix --seed $(SEED) && exit $$status
+	status=0; Benchmarks/Operations/healing/run.py connections || status=1; Benchmarks/Operations/healing/run.py matrix --seed $(SEED) && exit $$status
 
 # The control plane beside etcd 3.5.1, both with fsync; takes a quarter of an hour.
 bench-kv:
 	@scripts/prepare bench
-	Benchmarks/kv.py
+	Benchmarks/ControlPlane/kv/run.py
 
 # The Raft log's appends beside the disk's own rate, in one run; BENCH_DISK is the folder whose disk is measured.
 bench-log:
 	swift build --configuration release --package-path Benchmarks --product raftlog
-	Benchmarks/raftlog.py --folder "$${BENCH_DISK:-/tmp}"
+	Benchmarks/ControlPlane/raftlog/run.py --folder "$${BENCH_DISK:-/tmp}"
 
 # Beside a prototype in Go, and beside an earlier commit, which is built once.
 bench-orders:
 	@scripts/prepare bench
-	Benchmarks/orderspeers.py
-	Benchmarks/orders.py
+	Benchmarks/Apps/orders/orderspeers.py
+	Benchmarks/Apps/orders/run.py
 
 profile-orders:
 	@scripts/prepare profile
-	Benchmarks/ordersprofile.py
+	Benchmarks/Apps/orders/ordersprofile.py
 
 bench-mesh:
 	@scripts/prepare bench
-	Benchmarks/mesh.py
+	Benchmarks/Traffic/mesh/run.py
 
 bench-messages:
 	@scripts/prepare bench
-	Benchmarks/messages.py
+	Benchmarks/Transactions/messages/run.py
 
 bench-rpc:
 	@scripts/prepare bench
-	Benchmarks/rpc.py
+	Benchmarks/Services/rpc/run.py
 
 # What the shard layer adds to a read, and one PostgreSQL server beside four.
 bench-shards:
 	@scripts/prepare bench
-	Benchmarks/shards.py
+	Benchmarks/Data/shards/run.py
 
 # The pause when a shop becomes a site, and the switch times of three sites, on the packaged programs.
 bench-sites: package
 	@scripts/prepare test
-	Tests/Packaging/sites.py --walk restart
-	Tests/Packaging/sites.py --walk rolling
-	Tests/Packaging/sites.py --seeds $(SITE_SEEDS)
+	Tests/System/Packaging/sites.py --walk restart
+	Tests/System/Packaging/sites.py --walk rolling
+	Tests/System/Packaging/sites.py --seeds $(SITE_SEEDS)
 
 # PostgreSQL beside pgbench, and the shop on both engines.
 bench-sql:
 	@scripts/prepare bench
-	Benchmarks/sql.py
+	Benchmarks/Data/sql/run.py
 
 # Sagas, TCC and two-phase commit over two databases; the sagas also on DBOS and Temporal.
 bench-transactions:
 	@scripts/prepare bench
-	Benchmarks/transactions.py
+	Benchmarks/Transactions/transactions/run.py
 
 bench-raft:
 	@scripts/prepare bench
-	Benchmarks/raft.py
+	Benchmarks/ControlPlane/raft/run.py
 
 bench-resilience:
 	@scripts/prepare bench
-	Benchmarks/resilience.py --into docs/benchmarks.md
+	Benchmarks/Base/resilience/run.py --into docs/benchmarks.md
 
 # 10,000 leases, 10,000 watchers and 1,000,000 keys, on the control plane and on etcd 3.5.1.
 soak:
 	@scripts/prepare bench
-	Benchmarks/soak.py --seconds $(SOAK_SECONDS)
+	Benchmarks/ControlPlane/soak/run.py --seconds $(SOAK_SECONDS)
 
 smoke:
 	@scripts/prepare
 	scripts/build --product shop
-	scripts/smoke "$$(swift build --show-bin-path)/shop"
+	Tests/System/scripts/smoke "$$(swift build --show-bin-path)/shop"
 
 format:
-	swift format format --in-place --parallel --recursive Package.swift Sources Tests Examples Benchmarks/Package.swift Benchmarks/Cache Benchmarks/Channels Benchmarks/Gateway Benchmarks/GRPC Benchmarks/Log Benchmarks/Messages Benchmarks/Raft Benchmarks/Resilience Benchmarks/RPC Benchmarks/SQL Benchmarks/Transactions
+	swift format format --in-place --parallel --recursive Package.swift Sources Tests Examples Benchmarks/*
 
 lint:
-	swift format lint --strict --parallel --recursive Package.swift Sources Tests Examples Benchmarks/Package.swift Benchmarks/Cache Benchmarks/Channels Benchmarks/Gateway Benchmarks/GRPC Benchmarks/Log Benchmarks/Messages Benchmarks/Raft Benchmarks/Resilience Benchmarks/RPC Benchmarks/SQL Benchmarks/Transactions
+	swift format lint --strict --parallel --recursive Package.swift Sources Tests Examples Benchmarks/*
 	@scripts/prepare lint
 	scripts/lint
 

@@ -1,6 +1,6 @@
 // swift-tools-version: 6.2
-// The house plan of docs/architecture.md as a manifest: four layers, one helper for each. A module may only use
-// modules of the layers before it, or those listed before it in its own layer; `House` refuses anything else.
+// The modules of docs/concepts/architecture.md, area by area. A module may use only those that are listed before it,
+// and only those of its own layer or a lower one; `House` rejects anything else.
 
 import PackageDescription
 
@@ -18,7 +18,7 @@ let settings: [SwiftSetting] = [
 /// The settings of single modules. Channels needs `Builtin` for Task+Immediate.swift.
 let moreSettings: [String: [SwiftSetting]] = ["Channels": [.enableExperimentalFeature("BuiltinModule")]]
 
-/// A product of a package that Apus uses; docs/dependencies.md says why each is there.
+/// A product of a package that Apus uses; docs/internals/dependencies.md says why each is there.
 struct Library {
     let dependency: Target.Dependency
 
@@ -62,22 +62,26 @@ struct House {
     private(set) var products: [Product] = []
     private var layers: [String: Layer] = [:]
     private var systems: Set<String> = []
+    private var directory: String = ""
+
+    /// Sets the directory that holds the targets declared from here on.
+    mutating func enter(_ directory: String) { self.directory = directory }
 
     mutating func core(_ name: String, on modules: [String] = [], using libraries: [Library] = []) {
-        add(name, in: .cores, folder: "Cores", on: modules, using: libraries)
+        add(name, in: .cores, on: modules, using: libraries)
     }
 
     mutating func platform(_ name: String, on modules: [String], using libraries: [Library] = []) {
-        add(name, in: .platform, folder: "Platform", on: modules, using: libraries)
+        add(name, in: .platform, on: modules, using: libraries)
     }
 
     mutating func adapter(_ name: String, on modules: [String], using libraries: [Library] = []) {
-        add(name, in: .adapters, folder: "Adapters", on: modules, using: libraries)
+        add(name, in: .adapters, on: modules, using: libraries)
     }
 
     /// A library of the system; its module map names the header.
-    mutating func system(_ name: String, folder: String) {
-        targets.append(.systemLibrary(name: name, path: "Sources/\(folder)/\(name)"))
+    mutating func system(_ name: String) {
+        targets.append(.systemLibrary(name: name, path: "\(directory)/\(name)"))
         systems.insert(name)
     }
 
@@ -86,7 +90,7 @@ struct House {
         check(name, in: .apps, on: modules)
         targets.append(
             .executableTarget(
-                name: product, dependencies: dependencies(modules, libraries), path: "Sources/Apps/\(name)",
+                name: product, dependencies: dependencies(modules, libraries), path: "\(directory)/\(name)",
                 swiftSettings: settings))
         products.append(.executable(name: product, targets: [product]))
     }
@@ -95,7 +99,7 @@ struct House {
     mutating func example(_ name: String, product: String, on modules: [String], using libraries: [Library] = []) {
         targets.append(
             .executableTarget(
-                name: product, dependencies: dependencies(modules, libraries), path: "Examples/\(name)",
+                name: product, dependencies: dependencies(modules, libraries), path: "\(directory)/\(name)",
                 swiftSettings: settings))
     }
 
@@ -103,7 +107,7 @@ struct House {
     mutating func support(_ name: String, on modules: [String], using libraries: [Library] = []) {
         targets.append(
             .target(
-                name: name, dependencies: dependencies(modules, libraries), path: "Tests/\(name)",
+                name: name, dependencies: dependencies(modules, libraries), path: "\(directory)/\(name)",
                 swiftSettings: settings))
     }
 
@@ -111,13 +115,13 @@ struct House {
     mutating func program(_ name: String, product: String, on modules: [String], using libraries: [Library] = []) {
         targets.append(
             .executableTarget(
-                name: product, dependencies: dependencies(modules, libraries), path: "Tests/\(name)",
+                name: product, dependencies: dependencies(modules, libraries), path: "\(directory)/\(name)",
                 swiftSettings: settings))
     }
 
     /// A library in C that is loaded into another process; a product only because nothing else makes a shared object.
-    mutating func preloaded(_ name: String, in folder: String = "Tests") {
-        targets.append(.target(name: name, path: "\(folder)/\(name)"))
+    mutating func preloaded(_ name: String) {
+        targets.append(.target(name: name, path: "\(directory)/\(name)"))
         products.append(.library(name: name, type: .dynamic, targets: [name]))
     }
 
@@ -130,11 +134,11 @@ struct House {
         targets.append(
             .testTarget(
                 name: "\(name)Tests", dependencies: dependencies(modules, libraries) + shared,
-                path: "Tests/\(name)Tests", exclude: files, swiftSettings: settings))
+                path: "\(directory)/\(name)Tests", exclude: files, swiftSettings: settings))
     }
 
     private mutating func add(
-        _ name: String, in layer: Layer, folder: String, on modules: [String], using libraries: [Library]
+        _ name: String, in layer: Layer, on modules: [String], using libraries: [Library]
     ) {
         check(name, in: layer, on: modules)
         layers[name] = layer
@@ -142,7 +146,7 @@ struct House {
         targets.append(
             .target(
                 name: "Apus\(name)", dependencies: dependencies(modules, libraries),
-                path: "Sources/\(folder)/\(name)", swiftSettings: settings + moreSettings[name, default: []]))
+                path: "\(directory)/\(name)", swiftSettings: settings + moreSettings[name, default: []]))
     }
 
     private func check(_ name: String, in layer: Layer, on modules: [String]) {
@@ -163,29 +167,19 @@ struct House {
 
 var house = House()
 
+house.enter("Sources/Base")
 house.core("Primitives", using: [.nioConcurrency])
 house.core("Channels", on: ["Primitives"], using: [.deque, .heap])
 house.core("Resilience", on: ["Primitives", "Channels"])
 house.core("Placement", on: ["Primitives", "Resilience"])
 house.core("Patterns")
-house.core("Traffic", on: ["Primitives", "Resilience", "Placement", "Patterns"])
-house.core("Authorization", on: ["Patterns"])
-house.core("PromQL", on: ["Primitives", "Patterns"])
-house.core("KV", on: ["Primitives"], using: [.deque])
-house.core("Raft", on: ["Primitives"], using: [.deque])
-house.core("Agreement", on: ["Primitives"])
-house.core("CRDT", on: ["Primitives"])
-house.core("SiteHealth", on: ["Primitives"])
-house.core("Bcrypt", on: ["Primitives"])
-house.core("Anomaly", on: ["Primitives"])
-house.core("Healing", on: ["Primitives", "Anomaly"])
-house.core("Fleet", on: ["Primitives"])
-
 house.platform("Text", on: [])
 house.platform(
     "Observability", on: ["Primitives", "Channels", "Resilience"], using: [.deque, .logging, .metrics, .tracing])
-house.system("CZlib", folder: "Platform")
-house.system("CEpoll", folder: "Platform")
+house.platform("Storage", on: ["Primitives"])
+
+house.enter("Sources/Network")
+house.system("CZlib")
 house.platform(
     "HTTP", on: ["Primitives", "Resilience", "CZlib", "Text"],
     using: [.logging, .nioCore, .nioPosix, .nioSSL, .nioTLS])
@@ -196,20 +190,99 @@ house.platform(
 house.platform(
     "GRPC", on: ["Primitives", "Resilience", "Placement", "Observability", "HTTP", "CZlib"],
     using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL, .nioTLS, .protobuf])
+
+house.enter("Sources/Coordination")
+house.core("KV", on: ["Primitives"], using: [.deque])
 house.platform("EtcdAPI", on: ["Primitives", "KV", "GRPC"], using: [.protobuf])
-house.platform(
-    "SQL", on: ["Primitives", "Channels", "Resilience", "Observability"], using: [.deque, .grdb, .metrics, .sqlite])
-house.platform("Storage", on: ["Primitives"])
-house.platform("Bolt", on: ["Primitives"])
 house.platform(
     "Coordination", on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Storage"],
     using: [.configuration, .lifecycle, .logging])
 house.platform(
-    "Identity", on: ["Primitives", "Channels", "Resilience", "KV", "Security", "GRPC", "Storage", "Coordination"],
-    using: [.crypto, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL, .swiftASN1, .x509])
+    "Config", on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Storage", "Coordination", "Patterns"],
+    using: [.crypto, .lifecycle, .logging, .yams])
+house.adapter(
+    "Etcd", on: ["Primitives", "Channels", "Resilience", "KV", "GRPC", "EtcdAPI", "Coordination"],
+    using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf])
+
+house.enter("Sources/Services")
+house.platform(
+    "RPC",
+    on: [
+        "Primitives", "Channels", "Resilience", "Placement", "Text", "Observability", "GRPC", "Coordination", "HTTP",
+        "Patterns",
+    ], using: [.asyncHTTPClient, .deque, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .protobuf])
+house.platform(
+    "OTLP", on: ["Primitives", "Resilience", "Text", "Observability", "GRPC", "RPC"],
+    using: [.asyncHTTPClient, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .protobuf])
+house.platform(
+    "Hosting",
+    on: ["Primitives", "Channels", "Resilience", "Observability", "HTTP", "GRPC", "Coordination", "RPC", "OTLP"],
+    using: [
+        .configuration, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioHTTPTypes,
+        .nioPosix, .nioSSL,
+    ])
+
+house.enter("Sources/Data")
+house.core("CRDT", on: ["Primitives"])
+house.platform(
+    "SQL", on: ["Primitives", "Channels", "Resilience", "Observability"], using: [.deque, .grdb, .metrics, .sqlite])
 house.platform(
     "Sharding", on: ["Primitives", "Channels", "Resilience", "Placement", "KV", "SQL", "Coordination"],
     using: [.lifecycle, .logging])
+house.platform(
+    "Cache", on: ["Primitives", "Channels", "Resilience", "Placement", "KV", "Coordination"],
+    using: [.deque, .lifecycle, .logging, .metrics])
+house.platform(
+    "Consistency", on: ["Primitives", "Resilience", "KV", "CRDT", "SQL", "Coordination", "RPC", "Cache", "HTTP"],
+    using: [.lifecycle, .logging, .nioCore, .nioPosix])
+house.adapter("Postgres", on: ["Primitives", "Resilience", "SQL"], using: [.deque, .metrics])
+house.adapter(
+    "Redis", on: ["Primitives", "Channels", "Resilience", "Coordination", "Cache"],
+    using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
+house.adapter(
+    "Cassandra", on: ["Primitives", "Resilience", "Coordination", "Consistency"],
+    using: [.lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
+
+house.enter("Sources/Transactions")
+house.platform(
+    "Messaging",
+    on: [
+        "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Storage", "Coordination", "RPC",
+        "HTTP",
+    ],
+    using: [.deque, .heap, .lifecycle, .logging, .metrics, .nioCore])
+house.platform(
+    "Transactions", on: ["Primitives", "Channels", "Resilience", "Observability", "SQL", "Storage"],
+    using: [.deque, .lifecycle, .logging, .metrics])
+house.platform(
+    "Participants", on: ["Primitives", "Channels", "Resilience", "GRPC", "RPC", "Transactions"],
+    using: [.asyncHTTPClient, .httpTypes, .hummingbird, .nioCore, .nioHTTP1, .protobuf])
+house.adapter(
+    "RabbitMQ", on: ["Primitives", "Channels", "Resilience", "Messaging"],
+    using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
+house.adapter(
+    "ConfigBus", on: ["Primitives", "Channels", "Coordination", "Messaging", "Config", "RabbitMQ"],
+    using: [.lifecycle, .logging])
+
+house.enter("Sources/Sites")
+house.core("SiteHealth", on: ["Primitives"])
+house.platform(
+    "Sites",
+    on: [
+        "Primitives", "Channels", "Resilience", "KV", "SiteHealth", "Text", "Coordination", "RPC", "Consistency",
+        "Config", "PSK",
+    ],
+    using: [.asyncHTTPClient, .crypto, .lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .nioTLS])
+house.system("CDatagrams")
+house.platform(
+    "DNS", on: ["Primitives", "Channels", "Patterns", "SiteHealth", "Text", "Config", "CDatagrams"],
+    using: [.lifecycle, .logging, .nioCore, .nioPosix])
+
+house.enter("Sources/ControlPlane")
+house.core("Raft", on: ["Primitives"], using: [.deque])
+house.core("Agreement", on: ["Primitives"])
+house.core("Bcrypt", on: ["Primitives"])
+house.platform("Bolt", on: ["Primitives"])
 house.platform(
     "Node", on: ["Primitives", "Channels", "Raft", "Storage"],
     using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL])
@@ -221,80 +294,8 @@ house.platform(
     ],
     using: [
         .crypto, .cryptoExtras, .deque, .heap, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL,
-        .nioTLS, .protobuf,
+        .protobuf,
     ])
-house.platform(
-    "RPC",
-    on: [
-        "Primitives", "Channels", "Resilience", "Placement", "Text", "Observability", "GRPC", "Coordination", "HTTP",
-        "Patterns",
-    ],
-    using: [.asyncHTTPClient, .deque, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .protobuf])
-house.platform(
-    "OTLP", on: ["Primitives", "Resilience", "Text", "Observability", "GRPC", "RPC"],
-    using: [.asyncHTTPClient, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .protobuf])
-house.platform(
-    "Messaging",
-    on: [
-        "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Storage", "Coordination", "RPC",
-        "HTTP",
-    ],
-    using: [.deque, .heap, .lifecycle, .logging, .metrics, .nioCore])
-house.platform(
-    "Cache", on: ["Primitives", "Channels", "Resilience", "Placement", "KV", "Coordination"],
-    using: [.deque, .lifecycle, .logging, .metrics])
-house.platform(
-    "Consistency",
-    on: ["Primitives", "Channels", "Resilience", "KV", "CRDT", "SQL", "Coordination", "RPC", "Cache", "HTTP"],
-    using: [.lifecycle, .logging, .nioCore, .nioPosix])
-house.platform(
-    "Hosting",
-    on: ["Primitives", "Channels", "Resilience", "Observability", "HTTP", "GRPC", "Coordination", "RPC", "OTLP"],
-    using: [
-        .configuration, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioHTTPTypes,
-        .nioPosix, .nioSSL,
-    ])
-house.platform(
-    "Gateway",
-    on: [
-        "Primitives", "Resilience", "Placement", "Traffic", "Observability", "HTTP", "Security", "Coordination", "RPC",
-        "Channels", "CEpoll", "Patterns",
-    ],
-    using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .nioTLS])
-house.platform(
-    "Transactions", on: ["Primitives", "Channels", "Resilience", "Observability", "SQL", "Storage"],
-    using: [.deque, .lifecycle, .logging, .metrics])
-house.platform(
-    "Participants", on: ["Primitives", "Channels", "Resilience", "Observability", "GRPC", "RPC", "Transactions"],
-    using: [.asyncHTTPClient, .httpTypes, .hummingbird, .nioCore, .nioHTTP1, .protobuf])
-house.platform(
-    "Config", on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Storage", "Coordination", "Patterns"],
-    using: [.crypto, .lifecycle, .logging, .yams])
-house.platform(
-    "Sites",
-    on: [
-        "Primitives", "Channels", "Resilience", "KV", "SiteHealth", "Text", "Coordination", "RPC", "Consistency",
-        "Config", "PSK",
-    ],
-    using: [.asyncHTTPClient, .crypto, .lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .nioTLS])
-house.platform(
-    "GatewayConfig",
-    on: [
-        "Resilience", "Placement", "Traffic", "Text", "HTTP", "Security", "Coordination", "Gateway", "Config",
-        "Observability", "Patterns",
-    ],
-    using: [.lifecycle, .logging, .metrics, .nioCore, .nioPosix])
-house.platform(
-    "Mesh",
-    on: [
-        "Primitives", "Resilience", "KV", "Patterns", "Authorization", "Security", "Coordination", "Config", "HTTP",
-        "RPC", "Hosting", "Identity",
-    ],
-    using: [.lifecycle, .logging, .metrics, .nioCore, .nioPosix])
-house.system("CDatagrams", folder: "Platform")
-house.platform(
-    "DNS", on: ["Primitives", "Channels", "Patterns", "SiteHealth", "Text", "Config", "CDatagrams"],
-    using: [.lifecycle, .logging, .nioCore, .nioPosix])
 house.platform(
     "Dialects",
     on: [
@@ -305,21 +306,18 @@ house.platform(
         .asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1,
         .nioPosix, .nioSSL, .protobuf,
     ])
-house.system("CSpawn", folder: "Platform")
-house.preloaded("ApusFaults", in: "Sources/Platform")
+
+house.enter("Sources/Operations")
+house.core("PromQL", on: ["Primitives", "Patterns"])
+house.core("Anomaly", on: ["Primitives"])
+house.core("Healing", on: ["Primitives", "Anomaly"])
+house.system("CSpawn")
+house.preloaded("ApusFaults")
 house.platform(
     "Deployment", on: ["Primitives", "Channels", "Text", "Config", "CSpawn"],
     using: [.asyncHTTPClient, .lifecycle, .nioCore, .nioHTTP1, .nioPosix])
 house.platform(
-    "Sidecar",
-    on: [
-        "Primitives", "Channels", "Placement", "Traffic", "Authorization", "Observability", "HTTP", "Coordination",
-        "RPC",
-        "Gateway", "GatewayConfig", "Identity", "Mesh", "Deployment",
-    ], using: [.lifecycle, .logging, .nioCore, .nioPosix])
-house.platform(
-    "Alerting",
-    on: ["Primitives", "Channels", "Resilience", "Patterns", "PromQL", "Storage", "Coordination", "Config"],
+    "Alerting", on: ["Primitives", "Resilience", "Patterns", "PromQL", "Storage", "Coordination", "Config"],
     using: [.asyncHTTPClient, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL])
 house.platform(
     "TelemetryStore", on: ["Primitives", "PromQL", "Observability", "Storage"], using: [.lifecycle, .logging])
@@ -336,6 +334,45 @@ house.platform(
         "Primitives", "KV", "PromQL", "Healing", "Observability", "Coordination", "RPC", "Config", "Deployment",
         "Alerting", "TelemetryStore", "Console", "Storage",
     ], using: [.lifecycle, .logging])
+house.adapter(
+    "Kubernetes", on: ["Primitives", "RPC", "Config", "Deployment"],
+    using: [.asyncHTTPClient, .nioCore, .nioHTTP1, .nioSSL])
+
+house.enter("Sources/Traffic")
+house.core("Traffic", on: ["Primitives", "Resilience", "Placement", "Patterns"])
+house.core("Authorization", on: ["Patterns"])
+house.system("CEpoll")
+house.platform(
+    "Identity", on: ["Primitives", "Channels", "Resilience", "KV", "Security", "GRPC", "Storage", "Coordination"],
+    using: [.crypto, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL, .swiftASN1, .x509])
+house.platform(
+    "Gateway",
+    on: [
+        "Primitives", "Resilience", "Placement", "Traffic", "Observability", "HTTP", "Security", "Coordination", "RPC",
+        "Channels", "CEpoll", "Patterns",
+    ], using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .nioTLS])
+house.platform(
+    "GatewayConfig",
+    on: [
+        "Resilience", "Placement", "Traffic", "Text", "HTTP", "Security", "Coordination", "Gateway", "Config",
+        "Observability", "Patterns",
+    ], using: [.lifecycle, .logging, .metrics, .nioCore, .nioPosix])
+house.platform(
+    "Mesh",
+    on: [
+        "Primitives", "Resilience", "KV", "Patterns", "Authorization", "Security", "Coordination", "Config", "HTTP",
+        "RPC", "Hosting", "Identity",
+    ], using: [.lifecycle, .logging, .metrics, .nioCore, .nioPosix])
+house.platform(
+    "Sidecar",
+    on: [
+        "Primitives", "Channels", "Placement", "Traffic", "Authorization", "Observability", "HTTP", "Coordination",
+        "RPC",
+        "Gateway", "GatewayConfig", "Identity", "Mesh", "Deployment",
+    ], using: [.lifecycle, .logging, .nioCore, .nioPosix])
+
+house.enter("Sources/Edge")
+house.core("Fleet", on: ["Primitives"])
 house.platform(
     "Device", on: ["Primitives", "Channels", "Resilience", "Fleet", "Storage", "PSK"],
     using: [.crypto, .deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
@@ -343,26 +380,7 @@ house.platform(
     "Edge", on: ["Primitives", "Channels", "Resilience", "KV", "Fleet", "Coordination", "Device"],
     using: [.lifecycle, .logging, .nioPosix])
 
-house.adapter(
-    "Etcd", on: ["Primitives", "Channels", "Resilience", "KV", "GRPC", "EtcdAPI", "Coordination"],
-    using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf])
-house.adapter("Postgres", on: ["Primitives", "Resilience", "SQL"], using: [.deque, .metrics])
-house.adapter(
-    "Redis", on: ["Primitives", "Channels", "Resilience", "Coordination", "Cache"],
-    using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
-house.adapter(
-    "Cassandra", on: ["Primitives", "Resilience", "Coordination", "Consistency"],
-    using: [.lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
-house.adapter(
-    "RabbitMQ", on: ["Primitives", "Channels", "Resilience", "Messaging"],
-    using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
-house.adapter(
-    "ConfigBus", on: ["Primitives", "Channels", "Coordination", "Messaging", "Config", "RabbitMQ"],
-    using: [.lifecycle, .logging])
-house.adapter(
-    "Kubernetes", on: ["Primitives", "RPC", "Config", "Deployment"],
-    using: [.asyncHTTPClient, .nioCore, .nioHTTP1, .nioSSL])
-
+house.enter("Sources/Apps")
 house.app(
     "Shop", product: "shop",
     on: [
@@ -372,25 +390,24 @@ house.app(
         "Authorization", "Identity", "Mesh", "Sharding", "CRDT", "Consistency", "SiteHealth", "Sites",
     ],
     using: [
-        .argumentParser, .asyncHTTPClient, .configuration, .crypto, .cryptoExtras, .httpTypes, .hummingbird,
-        .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL,
+        .argumentParser, .asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore,
+        .nioHTTP1, .nioPosix, .nioSSL,
     ])
-
 house.app(
     "apus", product: "apus",
     on: [
         "Primitives", "Channels", "GRPC", "EtcdAPI", "Text", "Observability", "ControlPlane", "Etcd", "Resilience",
         "KV", "Coordination", "Messaging", "Hosting", "Config", "Dialects", "Console", "RabbitMQ", "ConfigBus", "HTTP",
-        "Traffic", "Gateway", "GatewayConfig", "Raft", "Agreement", "Patterns", "Alerting", "OTLP", "TelemetryStore",
-        "Anomaly", "Deployment", "Kubernetes", "Healing", "Healer", "Security", "Identity", "Authorization", "Mesh",
-        "Sidecar", "SQL", "Postgres", "Sharding", "Consistency", "SiteHealth", "Sites", "DNS", "Fleet", "Device",
-        "Edge", "Storage",
+        "Gateway", "GatewayConfig", "Raft", "Agreement", "Patterns", "Alerting", "OTLP", "TelemetryStore", "Anomaly",
+        "Deployment", "Kubernetes", "Healing", "Healer", "Security", "Identity", "Authorization", "Mesh", "Sidecar",
+        "SQL", "Postgres", "Sharding", "Consistency", "SiteHealth", "Sites", "DNS", "Edge", "Storage",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,
         .yams,
     ])
 
+house.enter("Examples")
 house.example("Hello", product: "hello", on: ["Hosting"], using: [.hummingbird])
 house.example(
     "Meshed", product: "meshed", on: ["Coordination", "RPC", "Hosting", "Mesh", "Etcd"],
@@ -405,94 +422,109 @@ house.example("Notes", product: "notes", on: ["Primitives", "Consistency", "Cass
 house.example("Vehicle", product: "vehicle", on: ["Resilience", "Device"])
 house.example("Channels", product: "channels", on: ["Primitives", "Channels"])
 
+house.enter("Tests/Support")
 house.support("TestSupport", on: ["Primitives", "Channels"], using: [.nioCore, .nioPosix, .nioSSL])
+house.support("SQLConformance", on: ["Primitives", "SQL"])
+house.support("DiskSimulation", on: ["Primitives", "Storage"])
+house.support("CoordinationConformance", on: ["Primitives", "KV", "Coordination", "TestSupport"])
+house.support("ConsistencyConformance", on: ["Primitives", "Consistency", "TestSupport"])
+
+house.enter("Tests/Simulation")
+house.support("RaftSimulation", on: ["Primitives", "Raft"])
+house.program("Simulate", product: "simulate", on: ["Primitives", "RaftSimulation"], using: [.argumentParser])
+house.support("HealingModel", on: ["Primitives", "Healing"])
+house.support(
+    "EdgeSimulation", on: ["Primitives", "Resilience", "Fleet", "Device"], using: [.nioCore])
+house.program(
+    "EdgeFleet", product: "edge-fleet",
+    on: ["Primitives", "Resilience", "Observability", "Storage", "Edge", "EdgeSimulation", "TestSupport"],
+    using: [.argumentParser, .logging])
+
+house.enter("Tests/Programs")
+house.program("ChannelsStress", product: "channels-stress", on: ["Primitives", "Channels"])
+house.program("ShardMover", product: "shard-mover", on: ["SQL", "Sharding", "Postgres"])
+house.program(
+    "MessageWorker", product: "message-worker",
+    on: ["Channels", "Resilience", "SQL", "Messaging", "Postgres", "RabbitMQ"])
+house.program(
+    "LockHolder", product: "lock-holder",
+    on: ["Primitives", "KV", "SQL", "Coordination", "Messaging", "Config", "Etcd", "Postgres"], using: [.logging])
+house.preloaded("AttackClock")
+house.program(
+    "ParserWork", product: "parser-work",
+    on: [
+        "Patterns", "Authorization", "PromQL", "Text", "Observability", "HTTP", "Security", "Coordination", "RPC",
+        "Gateway", "Config", "DNS", "Dialects", "Alerting", "Console", "Redis", "Cassandra", "RabbitMQ",
+    ], using: [.nioCore])
+
+house.enter("Benchmarks/Data/shards")
+house.program("ShardBenchmark", product: "shard-benchmark", on: ["SQL", "Sharding", "Postgres"])
+
+house.enter("Benchmarks/Operations/anomaly")
+house.support("NAB", on: ["Primitives"])
+house.program("AnomalyBenchmark", product: "anomaly-benchmark", on: ["Primitives", "Anomaly", "NAB"])
+
+house.enter("Benchmarks/Operations/healing")
+house.program("QuietDay", product: "quiet-day", on: ["HealingModel"])
+
+house.enter("Tests/Base")
 house.tests("Primitives", on: ["Primitives"])
 house.tests("Channels", on: ["Primitives", "Channels"], support: ["TestSupport"])
-house.program("ChannelsStress", product: "channels-stress", on: ["Primitives", "Channels"])
 house.tests("ChannelsExamples", on: ["channels", "Primitives", "Channels"], support: ["TestSupport"])
 house.tests("Resilience", on: ["Primitives", "Resilience"], support: ["TestSupport"])
 house.tests("Text", on: ["Text"])
 house.tests("Placement", on: ["Primitives", "Resilience", "Placement"], support: ["TestSupport"])
-house.tests("KV", on: ["Primitives", "KV"])
-house.tests("Raft", on: ["Primitives", "Raft"], except: ["Transcripts"])
-house.support("RaftSimulation", on: ["Primitives", "Raft"])
-house.program("Simulate", product: "simulate", on: ["Primitives", "RaftSimulation"], using: [.argumentParser])
-house.tests(
-    "RaftSimulation", on: ["simulate", "Primitives", "Raft"], support: ["RaftSimulation", "TestSupport"],
-    except: ["Mutations"])
-house.tests("Agreement", on: ["Primitives", "Agreement"], support: ["TestSupport"], except: ["Mutations"])
-house.support("NAB", on: ["Primitives"])
-house.program("AnomalyBenchmark", product: "anomaly-benchmark", on: ["Primitives", "Anomaly", "NAB"])
-house.support("HealingModel", on: ["Primitives", "Healing"])
-house.program("QuietDay", product: "quiet-day", on: ["HealingModel"])
-house.tests("Healing", on: ["Primitives", "Healing"], support: ["HealingModel", "TestSupport"])
-house.tests("Anomaly", on: ["Primitives", "Anomaly"], support: ["NAB", "TestSupport"])
 house.tests(
     "Observability", on: ["Primitives", "Resilience", "Observability"], support: ["TestSupport"],
     using: [.logging, .metrics])
+
+house.enter("Tests/Network")
 house.tests(
     "GRPC", on: ["greeter", "Primitives", "Resilience", "Placement", "Observability", "GRPC"],
     support: ["TestSupport"],
     using: [.lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .protobuf])
 house.tests(
-    "Node", on: ["counter", "Primitives", "Channels", "Raft", "Storage", "Node"],
-    support: ["DiskSimulation", "TestSupport"],
-    using: [.logging, .nioCore, .nioPosix, .nioSSL])
+    "HTTP", on: ["Primitives", "HTTP"], support: ["TestSupport"], using: [.nioCore])
 house.tests(
-    "ControlPlane",
-    on: ["Primitives", "Channels", "KV", "Raft", "GRPC", "EtcdAPI", "Storage", "Bolt", "Node", "ControlPlane"],
-    support: ["TestSupport"],
-    using: [.crypto, .lifecycle, .logging, .nioCore, .nioEmbedded, .nioHTTP1, .nioPosix, .nioSSL, .protobuf])
-house.support("SQLConformance", on: ["Primitives", "SQL"])
-house.tests("Bcrypt", on: ["Primitives", "Bcrypt"])
-house.tests("Bolt", on: ["Primitives", "Bolt"], support: ["TestSupport"])
+    "Security", on: ["Primitives", "Resilience", "Security"], support: ["TestSupport"], using: [.crypto])
+
+house.enter("Tests/Coordination")
+house.tests("KV", on: ["Primitives", "KV"])
+house.tests(
+    "Coordination", on: ["Primitives", "Resilience", "KV", "Storage", "Coordination"],
+    support: ["CoordinationConformance", "DiskSimulation", "TestSupport"],
+    using: [.configuration, .lifecycle, .logging])
+
+house.enter("Tests/Services")
+house.tests(
+    "RPC",
+    on: ["arith", "Primitives", "Resilience", "Placement", "Coordination", "Observability", "GRPC", "RPC", "Hosting"],
+    support: ["TestSupport"], using: [.logging, .nioCore, .nioHTTP1, .nioPosix, .protobuf])
+house.tests(
+    "Hosting", on: ["Primitives", "Resilience", "KV", "Coordination", "Observability", "GRPC", "RPC", "Hosting"],
+    support: ["TestSupport"], using: [.configuration, .hummingbird, .lifecycle, .logging, .nioCore, .nioPosix])
+house.tests(
+    "OTLP",
+    on: [
+        "Primitives", "Resilience", "Observability", "SQL", "Coordination", "RPC", "OTLP", "Messaging", "Hosting",
+        "Transactions", "Postgres",
+    ],
+    support: ["TestSupport"], using: [.hummingbird, .lifecycle, .logging, .metrics, .tracing])
+
+house.enter("Tests/Data")
 house.tests("SQL", on: ["Primitives", "SQL"], support: ["SQLConformance", "TestSupport"], using: [.grdb])
 house.tests(
     "Postgres", on: ["Primitives", "Resilience", "SQL", "Postgres"], support: ["SQLConformance", "TestSupport"],
     except: ["cut_commit.py"])
-house.program("ShardMover", product: "shard-mover", on: ["SQL", "Sharding", "Postgres"])
-house.program("ShardBenchmark", product: "shard-benchmark", on: ["SQL", "Sharding", "Postgres"])
 house.tests(
     "Sharding",
     on: [
         "shard-mover", "Primitives", "Channels", "Resilience", "KV", "SQL", "Coordination", "Sharding", "Transactions",
         "Postgres",
     ], support: ["TestSupport"], using: [.logging])
-house.support("DiskSimulation", on: ["Primitives", "Storage"])
-house.support("CoordinationConformance", on: ["Primitives", "KV", "Coordination", "TestSupport"])
-house.tests(
-    "Coordination", on: ["Primitives", "Resilience", "KV", "Storage", "Coordination"],
-    support: ["CoordinationConformance", "DiskSimulation", "TestSupport"],
-    using: [.configuration, .lifecycle, .logging])
-house.tests(
-    "Etcd", on: ["apus", "Primitives", "KV", "GRPC", "EtcdAPI", "Coordination", "Etcd"],
-    support: ["CoordinationConformance", "TestSupport"], using: [.logging, .nioSSL, .protobuf])
-house.tests(
-    "RPC",
-    on: ["arith", "Primitives", "Resilience", "Placement", "Coordination", "Observability", "GRPC", "RPC", "Hosting"],
-    support: ["TestSupport"], using: [.logging, .nioCore, .nioHTTP1, .nioPosix, .protobuf])
-house.program(
-    "MessageWorker", product: "message-worker",
-    on: ["Channels", "Resilience", "SQL", "Messaging", "Postgres", "RabbitMQ"])
-house.tests(
-    "Messaging",
-    on: [
-        "messages", "message-worker", "Primitives", "Channels", "Resilience", "SQL", "Storage", "Coordination",
-        "Messaging", "Postgres", "RabbitMQ",
-    ],
-    support: ["DiskSimulation", "TestSupport"], using: [.lifecycle, .logging])
 house.tests(
     "Cache", on: ["Primitives", "Channels", "Resilience", "KV", "Coordination", "Messaging", "Cache", "Redis"],
     support: ["TestSupport"], using: [.lifecycle, .logging], except: ["Stores/peer.py"])
-house.support("ConsistencyConformance", on: ["Primitives", "Consistency", "TestSupport"])
-house.tests("SiteHealth", on: ["Primitives", "SiteHealth"], support: ["TestSupport"], using: [.heap])
-house.tests(
-    "Sites",
-    on: [
-        "apus", "Primitives", "Resilience", "KV", "CRDT", "SiteHealth", "SQL", "Coordination", "RPC", "Consistency",
-        "Config",
-        "Sites", "Etcd", "PSK",
-    ], support: ["TestSupport"], using: [.lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix])
 house.tests("CRDT", on: ["Primitives", "CRDT"], support: ["TestSupport"])
 house.tests(
     "Consistency",
@@ -505,19 +537,15 @@ house.tests(
     "Cassandra", on: ["notes", "Primitives", "Resilience", "Consistency", "Cassandra"],
     support: ["ConsistencyConformance", "TestSupport"], using: [.logging, .nioCore])
 house.tests("Redis", on: ["Primitives", "Channels", "Redis"], support: ["TestSupport"], using: [.logging])
+
+house.enter("Tests/Transactions")
 house.tests(
-    "Hosting",
-    on: ["Primitives", "Resilience", "KV", "Coordination", "Observability", "HTTP", "GRPC", "RPC", "Hosting"],
-    support: ["TestSupport"],
-    using: [.configuration, .hummingbird, .lifecycle, .logging, .nioCore, .nioPosix])
-house.tests(
-    "Gateway",
+    "Messaging",
     on: [
-        "Primitives", "Resilience", "KV", "Placement", "Coordination", "Observability", "Traffic", "HTTP", "Gateway",
-        "Channels",
+        "messages", "message-worker", "Primitives", "Channels", "Resilience", "SQL", "Storage", "Coordination",
+        "Messaging", "Postgres", "RabbitMQ",
     ],
-    support: ["TestSupport"],
-    using: [.lifecycle, .logging, .nioCore, .nioPosix])
+    support: ["DiskSimulation", "TestSupport"], using: [.lifecycle, .logging])
 house.tests(
     "Transactions", on: ["Primitives", "Channels", "Resilience", "SQL", "Transactions", "Postgres"],
     support: ["TestSupport"],
@@ -534,50 +562,39 @@ house.tests(
 house.tests(
     "Workflow", on: ["Primitives", "Resilience", "SQL", "Transactions", "Postgres", "Observability"],
     support: ["TestSupport"], using: [.lifecycle, .logging, .metrics], except: ["Histories"])
+
+house.enter("Tests/Sites")
+house.tests("SiteHealth", on: ["Primitives", "SiteHealth"], support: ["TestSupport"], using: [.heap])
 house.tests(
-    "Shop",
-    on: [
-        "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
-        "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Console", "Deployment",
-        "CRDT", "Consistency", "Sites", "Storage", "Postgres",
-    ],
-    support: ["TestSupport"],
-    using: [
-        .argumentParser, .asyncHTTPClient, .crypto, .hummingbird, .jwtKit, .lifecycle, .logging, .nioCore, .nioHTTP1,
-        .nioPosix,
-    ], except: ["Install/manifests.py"])
-house.program(
-    "LockHolder", product: "lock-holder",
-    on: ["Primitives", "KV", "SQL", "Coordination", "Messaging", "Config", "Etcd", "Postgres"], using: [.logging])
+    "DNS", on: ["Primitives", "Channels", "SiteHealth", "Config", "DNS"], support: ["TestSupport"], using: [.nioCore])
+
+house.enter("Tests/ControlPlane")
+house.tests("Raft", on: ["Primitives", "Raft"], except: ["Transcripts"])
 house.tests(
-    "Config",
-    on: [
-        "apus", "lock-holder", "Primitives", "Resilience", "KV", "Observability", "Coordination", "Hosting", "Config",
-        "Etcd",
-        "RabbitMQ", "ConfigBus",
-    ],
-    support: ["TestSupport"], using: [.hummingbird, .lifecycle, .logging])
+    "RaftSimulation", on: ["simulate", "Primitives", "Raft"], support: ["RaftSimulation", "TestSupport"],
+    except: ["Mutations"])
+house.tests("Agreement", on: ["Primitives", "Agreement"], support: ["TestSupport"], except: ["Mutations"])
 house.tests(
-    "Dialects",
-    on: [
-        "Primitives", "Resilience", "KV", "Observability", "GRPC", "Coordination", "RPC", "Hosting", "Config",
-        "Dialects", "DNS",
-    ],
-    support: ["TestSupport"], using: [.hummingbird, .lifecycle, .logging, .nioCore, .nioPosix])
+    "Node", on: ["counter", "Primitives", "Raft", "Storage", "Node"], support: ["DiskSimulation", "TestSupport"],
+    using: [.logging, .nioCore, .nioPosix, .nioSSL])
 house.tests(
-    "DNS",
-    on: ["apus", "Primitives", "Channels", "SiteHealth", "Coordination", "Consistency", "Config", "Sites", "DNS"],
-    support: ["TestSupport"], using: [.logging, .nioCore])
+    "ControlPlane", on: ["Primitives", "KV", "Raft", "GRPC", "EtcdAPI", "Bolt", "Node", "ControlPlane"],
+    support: ["TestSupport"], using: [.lifecycle, .logging, .nioCore, .nioEmbedded, .nioHTTP1, .protobuf])
+house.tests("Bcrypt", on: ["Primitives", "Bcrypt"])
+house.tests("Bolt", on: ["Primitives", "Bolt"], support: ["TestSupport"])
+
+house.enter("Tests/Operations")
+house.tests("Healing", on: ["Primitives", "Healing"], support: ["HealingModel", "TestSupport"])
+house.tests("Anomaly", on: ["Primitives", "Anomaly"], support: ["NAB", "TestSupport"])
 house.tests(
     "TelemetryStore", on: ["Primitives", "PromQL", "Observability", "Storage", "TelemetryStore"],
     support: ["TestSupport"], using: [.logging])
 house.tests(
     "Console",
     on: [
-        "Primitives", "Channels", "PromQL", "Observability", "GRPC", "Coordination", "RPC", "OTLP", "Hosting", "Config",
+        "Primitives", "Channels", "Observability", "GRPC", "Coordination", "RPC", "OTLP", "Hosting", "Config",
         "TelemetryStore", "Alerting", "Console",
-    ],
-    support: ["TestSupport"], using: [.hummingbird, .logging, .nioCore])
+    ], support: ["TestSupport"], using: [.hummingbird, .logging, .nioCore])
 house.tests(
     "Healer",
     on: [
@@ -585,16 +602,21 @@ house.tests(
         "Console",
         "Healer",
     ], support: ["TestSupport"], using: [.logging])
-house.tests("ConsoleProgram", on: ["apus", "shop"], support: ["TestSupport"])
-house.tests(
-    "HTTP", on: ["Primitives", "HTTP"], support: ["TestSupport"], using: [.nioCore])
-house.tests(
-    "Security", on: ["Primitives", "Resilience", "Security"], support: ["TestSupport"], using: [.crypto])
-house.tests("Traffic", on: ["Primitives", "Patterns", "Traffic"])
 house.tests(
     "Alerting", on: ["Primitives", "Resilience", "PromQL", "Config", "Alerting"], support: ["TestSupport"],
     using: [.logging], except: ["Files"])
-house.tests("PromQL", on: ["Primitives", "Patterns", "PromQL"], support: ["TestSupport"])
+house.tests("PromQL", on: ["Primitives", "PromQL"], support: ["TestSupport"])
+
+house.enter("Tests/Traffic")
+house.tests(
+    "Gateway",
+    on: [
+        "Primitives", "Resilience", "KV", "Placement", "Coordination", "Observability", "Traffic", "HTTP", "Gateway",
+        "Channels",
+    ],
+    support: ["TestSupport"],
+    using: [.lifecycle, .logging, .nioCore, .nioPosix])
+house.tests("Traffic", on: ["Primitives", "Patterns", "Traffic"])
 house.tests(
     "GatewayConfig",
     on: [
@@ -610,10 +632,57 @@ house.tests(
     ],
     support: ["TestSupport"], using: [.crypto, .hummingbird, .lifecycle, .logging], except: ["Examples.txt"])
 house.tests(
-    "Sidecar", on: ["Authorization", "Observability", "Coordination", "Identity", "Mesh", "Sidecar"],
+    "Identity",
+    on: ["Primitives", "Channels", "Resilience", "KV", "HTTP", "Security", "GRPC", "Coordination", "Identity"],
+    support: ["TestSupport"],
+    using: [.crypto, .heap, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .swiftASN1, .x509], except: ["Programs"]
+)
+
+house.enter("Tests/Edge")
+house.tests("Fleet", on: ["Primitives", "Resilience", "Fleet", "Device"], support: ["EdgeSimulation", "TestSupport"])
+house.tests(
+    "Edge", on: ["Primitives", "Resilience", "Storage", "Coordination", "Device", "Edge"],
+    support: ["EdgeSimulation", "DiskSimulation", "TestSupport"], using: [.logging])
+
+house.enter("Tests/System")
+house.tests(
+    "Etcd", on: ["apus", "Primitives", "KV", "GRPC", "EtcdAPI", "Coordination", "Etcd"],
+    support: ["CoordinationConformance", "TestSupport"], using: [.logging, .protobuf])
+house.tests(
+    "Sites",
+    on: [
+        "apus", "Primitives", "Resilience", "KV", "CRDT", "SiteHealth", "SQL", "Coordination", "RPC", "Consistency",
+        "Config", "Sites", "Etcd", "PSK",
+    ], support: ["TestSupport"], using: [.logging, .nioCore, .nioHTTP1, .nioPosix])
+house.tests(
+    "Shop",
+    on: [
+        "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
+        "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Console", "Deployment", "Consistency", "Sites",
+        "Storage", "Postgres",
+    ], support: ["TestSupport"],
+    using: [.argumentParser, .asyncHTTPClient, .crypto, .jwtKit, .lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix],
+    except: ["Install/manifests.py"])
+house.tests(
+    "Config",
+    on: [
+        "apus", "lock-holder", "Primitives", "Resilience", "KV", "Observability", "Coordination", "Hosting", "Config",
+        "Etcd",
+        "RabbitMQ", "ConfigBus",
+    ],
+    support: ["TestSupport"], using: [.hummingbird, .lifecycle, .logging])
+house.tests(
+    "Dialects",
+    on: [
+        "apus", "Primitives", "Resilience", "KV", "Observability", "GRPC", "Coordination", "RPC", "Hosting", "Config",
+        "Dialects", "DNS",
+    ],
+    support: ["TestSupport"], using: [.hummingbird, .lifecycle, .logging, .nioCore, .nioPosix])
+house.tests("ConsoleProgram", on: ["apus", "shop"], support: ["TestSupport"])
+house.tests(
+    "Sidecar", on: ["apus", "Authorization", "Observability", "Coordination", "Identity", "Mesh", "Sidecar"],
     support: ["TestSupport"], using: [.lifecycle, .logging, .nioCore])
-house.tests("SiteLab", on: [], support: ["TestSupport"])
-house.preloaded("AttackClock")
+house.tests("SiteLab", on: ["apus", "shop"], support: ["TestSupport"])
 house.program(
     "Attack", product: "attack", on: ["Primitives", "Resilience", "KV", "GRPC", "EtcdAPI"],
     using: [.argumentParser, .protobuf])
@@ -630,40 +699,14 @@ house.tests(
     "EtcdCompatibility", on: ["apus", "Primitives", "GRPC", "EtcdAPI"], support: ["TestSupport"], using: [.protobuf],
     except: ["Clients"])
 house.tests(
-    "OTLP",
-    on: [
-        "Primitives", "Resilience", "Observability", "SQL", "Coordination", "RPC", "OTLP", "Messaging", "Hosting",
-        "Transactions", "Postgres",
-    ],
-    support: ["TestSupport"], using: [.hummingbird, .lifecycle, .logging, .metrics, .tracing])
-house.tests(
-    "Deployment", on: ["Primitives", "Deployment", "Kubernetes"], support: ["TestSupport"],
+    "Deployment", on: ["apus", "Primitives", "Deployment", "Kubernetes"], support: ["TestSupport"],
     using: [.lifecycle, .logging], except: ["Programs"])
 house.tests(
-    "Identity",
-    on: ["Primitives", "Channels", "Resilience", "KV", "HTTP", "Security", "GRPC", "Coordination", "Identity"],
-    support: ["TestSupport"],
-    using: [.crypto, .heap, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .swiftASN1, .x509], except: ["Programs"]
-)
-house.support(
-    "EdgeSimulation", on: ["Primitives", "Resilience", "Fleet", "Device"], using: [.nioCore])
-house.program(
-    "EdgeFleet", product: "edge-fleet",
-    on: ["Primitives", "Resilience", "Observability", "Storage", "Edge", "EdgeSimulation", "TestSupport"],
-    using: [.argumentParser, .logging])
-house.tests("Fleet", on: ["Primitives", "Resilience", "Fleet", "Device"], support: ["EdgeSimulation", "TestSupport"])
-house.tests(
-    "Edge",
-    on: [
-        "apus", "vehicle", "edge-fleet", "Primitives", "Resilience", "KV", "Fleet", "Storage", "Coordination", "Device",
-        "Edge",
-    ], support: ["EdgeSimulation", "DiskSimulation", "TestSupport"], using: [.logging])
-house.program(
-    "ParserWork", product: "parser-work",
-    on: [
-        "Patterns", "Authorization", "PromQL", "Text", "Observability", "HTTP", "Security", "Coordination", "RPC",
-        "Gateway", "Config", "DNS", "Dialects", "Alerting", "Console", "Redis", "Cassandra", "RabbitMQ",
-    ], using: [.nioCore])
+    "Subcommand",
+    on: ["apus", "vehicle", "edge-fleet", "Consistency", "Coordination", "Edge", "Primitives", "Sites", "Storage"],
+    support: ["TestSupport"], using: [.logging])
+
+house.enter("Tests/Repository")
 house.tests("ParserWork", on: ["parser-work"], support: ["TestSupport"])
 house.tests("Tidy", on: [], support: ["TestSupport"])
 

@@ -1,4 +1,4 @@
-# The shop on three control-plane nodes and PostgreSQL, at http://127.0.0.1:8080 and :8081. See docs/install.md.
+# The shop on three control-plane nodes and PostgreSQL, at http://127.0.0.1:8080 and :8081. See docs/start/install.md.
 
 x-apus: &apus
   image: apus

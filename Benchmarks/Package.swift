@@ -24,7 +24,7 @@ let package = Package(
         .package(url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.1"),
     ],
     targets: [
-        .target(name: "Allocations", path: "Allocations"),
+        .target(name: "Allocations", path: "Support/Allocations"),
         .executableTarget(
             name: "channel-benchmark",
             dependencies: [
@@ -32,7 +32,7 @@ let package = Package(
                 .product(name: "ApusChannels", package: "apus"),
                 .product(name: "AsyncAlgorithms", package: "swift-async-algorithms"),
             ],
-            path: "Channels", swiftSettings: settings),
+            path: "Base/channels/Program", swiftSettings: settings),
         .executableTarget(
             name: "cache-benchmark",
             dependencies: [
@@ -42,7 +42,7 @@ let package = Package(
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
             ],
-            path: "Cache", swiftSettings: settings),
+            path: "Data/cache/Program", swiftSettings: settings),
         .executableTarget(
             name: "grpc-benchmark",
             dependencies: [
@@ -51,7 +51,7 @@ let package = Package(
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
             ],
-            path: "GRPC", swiftSettings: settings),
+            path: "Network/grpc/Program", swiftSettings: settings),
         .executableTarget(
             name: "rpc-benchmark",
             dependencies: [
@@ -65,7 +65,7 @@ let package = Package(
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "SwiftProtobuf", package: "swift-protobuf"),
             ],
-            path: "RPC", swiftSettings: settings),
+            path: "Services/rpc/Program", swiftSettings: settings),
         .executableTarget(
             name: "gateway-benchmark",
             dependencies: [
@@ -77,13 +77,13 @@ let package = Package(
                 .product(name: "Hummingbird", package: "hummingbird"),
                 .product(name: "Logging", package: "swift-log"),
             ],
-            path: "Gateway", swiftSettings: settings),
+            path: "Traffic/gateway/Program", swiftSettings: settings),
         .executableTarget(
             name: "sql-benchmark",
             dependencies: [
                 .product(name: "ApusPostgres", package: "apus"), .product(name: "ApusSQL", package: "apus"),
             ],
-            path: "SQL", swiftSettings: settings),
+            path: "Data/sql/Program", swiftSettings: settings),
         .executableTarget(
             name: "transaction-benchmark",
             dependencies: [
@@ -94,13 +94,13 @@ let package = Package(
                 .product(name: "ApusTransactions", package: "apus"),
                 .product(name: "Logging", package: "swift-log"),
             ],
-            path: "Transactions", swiftSettings: settings),
+            path: "Transactions/transactions/Program", swiftSettings: settings),
         .executableTarget(
             name: "message-benchmark",
             dependencies: [
                 .product(name: "ApusMessaging", package: "apus"), .product(name: "ApusRabbitMQ", package: "apus"),
             ],
-            path: "Messages", swiftSettings: settings),
+            path: "Transactions/messages/Program", swiftSettings: settings),
         .executableTarget(
             name: "raftlog",
             dependencies: [
@@ -108,7 +108,7 @@ let package = Package(
                 .product(name: "ApusPrimitives", package: "apus"),
                 .product(name: "ApusRaft", package: "apus"),
             ],
-            path: "Log", swiftSettings: settings),
+            path: "ControlPlane/raftlog/Program", swiftSettings: settings),
         .executableTarget(
             name: "resilience-benchmark",
             dependencies: [
@@ -116,7 +116,7 @@ let package = Package(
                 .product(name: "ApusPrimitives", package: "apus"),
                 .product(name: "ApusResilience", package: "apus"),
             ],
-            path: "Resilience", swiftSettings: settings),
+            path: "Base/resilience/Program", swiftSettings: settings),
         .executableTarget(
             name: "raft-benchmark",
             dependencies: [
@@ -127,6 +127,6 @@ let package = Package(
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
             ],
-            path: "Raft", swiftSettings: settings),
+            path: "ControlPlane/raft/Program", swiftSettings: settings),
     ]
 )

@@ -7,7 +7,7 @@ import ArgumentParser
 import Hummingbird
 import Logging
 
-/// One node of a replicated counter. docs/replicated-state-machine.md starts three of them.
+/// One node of a replicated counter. docs/guides/control-plane/replicated-state-machine.md starts three of them.
 @main
 struct CounterCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -24,7 +24,7 @@ struct RunCommand: AsyncParsableCommand {
             `shop cluster` starts all of them.
 
             With SHOP_FAULTS=1 in the environment, an operator can inject delays and failures into services \
-            (docs/shop.md).
+            (docs/shop/shop.md).
 
             Examples:
               shop                                  everything, on http://127.0.0.1:8080

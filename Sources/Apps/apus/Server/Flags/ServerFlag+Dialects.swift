@@ -5,7 +5,7 @@ extension ServerFlag {
             name: "dialects", kind: .text, standard: "", section: .dialects,
             help: """
                 [HOST:]PORT for the clients of Consul, Eureka, Nacos, Apollo and Spring Cloud Config; the host defaults to \
-                127.0.0.1. See docs/dialects.md.
+                127.0.0.1. See docs/guides/control-plane/dialects.md.
                 """),
         ServerFlag(
             name: "registry-token-file", kind: .text, standard: "", section: .dialects,

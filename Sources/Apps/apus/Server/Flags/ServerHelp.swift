@@ -41,7 +41,7 @@ enum ServerHelp {
 
     private static let more = """
 
-        The client port also serves /health, /livez, /readyz, /metrics and /version. See docs/control-plane.md.
+        The client port also serves /health, /livez, /readyz, /metrics and /version. See docs/operations/control-plane.md.
 
         """
 

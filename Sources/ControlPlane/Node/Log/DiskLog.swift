@@ -1,0 +1,177 @@
+public import ApusRaft
+package import ApusStorage
+import Foundation
+
+/// A node's Raft log on disk: entries, hard state and snapshots in one folder.
+///
+/// Concurrent writes share one record and one `fdatasync`, on the log's own thread. Acknowledged writes survive a crash
+/// or power failure at any moment; an incomplete write is removed at the next start; a damaged log is rejected. A
+/// failed sync is final. `docs/internals/raft-log.md` has the format and the rules.
+public final class DiskLog: Sendable {
+    private let shared: LogShared
+    private let snapshots: SnapshotStore
+
+    /// What was on disk.
+    public struct Recovered: Sendable {
+        /// The input of the core. `DiskLog.readSnapshot` has the data of the snapshot.
+        public let state: PersistentState
+        /// The size of an incomplete write that was removed after a crash; it was never acknowledged.
+        public let tornBytes: Int
+
+        /// Whether the folder was empty.
+        public var isFirstStart: Bool { state == PersistentState() }
+    }
+
+    private init(shared: LogShared, snapshots: SnapshotStore) {
+        self.shared = shared
+        self.snapshots = snapshots
+    }
+
+    deinit {
+        shared.close(nil)
+    }
+
+    /// Opens the log in a folder, which is created if necessary. Blocks until everything is read.
+    ///
+    /// - Throws: `RaftLogError` `.locked` when another log has the folder open; `.corrupt`, with file and offset, when
+    ///   it is damaged or a file is missing or replaced, and then nothing was changed; `.full`; `.failed`.
+    public static func open(
+        folder: String, options: RaftLogOptions = RaftLogOptions()
+    ) throws(RaftLogError) -> (log: DiskLog, recovered: Recovered) {
+        try open(folder: folder, options: options, disk: .posix)
+    }
+
+    package static func open(
+        folder: String, options: RaftLogOptions, disk: Disk
+    ) throws(RaftLogError) -> (log: DiskLog, recovered: Recovered) {
+        do {
+            return try opened(SegmentFolder(path: folder, disk: disk), options)
+        } catch let error as RaftLogError {
+            throw error
+        } catch let error as DiskError {
+            throw RaftLogError(error, in: folder)
+        } catch {
+            throw RaftLogError(.failed, "cannot use the folder \(folder)", cause: error)
+        }
+    }
+
+    private static func opened(
+        _ folder: SegmentFolder, _ options: RaftLogOptions
+    ) throws -> (log: DiskLog, recovered: Recovered) {
+        let lock = try folder.lock()
+        let shared = LogShared(path: folder.folder.path, options: options)
+        let snapshots = SnapshotStore(
+            folder: folder, reserveBytes: options.snapshotReserveBytes, onRelease: shared.lookForRoom)
+        let snapshot = try snapshots.recover()
+        let found = try SegmentRecovery(folder: folder, options: options).run(after: snapshot)
+        try folder.installation.remove(found.leftovers)
+        try snapshots.removeUnfinished()
+        let partial = try snapshots.resumePartial()
+        var segments = try SegmentWriter(found, in: folder, options: options)
+        try folder.installation.recordAll(
+            folder.segments().map(SegmentFolder.part) + snapshots.names().map { .constant($0) })
+        if found.isReset, let snapshot {
+            var record = RecordBuffer()
+            record.begin()
+            RecordItem.writeReset(index: snapshot.index, term: snapshot.term, to: &record.writer)
+            try segments.append(&record, after: found.diskPosition, highestIndex: .zero)
+            segments.forgetOlder(keeping: .zero)
+        }
+        let position = found.state.position
+        let thread = Thread { [segments] in
+            LogWorker(
+                segments, after: position, partial: partial, lock: lock, snapshots: snapshots, shared: shared,
+                options: options
+            ).run()
+        }
+        thread.name = "apus-raft-log"
+        thread.start()
+        let arrived = partial.flatMap { partial in
+            partial.source.map { PartialSnapshot(metadata: partial.metadata, source: $0, bytes: partial.bytes) }
+        }
+        let state = PersistentState(
+            hardState: found.state.hardState, snapshot: snapshot, entries: found.state.entries, partialSnapshot: arrived
+        )
+        return (DiskLog(shared: shared, snapshots: snapshots), Recovered(state: state, tornBytes: found.tornBytes))
+    }
+
+    /// Writes to the log. Never blocks.
+    ///
+    /// - Parameter onDurable: called once, on the log's thread, in the order of the writes; it must be short. After a
+    ///   failure, the write may or may not be on disk.
+    /// - Throws: `RaftLogError` `.overloaded` when too much is waiting, and then the write has no effect; `.failed`
+    ///   after a failure, `.closed`.
+    public func append(
+        _ write: Write, onDurable: @escaping @Sendable (Result<Void, RaftLogError>) -> Void
+    ) throws(RaftLogError) {
+        try shared.add(write, bytes: write.byteCount, onDurable)
+    }
+
+    /// Removes the log up to an entry, as far as a snapshot covers it and whole files can be removed.
+    public func compact(through index: LogIndex) {
+        shared.compact(through: index)
+    }
+
+    /// Why the log can no longer be written; nil while it can.
+    public var failure: RaftLogError? { shared.failure }
+
+    /// Whether there is space beyond the last segment. Without it, the log still accepts writes as far as that segment
+    /// goes: a node should propose nothing and accept no entries, so that votes and terms have space. Beyond it, writes
+    /// wait until there is space.
+    public var hasRoom: Bool { shared.hasRoom }
+
+    /// - Parameter observer: called when `hasRoom` changes, on the log's thread; it must be short. Replaces an earlier one.
+    public func onRoomChange(_ observer: @escaping @Sendable (_ hasRoom: Bool) -> Void) {
+        shared.observeRoom(observer)
+    }
+
+    /// The newest snapshot.
+    public var snapshot: SnapshotMetadata? { snapshots.newest }
+
+    /// Begins a snapshot of the state machine.
+    ///
+    /// - Throws: `RaftLogError` `.outdated` when there is one of this entry or later; `.full`, `.failed`.
+    public func writeSnapshot(_ metadata: SnapshotMetadata) throws(RaftLogError) -> sending SnapshotWriter {
+        if let failure { throw failure }
+        let begun: (writer: SnapshotFileWriter, name: String)?
+        do throws(DiskError) {
+            begun = try snapshots.begin(metadata)
+        } catch {
+            throw shared.error(for: error)
+        }
+        guard let begun else {
+            throw RaftLogError(.outdated, "there is already a snapshot of entry \(metadata.index) or later")
+        }
+        return SnapshotWriter(begun.writer, name: begun.name, store: snapshots, shared: shared)
+    }
+
+    /// Opens a snapshot that is on disk: the newest, or one that `removeSnapshots` kept.
+    ///
+    /// - Throws: `RaftLogError` `.outdated` when it does not exist; `.corrupt`, `.failed`.
+    public func readSnapshot(_ metadata: SnapshotMetadata) throws(RaftLogError) -> SnapshotReader {
+        do {
+            return try snapshots.reader(metadata)
+        } catch let error as RaftLogError {
+            throw error
+        } catch {
+            throw RaftLogError(.failed, "cannot read the snapshot of entry \(metadata.index)", cause: error)
+        }
+    }
+
+    /// Removes all snapshots except the newest and those in use.
+    public func removeSnapshots(keeping used: [SnapshotMetadata]) throws(RaftLogError) {
+        do throws(DiskError) {
+            try snapshots.remove(keeping: used)
+        } catch {
+            throw RaftLogError(.failed, "cannot remove an old snapshot", cause: error)
+        }
+    }
+
+    /// Completes all waiting writes, and closes the folder.
+    public func close() async {
+        await withCheckedContinuation { shared.close($0) }
+    }
+}
+
+@available(*, deprecated, renamed: "DiskLog")
+public typealias RaftLog = DiskLog

@@ -1,0 +1,53 @@
+/// What one read or one write asks of a replicated store. docs/concepts/data.md has what each engine does with it.
+public enum Consistency: Hashable, Sendable {
+    /// Takes effect at one moment between the call and its answer (Herlihy and Wing, 1990): a read sees every write that was
+    /// acknowledged before it began.
+    case linearizable
+    /// All writes have one order, and a read sees a prefix of it, which may be old.
+    case serializable
+    /// A read sees the writes that the token stands for, and a write comes after them (Terry and others, "Session
+    /// guarantees", 1994).
+    case readYourWrites(SessionToken)
+    /// A read misses no write that was acknowledged longer ago than this; a write is taken only by a replica that is as fresh.
+    /// Measured on the caller's monotonic clock, never by comparing the time of day of two machines.
+    case boundedStaleness(Duration)
+    /// Any replica answers. When writes end, all come to agree.
+    case eventual
+
+    /// A consistency without its parameter.
+    public enum Level: String, Hashable, Sendable, CaseIterable, Codable {
+        case linearizable, serializable
+        case readYourWrites = "read-your-writes"
+        case boundedStaleness = "bounded-staleness"
+        case eventual
+    }
+
+    /// What a call does when its level cannot be had at the moment.
+    public enum Shortfall: Hashable, Sendable {
+        /// Throws `ConsistencyError`: consistency before availability.
+        case fail
+        /// Tries again at `eventual`, and says so in the receipt. A write that may have happened is not tried again.
+        case degrade
+    }
+
+    public var level: Level {
+        switch self {
+        case .linearizable: .linearizable
+        case .serializable: .serializable
+        case .readYourWrites: .readYourWrites
+        case .boundedStaleness: .boundedStaleness
+        case .eventual: .eventual
+        }
+    }
+
+    /// The token of `readYourWrites`; otherwise the empty one.
+    public var session: SessionToken {
+        if case .readYourWrites(let token) = self { token } else { SessionToken() }
+    }
+
+    /// Whether a replica of this staleness is within the bound, if there is one.
+    func admits(_ staleness: Duration?) -> Bool {
+        guard case .boundedStaleness(let bound) = self else { return true }
+        return staleness.map { $0 <= bound } ?? false
+    }
+}

@@ -1,0 +1,130 @@
+import ApusConfig
+import ApusHTTP
+import ApusHosting
+import ApusRPC
+import Crypto
+import Foundation
+import HTTPTypes
+import Hummingbird
+import NIOCore
+
+/// Whom a request is from, and what they may do.
+struct Visitor: Sendable {
+    /// Nil without a valid token.
+    var holder: String?
+    var author: String
+    /// Nil in a console without a config center.
+    var access: ConfigAccess?
+    var isAdmitted: Bool
+    var mayChange: Bool
+    /// The console is open to other machines, and has no token to ask for.
+    var isUnguarded = false
+    /// Set while the address is locked out for its wrong tokens.
+    var retryAfter: Duration?
+
+    /// - Throws: `Problem` 429.
+    func checkLockout() throws {
+        if let retryAfter { throw Problem.tooManyRequests("Too many wrong tokens.", retryAfter: retryAfter) }
+    }
+}
+
+/// Decides who gets in; docs/guides/operations/console.md has the rules as a table.
+struct Gate: Sendable {
+    /// The namespace of the config center whose grants admit to a console with telemetry.
+    static let namespace = "console"
+    static let maximumNameLength = 64
+
+    let config: ConfigManager?
+    private let tokenDigest: SHA256.Digest?
+    private let throttle: TokenThrottle?
+    private let isOpen: Bool
+    /// It shows only what a control plane has. Such consoles have run without tokens, and an upgrade must not lock their
+    /// operators out.
+    private let isPlain: Bool
+
+    init(settings: ConsoleSettings, config: ConfigManager?, isPlain: Bool) {
+        self.config = config
+        self.isPlain = isPlain && settings.token == nil
+        tokenDigest = settings.token.flatMap { $0.isEmpty ? nil : Self.digest($0) }
+        throttle = TokenThrottle(tokens: [settings.token, settings.ingestToken].compactMap(\.self))
+        isOpen = settings.isOpen
+    }
+
+    var hasOwnToken: Bool { tokenDigest != nil }
+
+    /// Whether every page needs a token.
+    var asks: Bool {
+        guard isPlain, let config else { return isOpen || hasOwnToken }
+        return isOpen && !config.access(token: nil).may(.read, in: "*")
+    }
+
+    func visitor(_ request: Request, _ context: ServiceContext) -> Visitor {
+        let address = context.remoteAddress?.ipAddress
+        let parts = (request.cookies[SignIn.cookieName]?.value ?? "").split(separator: ":").map {
+            $0.removingPercentEncoding ?? ""
+        }
+        let cookie = visitor(token: parts.first, name: parts.dropFirst().first ?? "", at: address)
+        // Otherwise the bearer token of a proxy would count as a guess.
+        if cookie.holder != nil, parts.first.map(Self.digest) == tokenDigest { return cookie }
+        if let words = request.headers[.authorization]?.split(separator: " ", maxSplits: 1), words.count == 2,
+            words[0].lowercased() == "bearer"
+        {
+            // A proxy in front may have a bearer token of its own.
+            let bearer = visitor(token: String(words[1]), at: address)
+            if bearer.holder != nil || bearer.retryAfter != nil { return bearer }
+        }
+        return cookie
+    }
+
+    /// - Parameter name: what the visitor calls themselves; it counts only with the console's own token, which has no holder.
+    func visitor(token: String?, name: String = "", at address: String?) -> Visitor {
+        let place = "console at \(address ?? "an unknown address")"
+        if let throttle, let token, !token.isEmpty, config?.access(token: token).holder == nil,
+            let backoff = throttle.backoff(after: token, from: address ?? "")
+        {
+            return Visitor(author: place, isAdmitted: false, mayChange: false, retryAfter: backoff)
+        }
+        // Digests, so that the time of the comparison says nothing about the token.
+        if let token, Self.digest(token) == tokenDigest {
+            let name = Self.plain(name)
+            let author = "\(name.isEmpty ? "somebody" : name) (\(place))"
+            return Visitor(
+                holder: name.isEmpty ? "operator" : name, author: author,
+                access: config?.access(token: nil, name: author),
+                isAdmitted: true, mayChange: true)
+        }
+        let (access, asks) = (config?.access(token: token, name: place), asks)
+        var visitor = Visitor(
+            holder: access?.holder, author: access?.holder ?? place, access: access, isAdmitted: true, mayChange: true,
+            isUnguarded: isOpen && !asks)
+        if asks {
+            let granted = visitor.holder.map(permissions) ?? []
+            visitor.isAdmitted = !granted.isEmpty
+            visitor.mayChange = !granted.subtracting([.read]).isEmpty
+        }
+        return visitor
+    }
+
+    /// The value of the cookie that `visitor` reads.
+    static func session(token: String, name: String) -> String {
+        [token, plain(name)].filter { !$0.isEmpty }.map(\.percentEncoded).joined(separator: ":")
+    }
+
+    /// Services hold tokens too, for their settings: those do not open everybody's traces and logs.
+    private func permissions(of holder: String) -> Set<ConfigPermission> {
+        guard !isPlain else { return Set(ConfigPermission.allCases) }
+        let all = (try? config?.administrator(holder).grants().first { $0.holder == holder }?.permissions) ?? [:]
+        return all[Self.namespace, default: []].union(all["*"] ?? [])
+    }
+
+    private static func plain(_ name: String) -> String {
+        let kept = name.unicodeScalars.filter { !CharacterSet.controlCharacters.contains($0) }
+        return String(String.UnicodeScalarView(kept.prefix(maximumNameLength)))
+    }
+
+    static func digest(_ token: String) -> SHA256.Digest { SHA256.hash(data: Array(token.utf8)) }
+
+    static func isLoopback(_ host: String) -> Bool {
+        (try? SocketAddress(ipAddress: host, port: 0))?.isLoopback ?? (host == "localhost")
+    }
+}

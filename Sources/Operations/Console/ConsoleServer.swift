@@ -1,0 +1,96 @@
+import ApusAlerting
+public import ApusConfig
+public import ApusCoordination
+import ApusGRPC
+public import ApusHosting
+public import ApusObservability
+import ApusTelemetryStore
+import Hummingbird
+public import Logging
+import NIOCore
+public import ServiceLifecycle
+
+/// The platform's web pages on a port of their own, where it also receives telemetry; see docs/guides/operations/console.md and
+/// docs/guides/operations/telemetry-store.md.
+public struct ConsoleServer: Service {
+    static let name = "apus-console"
+    /// A form spells a byte of a file with up to six.
+    private static let maximumFormBytes = 4 << 20
+
+    private let host: ServiceHost
+    private let telemetry: TelemetryStore?
+    private let grpc: GRPCServer?
+
+    /// The caller runs `store` and `config`.
+    public init(
+        store: any CoordinationStore, config: ConfigManager, settings: ConsoleSettings = ConsoleSettings(),
+        logger: Logger
+    ) {
+        self.init(ConsoleSources(store: store, config: config), settings: settings, logger: logger)
+    }
+
+    /// A console with the pages that its sources allow.
+    public init(_ sources: ConsoleSources, settings: ConsoleSettings = ConsoleSettings(), logger: Logger) {
+        let pages = ConsolePages(sources, settings: settings, logger: logger)
+        var hosting = HostSettings()
+        (hosting.host, hosting.port, hosting.maxBodyBytes) = (settings.host, settings.port, Self.maximumFormBytes)
+        hosting.deregistrationDelay = .zero
+        // With a token, programs may use any name; the pages check theirs in `BrowserGuard`.
+        hosting.allowedHosts = settings.token == nil ? settings.hostNames.sorted() : ["*"]
+        let access = ProgramAccess(gate: pages.gate, settings: settings)
+        let receiver = sources.telemetry.map { OTLPReceiver(store: $0, access: access) }
+        telemetry = sources.telemetry
+        grpc = settings.grpcPort.flatMap { receiver?.grpcServer(host: settings.host, port: $0, logger: logger) }
+        var services: [any Service] = []
+        if let store = sources.telemetry {
+            let interval = min(max(settings.scrapeInterval, .seconds(1)), .seconds(60))
+            services =
+                [store]
+                + settings.scrapeTargets.map { Scraper(target: $0, interval: interval, store: store, logger: logger) }
+        }
+        if let alerts = sources.alerts { services.append(alerts) }
+        if let grpc { services.append(grpc) }
+        // Without the store: the console is no instance for others to call. With metrics of its own, it is not among
+        // the services of a process that it watches.
+        host = ServiceHost(
+            Self.name, settings: hosting, metrics: sources.telemetry.map { _ in PrometheusRegistry() }, logger: logger,
+            services: services + pages.services
+        ) { router in
+            receiver?.addRoutes(to: router)
+            if let store = sources.telemetry {
+                PrometheusAPI(store: store, access: access).addRoutes(to: router)
+                TelemetryAPI(store: store, access: access).addRoutes(to: router)
+            }
+            pages.addRoutes(to: router)
+        }
+        if let store = sources.telemetry {
+            host.health.register("disk") { store.isDiskFailing ? .down("telemetry cannot be written") : .up }
+        }
+    }
+
+    /// The sink for a `TelemetryExporter` in the console's own process.
+    public func receive(_ batch: TelemetryBatch) async {
+        await telemetry?.ingestOrDrop(batch.withoutConsole)
+    }
+
+    /// Waits until the console listens for gRPC; nil if it has no such port.
+    ///
+    /// - Throws: what kept it from listening, or `CancellationError`.
+    public var boundGRPCPort: Int? {
+        get async throws { try await grpc?.boundAddress.port }
+    }
+
+    /// Waits until the console listens.
+    ///
+    /// - Throws: what `run` threw when it could not, or `CancellationError`.
+    public var boundAddress: ServiceAddress {
+        get async throws { try await host.boundAddress }
+    }
+
+    /// Serves until graceful shutdown. An outage of the store does not end it.
+    ///
+    /// - Throws: `HostError` when it cannot listen.
+    public func run() async throws {
+        try await host.run()
+    }
+}

@@ -1,0 +1,78 @@
+import ApusPrimitives
+
+/// A claim that a steady state outlasts a fault, and how to try it. docs/guides/operations/chaos.md describes its file.
+public struct Experiment: Sendable {
+    /// A part of the steady state.
+    public struct Check: Sendable {
+        public var name: String
+        public var timeout: Duration
+        /// Asked before each round, with the instances as they are then: a restart may change an address.
+        public var probe: @Sendable ([DeployedService]) throws -> Probe
+
+        public init(
+            _ name: String, timeout: Duration = .seconds(2),
+            probe: @escaping @Sendable ([DeployedService]) throws -> Probe
+        ) {
+            (self.name, self.timeout, self.probe) = (name, timeout, probe)
+        }
+    }
+
+    /// Which instances get the fault.
+    public enum Radius: Hashable, Sendable {
+        case instances([String])
+        /// So many instances of a service, chosen by the seed.
+        case count(Int, of: String)
+        /// A share of them, above 0 and at most 1: rounded down, but at least one.
+        case share(Double, of: String)
+    }
+
+    public var name: String
+    public var steadyState: [Check]
+    /// Between the end of one round of all checks and the next.
+    public var interval = Duration.milliseconds(500)
+    /// How many rounds in a row may fail without breaking the steady state.
+    public var tolerance = 0
+    public var fault: ChaosFault
+    public var radius: Radius
+    /// Of the fault, unless the steady state breaks.
+    public var duration: Duration
+    /// After the fault, within which the steady state must hold and the targets be ready.
+    public var recovery = Duration.seconds(30)
+    /// Of the choice of targets, and of a loss.
+    public var seed: UInt64
+
+    public init(
+        _ name: String, steadyState: [Check], fault: ChaosFault, radius: Radius, duration: Duration,
+        seed: UInt64 = .random(in: 0..<1_000_000)
+    ) {
+        (self.name, self.steadyState, self.fault) = (name, steadyState, fault)
+        (self.radius, self.duration, self.seed) = (radius, duration, seed)
+    }
+
+    /// The instances that the radius and the seed choose, by name.
+    ///
+    /// - Throws: `.notFound`; `.outOfRange` if the service has too few.
+    public func targets(on deployment: some Deployment) async throws -> [String] {
+        func choose(from service: String, count: (_ all: Int) -> Int) async throws -> [String] {
+            let names = try await deployment.service(service).instances.filter { $0.state != .stopping }.map(\.name)
+            let count = max(1, count(names.count))
+            guard count <= names.count else {
+                throw DeploymentError(
+                    .outOfRange, "the radius is \(count) instances, and \(service) has \(names.count)")
+            }
+            var random = SeededRandom(seed: seed)
+            return names.shuffled(using: &random).prefix(count).sorted()
+        }
+        switch radius {
+        case .count(let count, let service): return try await choose(from: service) { _ in count }
+        // 29 % of 100 is a little less than 29 in binary.
+        case .share(let share, let service): return try await choose(from: service) { Int(Double($0) * share + 1e-9) }
+        case .instances(let names):
+            let all = try await deployment.services().flatMap(\.instances).map(\.name)
+            if let name = names.first(where: { !all.contains($0) }) {
+                throw DeploymentError.unknown("instance", name, among: all)
+            }
+            return Set(names).sorted()
+        }
+    }
+}

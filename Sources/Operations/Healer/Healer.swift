@@ -1,0 +1,100 @@
+public import ApusConsole
+import ApusCoordination
+public import ApusDeployment
+public import ApusHealing
+import ApusKV
+import ApusPrimitives
+import ApusStorage
+import ApusTelemetryStore
+import Foundation
+public import Logging
+
+/// Watches a system through a console's sources, names causes, and runs playbooks; see docs/guides/operations/healing.md.
+///
+/// ```swift
+/// let healer = try Healer(.ask, joining: &sources, deployment: supervisor, folder: "data/healer", logger: logger)
+/// try sources.addAlerts(rules: rules.withHealer(), routing: routing, folder: "data/alerts", logger: logger)
+/// let services: [any Service] = [ConsoleServer(sources, logger: logger), healer]
+/// ```
+public final class Healer: Sendable {
+    struct Stories {
+        /// Those of the ledger.
+        var current: [Incident] = []
+        var finished: [Incident] = []
+    }
+
+    /// Its name in the timeline of changes.
+    static let author = "healer"
+
+    let level: HealingLevel
+    let playbooks: [Playbook]
+    let telemetry: TelemetryStore
+    let ledgers: LedgerStore
+    /// Where the console has no control plane.
+    let ownStore: EmbeddedStore?
+    let directory: ServiceDirectory?
+    let runner: StepRunner
+    let log: HealerLog
+    let logger: Logger
+    let stories = Locked(Stories())
+
+    /// Adds its pages and its entries in the timeline of changes to `sources`.
+    ///
+    /// - Parameters:
+    ///   - deployment: without one, nothing is restarted or scaled.
+    ///   - folder: for its audit log, and for its state if `sources` has no store.
+    /// - Throws: `HealerError` without `sources.telemetry`, or if the folder cannot be used.
+    public init(
+        _ level: HealingLevel, playbooks: [Playbook] = Playbook.standard, joining sources: inout ConsoleSources,
+        deployment: (any Deployment)? = nil, folder: String, logger: Logger
+    ) throws(HealerError) {
+        guard let telemetry = sources.telemetry else { throw HealerError("a healer needs a console with telemetry") }
+        (self.level, self.playbooks, self.telemetry, self.logger) = (level, playbooks, telemetry, logger)
+        log = try HealerLog(folder: folder, logger: logger)
+        if let store = sources.store {
+            (ledgers, ownStore, directory) = (
+                LedgerStore(store: store), nil, ServiceDirectory(store: store, logger: logger)
+            )
+        } else {
+            let store: EmbeddedStore
+            do {
+                store = try EmbeddedStore(directory: "\(folder)/state")
+                try log.installation.add([.directory("state")])
+            } catch {
+                throw HealerError("cannot open \(folder)/state: \(error)")
+            }
+            (ledgers, ownStore, directory) = (LedgerStore(store: store), store, nil)
+        }
+        let desk = ChangeDesk(sources, author: Self.author, logger: logger)
+        runner = StepRunner(deployment: deployment, registry: ledgers.store, desk: desk)
+        let section = IncidentsSection(healer: self)
+        sources.additions.sections.append(section)
+        sources.additions.auditSources.append(section)
+    }
+
+    /// The last hundred, newest first.
+    public var incidents: [Incident] {
+        let stories = stories.withLock { $0 }
+        let finished = stories.finished.filter { old in !stories.current.contains { $0.number == old.number } }
+        return (stories.current + finished).sorted { $0.number > $1.number }
+    }
+
+    /// Approves or refuses `Incident.question`, whichever healer has asked it.
+    ///
+    /// - Returns: false if that question is no longer open.
+    /// - Throws: what the store throws.
+    public func answer(_ question: Int, approves: Bool, by person: String) async throws -> Bool {
+        for _ in 0..<3 {
+            guard let (before, revision) = try await ledgers.read(unlessAt: nil) else { break }
+            var ledger = before
+            guard ledger.answer(question, approves: approves, by: person, at: now) else { break }
+            guard try await ledgers.write(ledger, finished: [], over: revision) != nil else { continue }
+            stories.withLock { [ledger] in $0.current = ledger.incidents }
+            await log.record(ledger.incidents, after: before.incidents)
+            return true
+        }
+        return false
+    }
+
+    var now: Int64 { telemetry.nowUnixNanoseconds / 1_000_000 }
+}

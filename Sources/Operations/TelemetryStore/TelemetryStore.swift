@@ -1,0 +1,118 @@
+import ApusObservability
+import ApusPrimitives
+package import ApusStorage
+import Dispatch
+public import Logging
+public import ServiceLifecycle
+
+/// The last hours of spans, log lines and metrics, in bounded files and bounded memory; see docs/guides/operations/telemetry-store.md.
+///
+/// ```swift
+/// let store = try TelemetryStore(folder: "console-data", logger: logger)
+/// try await store.ingest(batch)
+/// let slow = try await store.spans(SpanQuery(service: "order", slowerThan: .seconds(1)))
+/// let trace = try await store.trace(slow[0].traceID)
+/// ```
+public final class TelemetryStore: Service {
+    /// What queries need of the files. It has a lock of its own, so that a disk that hangs holds up no page.
+    struct Contents: Sendable {
+        var statistics = TelemetryStatistics()
+        var services: Set<String> = []
+        var waitingRecords = 0
+        var lastComplaint: Int64 = 0
+        /// When the disk last rejected a write, in nanoseconds since 1970.
+        var lastDiskFailure: Int64?
+    }
+
+    /// The most spans or lines that one query returns.
+    public static let maximumResults = 10_000
+    private static let upkeepInterval = Duration.seconds(5)
+    private static let diskFailureNanoseconds: Int64 = 30_000_000_000
+
+    let settings: Settings
+    let retentionNanoseconds: Int64
+    let logger: Logger
+    /// Nil once the store has stopped. Only `writing` and `reading` take this lock.
+    let files: Locked<TelemetryFiles?>
+    let metrics: Locked<MetricKeeper>
+    let contents = Locked(Contents())
+    let writing = DispatchQueue(label: "apus.telemetry.write")
+    let reading = DispatchQueue(label: "apus.telemetry.read")
+    private let clock: @Sendable () -> Int64
+
+    /// Opens the folder, or makes it, and reads what is there. Torn and damaged writes are left out.
+    ///
+    /// - Parameter now: the wall clock in nanoseconds since 1970; nil for the system's.
+    /// - Throws: `TelemetryStoreError.Code.cannotOpen`.
+    public convenience init(
+        folder: String, settings: Settings = Settings(), logger: Logger, now: (@Sendable () -> Int64)? = nil
+    ) throws(TelemetryStoreError) {
+        try self.init(folder: folder, settings: settings, disk: .posix, logger: logger, now: now)
+    }
+
+    package init(
+        folder: String, settings: Settings, disk: Disk, logger: Logger, now: (@Sendable () -> Int64)?
+    ) throws(TelemetryStoreError) {
+        try settings.check()
+        let clock = now ?? { Timestamp.unixNanoseconds }
+        let retention = settings.retention.components.seconds * 1_000_000_000
+        (self.settings, self.logger, self.clock, retentionNanoseconds) = (settings, logger, clock, retention)
+        var (table, rows) = (StreamTable(settings: settings), 0)
+        let opened = try TelemetryFiles(path: folder, settings: settings, retentionNanoseconds: retention, disk: disk) {
+            table.restore($0, to: $1, id: &$2)
+            rows += 1
+            // As upkeep did while they were written, so that the bounds hold and leave room for the same streams.
+            if rows % 200_000 == 0 { table.expire(now: $0.time, horizon: $0.time - retention / 1_000_000) }
+        }
+        let damaged = opened.damagedBytes
+        if damaged > 0 { logger.warning("left out torn or damaged telemetry", metadata: ["bytes": "\(damaged)"]) }
+        metrics = Locked(MetricKeeper(table: table, now: clock() / 1_000_000))
+        files = Locked(opened)
+        contents.withLock { $0.statistics.damagedBytes = damaged }
+        expire(now: clock())
+    }
+
+    /// By the store's clock.
+    public var nowUnixNanoseconds: Int64 { clock() }
+
+    public var statistics: TelemetryStatistics {
+        var statistics = contents.withLock { $0.statistics }
+        statistics.series = metrics.withLock { $0.table.count }
+        return statistics
+    }
+
+    /// Whether the disk has rejected a write in the last 30 seconds. It ends by itself, since a console that is not ready
+    /// may get no telemetry to try again with.
+    package var isDiskFailing: Bool {
+        contents.withLock { $0.lastDiskFailure }.map { abs(clock() - $0) < Self.diskFailureNanoseconds } ?? false
+    }
+
+    /// The services that have spans or log lines, sorted; a new one is there within five seconds.
+    public var services: [String] { contents.withLock { $0.services }.sorted() }
+
+    /// The processes that send metrics or are scraped, by job and instance.
+    public var processes: [ProcessStatus] { metrics.withLock { $0.statuses } }
+
+    /// Removes what is too old and writes `up`, until graceful shutdown or cancellation; then closes the store.
+    public func run() async {
+        try? await cancelWhenGracefulShutdown {
+            while true {
+                await self.upkeep()
+                try await Task.sleep(for: Self.upkeepInterval)
+            }
+        }
+        await close()
+    }
+
+    /// Writes what waits and unlocks the folder. For a store that is not run.
+    public func close() async {
+        await writing.perform { self.files.withLock { $0 = nil } }
+    }
+}
+
+extension DispatchQueue {
+    /// For work that blocks in the disk, which must not hold a thread of Swift's pool.
+    func perform<Result: Sendable>(_ work: @escaping @Sendable () -> Result) async -> Result {
+        await withCheckedContinuation { continuation in self.async { continuation.resume(returning: work()) } }
+    }
+}

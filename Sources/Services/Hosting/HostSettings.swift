@@ -1,0 +1,91 @@
+public import ApusCoordination
+public import ApusHTTP
+public import ApusResilience
+public import Logging
+
+/// The settings of one service. The defaults suit a small service on one machine.
+public struct HostSettings: Sendable {
+    /// The address to listen on.
+    public var host = "127.0.0.1"
+    /// 0 takes any free port.
+    public var port = 0
+    /// TLS for `port`, with HTTP/2 and HTTP/1.1 by ALPN; nil for cleartext, where HTTP/2 needs prior knowledge.
+    public var tls: ServerTLS?
+    /// A second port, for declared services alone: frames, gRPC, net/rpc, and JSON-RPC over TCP. 0 takes any free port; nil: none.
+    /// Middleware of the routes, such as a check of who calls, does not apply there.
+    public var rpcPort: Int?
+    /// Whether calls of that port begin on the event loop of their connection. That saves two hops between threads, but a handler that
+    /// computes for long holds up other connections.
+    public var callsOnEventLoop = false
+    /// Whether an HTTP/1 request that arrives complete begins on the event loop of its connection. That saves the hops
+    /// between threads, but a handler that blocks or computes for long before it first waits holds up other connections.
+    /// Once a handler has waited, the later requests of its connection begin on the global pool.
+    ///
+    /// Such a handler does not inherit the task-local values of `ServiceHost.run`. Hummingbird's
+    /// `consumeWithInboundCloseHandler` and `consumeWithCancellationOnInboundClose` report a closed connection to it
+    /// immediately; requests that accept `text/event-stream` therefore take the default path. A response body with a
+    /// known length of at most 64 KiB is collected before it is sent.
+    public var requestsOnEventLoop = false
+    /// The host that callers connect to; nil for `host`.
+    public var advertisedHost: String?
+    /// The data centre or rack, for the registration.
+    public var zone: String?
+    /// Further domain names that a plaintext request over the loopback may have as its `Host`; others get 403, which
+    /// prevents DNS rebinding. `*` stands for any text, as in `*.shop.example`. See docs/guides/network/security.md.
+    public var allowedHosts: [String] = []
+    /// Further origins whose pages may send requests, such as `https://app.example`; other cross-site requests get 403.
+    /// `*` stands for any text. Origins that the service's own CORS middleware allows need no entry.
+    public var allowedOrigins: [String] = []
+
+    /// A longer body is rejected with 413, without reading the rest.
+    public var maxBodyBytes = 1024 * 1024
+    /// Longer headers are rejected with 431.
+    public var maxHeaderBytes = 16 * 1024
+    /// A longer request target is rejected with 414.
+    public var maxTargetBytes = 8 * 1024
+    /// The most concurrent requests, 1 to 100,000; further ones get 503 with Retry-After. Below it, the limit adapts to
+    /// how many run without queueing for long, and the least important requests are rejected first.
+    public var maxConcurrentRequests = 256
+    /// The lower bound of the adaptive limit, 1 to `maxConcurrentRequests`; set both to the same value for a fixed
+    /// limit.
+    public var minConcurrentRequests = 64
+    /// Further requests get 429 with Retry-After; nil for no such limit.
+    public var rateLimit: RateLimiter.Configuration?
+    /// The most open connections; further ones wait in the listen backlog.
+    public var maxConnections = 4096
+
+    /// The deadline of a request without one, and the longest that a caller can ask for.
+    public var requestTimeout = Duration.seconds(10)
+    /// How long a client may take to send its request, before a 408, and how long it may pause reading the response.
+    /// Keep it shorter than `requestTimeout`: otherwise a client that does not complete its request gets 504.
+    public var readTimeout = Duration.seconds(9)
+    /// How long a connection may be idle.
+    public var idleTimeout = Duration.seconds(60)
+    /// How long to accept requests after deregistering, until all callers know.
+    public var deregistrationDelay = Duration.milliseconds(100)
+    /// How long running requests have to complete at a graceful shutdown; then they are cancelled.
+    public var drainTimeout = Duration.seconds(10)
+    /// How long a dead process stays registered; at least 1.
+    public var leaseTTLSeconds: Int64 = 10
+    /// The log level, with `runService`.
+    public var logLevel = Logger.Level.info
+    /// Whether requests wait on purpose, so that none is kept as a span for being slow.
+    public var hasLongPolls = false
+
+    /// The namespace of the service's settings in the config center.
+    public var configNamespace = ConfigScope.standard
+    /// Their environment, such as `prod`.
+    public var configEnvironment = ConfigScope.standard
+    /// Tags for gray releases, the folder of the snapshot, and the keys of secrets.
+    public var configOptions = ConfigCenter.Options()
+    /// A center with the service's own settings, in place of one made from the three above. The host runs it.
+    public var configCenter: ConfigCenter?
+
+    /// Set by `join`, of `ApusMesh`.
+    package var mesh: HostMesh?
+
+    /// Invalid values in the configuration; logged at startup.
+    public internal(set) var complaints: [String] = []
+
+    public init() {}
+}

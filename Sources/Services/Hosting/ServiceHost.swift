@@ -1,0 +1,173 @@
+public import ApusCoordination
+import ApusGRPC
+public import ApusObservability
+import ApusPrimitives
+public import ApusRPC
+public import ApusResilience
+public import Hummingbird
+public import Logging
+public import ServiceLifecycle
+
+/// Runs HTTP routes as a service.
+///
+/// Adds settings, JSON logs with trace ids, metrics, health checks, registration, deadlines, request limits, one error
+/// format and a graceful shutdown. docs/guides/services/hosting.md has an example.
+///
+/// `run` serves until graceful shutdown. Cancelling it is like killing the process: connections are cut, and the
+/// registration expires with its lease.
+public struct ServiceHost: Service {
+    /// The name under which the service registers.
+    public let name: String
+    /// The ID of this instance within the service.
+    public let id: String
+    /// The settings that the host starts with; see `currentSettings`.
+    public let settings: HostSettings
+    /// The config center that the host runs, and follows for its limits, log level and policy.
+    public let config: ConfigCenter
+    /// The checks of `/livez` and `/readyz`; add your own.
+    public let health: HealthRegistry
+    /// Admission control: rate limit, load shedding and bulkhead, initially as in `HostSettings.admission`; `update`
+    /// changes them at run time. Health and metrics bypass it.
+    public let policy: ResiliencePolicy
+
+    let live: LiveSettings
+    let store: any CoordinationStore
+    let ownStore: EmbeddedStore?
+    let router: RouterResponder<ServiceContext>
+    let table: AllowedMethods
+    let spelling: TargetSpelling
+    let metrics: MetricsSource
+    let metadata: [String: String]
+    let rpc: [RPCService]
+    let rpcHealth = GRPCHealth()
+    let rpcAddress = Signal<ServiceAddress>()
+    let connections = OpenConnections()
+    let address = Signal<ServiceAddress>()
+    let registered = Signal<Void>()
+    let recorder = AdmissionRecorder()
+    var services: [any Service] = []
+
+    /// - Parameters:
+    ///   - id: with the same ID after a restart, the instance replaces its predecessor in the registry at once; nil for
+    ///     a new one.
+    ///   - store: where to register, and where the settings are; the caller runs it.
+    ///     Nil for a private store in memory, which the host runs.
+    ///   - settings: by default from the environment (`APUS_PORT` and so on).
+    ///   - metrics: the registry for `/metrics`; nil for the process's own.
+    ///   - metadata: stored in the registration.
+    ///   - services: run as long as the service, such as coordinators and sweepers. They start before the first request
+    ///     and stop after the last.
+    ///   - routes: adds the routes. `/livez`, `/readyz` and `/metrics` already exist.
+    public init(
+        _ name: String, id: String? = nil, store: (any CoordinationStore)? = nil,
+        settings: HostSettings = .environment, metrics: PrometheusRegistry? = nil,
+        health: HealthRegistry = HealthRegistry(), metadata: [String: String] = [:], logger: Logger? = nil,
+        services: [any Service] = [], routes: (Router<ServiceContext>) throws -> Void
+    ) rethrows {
+        try self.init(
+            name, id: id, store: store, settings: settings, metrics: metrics, health: health, metadata: metadata,
+            logger: logger, services: services, rpc: [], routes: routes)
+    }
+
+    /// Serves declared services beside routes: each method by REST, all of them by JSON-RPC 2.0 (`POST /rpc`), and their description
+    /// (`GET /openapi.json`, OpenAPI 3.1). Middleware that `routes` adds is theirs, too. With `HostSettings.rpcPort` a second port serves
+    /// them by frames, gRPC, net/rpc, and JSON-RPC over TCP.
+    ///
+    ///     let host = ServiceHost("arith", rpc: [arith]) { router in router.get("/") { _, _ in "Arithmetic" } }
+    ///
+    /// The other parameters are those of `init(_:id:store:settings:metrics:health:metadata:logger:services:routes:)`.
+    public init(
+        _ name: String, id: String? = nil, store: (any CoordinationStore)? = nil,
+        settings: HostSettings = .environment, metrics: PrometheusRegistry? = nil,
+        health: HealthRegistry = HealthRegistry(), metadata: [String: String] = [:], logger: Logger? = nil,
+        services: [any Service] = [], rpc: [RPCService], routes: (Router<ServiceContext>) throws -> Void
+    ) rethrows {
+        self.name = name
+        self.id = id ?? settings.configCenter?.instance ?? "\(name)-\(ULID.fresh())"
+        let settings = settings.withinBounds
+        self.settings = settings
+        self.health = health
+        policy = ResiliencePolicy("\(name) host", settings.admission, onEvent: recorder.record)
+        self.metadata = metadata
+        self.rpc = rpc
+        self.services = services
+        self.metrics = MetricsSource(given: metrics)
+        live = LiveSettings(settings, logger: logger, metadata: ["service": "\(name)", "instance": "\(self.id)"])
+        let scope = ConfigScope(
+            namespace: settings.configNamespace, application: name, environment: settings.configEnvironment)
+        config =
+            settings.configCenter
+            ?? ConfigCenter(
+                store: store, scope: scope, defaults: [:], options: settings.configOptions, logger: live.logger)
+        config.identify(as: self.id)
+        ownStore = store == nil ? EmbeddedStore() : nil
+        self.store = store ?? ownStore!
+        let router = Router(context: ServiceContext.self, options: .autoGenerateHeadEndpoints)
+        router.add(middleware: ProblemMiddleware())
+        Self.addStandardRoutes(to: router, health: health, metrics: self.metrics)
+        try routes(router)
+        if !rpc.isEmpty { Self.addRoutes(of: rpc, named: name, to: router, describesProto: settings.rpcPort != nil) }
+        self.router = router.buildResponder()
+        table = AllowedMethods(router.routes)
+        spelling = TargetSpelling(router.routes)
+    }
+
+    /// `settings` with what the config center has changed.
+    public var currentSettings: HostSettings { live.current }
+
+    /// The host's logger. Like those of requests, it follows the log level of the config center.
+    public var logger: Logger { live.logger }
+
+    /// Adds services that run as long as this one.
+    public mutating func add(_ services: any Service...) {
+        self.services += services
+    }
+
+    /// The address of the service; waits until it listens.
+    ///
+    /// - Throws: what `run` threw when it could not, or `CancellationError`.
+    public var boundAddress: ServiceAddress {
+        get async throws { try await address.value }
+    }
+
+    /// The address of `HostSettings.rpcPort`; waits until the service listens there. Nil when it has no such port.
+    ///
+    /// - Throws: what `run` threw when it could not, or `CancellationError`.
+    public var boundRPCAddress: ServiceAddress? {
+        get async throws { try await hasRPCPort ? rpcAddress.value : nil }
+    }
+
+    var hasRPCPort: Bool { settings.rpcPort != nil && !rpc.isEmpty }
+
+    /// Returns once the service listens and is registered.
+    ///
+    /// - Throws: what `run` threw when it could not, or `CancellationError`.
+    public func waitUntilReady() async throws {
+        _ = try await address.value
+        try await registered.value
+    }
+}
+
+/// The metrics registry of a host, determined when it runs: the process's own may be set up after the host was created.
+struct MetricsSource: Sendable {
+    let given: PrometheusRegistry?
+    private let fallback = PrometheusRegistry()
+
+    init(given: PrometheusRegistry?) {
+        self.given = given
+    }
+
+    var registry: PrometheusRegistry { given ?? ApusObservability.current ?? fallback }
+}
+
+/// The address of a service.
+public struct ServiceAddress: Hashable, Sendable, CustomStringConvertible {
+    public let host: String
+    public let port: Int
+    var isTLS = false
+
+    /// `http://127.0.0.1:8080`
+    public var url: String { "\(isTLS ? "https" : "http")://\(description)" }
+
+    public var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+}

@@ -1,0 +1,63 @@
+import NIOCore
+
+/// The unit of the wire between Apus services; docs/internals/frames.md has the format.
+struct Frame: Equatable, Sendable {
+    enum Kind: UInt8, CaseIterable, Sendable {
+        /// The server's first frame: `call` is how many calls may be under way. See `FrameEnvelope` for its payload.
+        case hello = 1
+        /// Begins a call: a `FrameCallHead`, then the input.
+        case call
+        /// Begins a call with streams: a `FrameCallHead`.
+        case open
+        /// One value of a stream.
+        case value
+        /// The client sends no more values.
+        case end
+        /// So many more bytes of values may be sent. The server accepts an `open` with a credit of none.
+        case credit
+        /// The client gave up; the server still ends the call.
+        case cancel
+        /// Ends a call, with the output unless it has streams.
+        case result
+        /// Ends a call with a problem; for call 0, the connection.
+        case failure
+        /// No call after `call` was begun, or will be.
+        case goAway
+        /// Begins several calls of one method, numbered from `call` on: a `FrameEnvelope`.
+        case envelope
+    }
+
+    /// What a client sends first. No other wire of the port begins with a zero.
+    static let preface = Array("\0APUS/1\n".utf8)
+    /// Length of the payload (4), kind (1), call (8).
+    static let headerBytes = 13
+
+    let kind: Kind
+    /// Chosen by the client: from 1, ascending.
+    let call: UInt64
+    let payload: ByteBuffer
+
+    init(_ kind: Kind, _ call: UInt64, _ payload: ByteBuffer = ByteBuffer()) {
+        (self.kind, self.call, self.payload) = (kind, call, payload)
+    }
+
+    func write(to output: inout ByteBuffer) {
+        output.writeMultipleIntegers(UInt32(payload.readableBytes), kind.rawValue, call)
+        output.writeImmutableBuffer(payload)
+    }
+}
+
+extension Frame {
+    init(_ problem: Problem, for call: UInt64) {
+        let bytes = try? JSONCoding.encode(WholeProblem(problem))
+        self.init(.failure, call, ByteBuffer(bytes: bytes ?? []))
+    }
+
+    /// Of a `failure`.
+    var problem: Problem {
+        guard let sent = try? JSONCoding.decode(WholeProblem.self, from: payload.readableBytesView).restored,
+            (400...599).contains(sent.status)
+        else { return .badGateway("The server's error could not be decoded.") }
+        return sent
+    }
+}

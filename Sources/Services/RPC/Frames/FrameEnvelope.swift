@@ -1,0 +1,50 @@
+import NIOCore
+
+/// The payload of a frame that begins several calls of one method; docs/internals/frames.md has the format.
+///
+/// A server announces the longest envelope that it accepts in its greeting. Earlier releases announce none and get none.
+struct FrameEnvelope {
+    /// The most calls in one envelope.
+    static let maxCalls = 256
+    /// The longest payload. Larger inputs gain nothing from sharing a frame, and would delay the calls beside them.
+    static let maxBytes = 64 * 1024
+
+    private(set) var payload = ByteBuffer()
+    private let limit: Int
+    private var count = 0
+
+    /// - Parameter limit: the longest payload that the server accepts, in bytes.
+    init(of method: String, limit: Int) {
+        self.limit = limit
+        payload.writeFrameText(method)
+    }
+
+    /// - Returns: false if the call does not fit; the envelope is unchanged then.
+    mutating func add(_ head: FrameCallHead, _ input: ByteBuffer) -> Bool {
+        guard count < Self.maxCalls, payload.readableBytes + input.readableBytes < limit else { return false }
+        let end = payload.writerIndex
+        head.write(inEnvelope: &payload)
+        payload.writeInteger(UInt32(input.readableBytes))
+        payload.writeImmutableBuffer(input)
+        guard payload.readableBytes <= limit else {
+            payload.moveWriterIndex(to: end)
+            return false
+        }
+        count += 1
+        return true
+    }
+
+    /// Returns the calls in a payload: at least one.
+    static func calls(in payload: ByteBuffer) throws(Problem) -> [(head: FrameCallHead, input: ByteBuffer)] {
+        var rest = payload
+        let method = try rest.readFrameText("method")
+        var calls: [(head: FrameCallHead, input: ByteBuffer)] = []
+        repeat {
+            guard calls.count < maxCalls else { throw .badRequest("An envelope has more than \(maxCalls) calls.") }
+            let head = try FrameCallHead(of: method, reading: &rest)
+            guard let input = rest.readLengthPrefixedSlice(as: UInt32.self) else { throw .truncatedCall(in: "value") }
+            calls.append((head, input))
+        } while rest.readableBytes > 0
+        return calls
+    }
+}

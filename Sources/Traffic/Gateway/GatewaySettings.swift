@@ -1,0 +1,124 @@
+public import ApusCoordination
+public import ApusHTTP
+public import ApusPlacement
+public import ApusResilience
+public import NIOCore
+
+/// The address and all limits of a gateway.
+public struct GatewaySettings: Sendable {
+    public var host: String = "127.0.0.1"
+    /// 0 takes any free port; `Gateway.boundAddress` has the actual one.
+    public var port: Int = 8080
+    /// If there are any, they replace `host` and `port`.
+    public var listeners: [GatewayListener] = []
+
+    /// Threads, when `eventLoopGroup` is nil. Two are enough for most machines.
+    public var threads: Int = 1
+    /// The event loops to run on; nil creates `threads` of its own, which end with the gateway.
+    public var eventLoopGroup: (any EventLoopGroup)?
+
+    /// Further connections get 503. Lowered to what the limit on open files allows.
+    public var maxConnections: Int = 4096
+    /// Further connections from one IP address are closed; nil for no limit.
+    public var maxConnectionsPerSource: Int?
+    /// On an event loop with more connections, idle ones of cleartext HTTP/1.1 give up all memory until their next
+    /// request, which takes a little longer. Only on Linux.
+    public var parkingThreshold: Int = 512
+    /// Requests in flight on one HTTP/2 connection; further ones get REFUSED_STREAM.
+    public var maxConcurrentStreams: Int = 128
+    /// How many resets, settings, pings and the like an HTTP/2 peer may send. Its limits on headers follow from
+    /// `maxHeaderBytes` and `maxHeaderFields`.
+    public var http2Limits = HTTP2Limits()
+    /// A longer request line with headers gets 431.
+    public var maxHeaderBytes: Int = 16 << 10
+    /// More headers get 431.
+    public var maxHeaderFields: Int = 128
+    /// A longer request target gets 414.
+    public var maxTargetBytes: Int = 8 << 10
+    /// A longer request body gets 413.
+    public var maxBodyBytes: Int = 1 << 20
+    /// Bytes of pipelined requests to buffer while a response is pending; reading pauses above it.
+    public var maxPipelinedBytes: Int = 16 << 10
+    /// Longer headers in a service's response are a 502.
+    public var maxResponseHeaderBytes: Int = 64 << 10
+    /// A request body up to this size is kept until the response begins, so that the request can be retried.
+    public var maxReplayBytes: Int = 64 << 10
+    /// Bytes waiting for one peer above which reading from the other pauses.
+    public var highWaterBytes: Int = 64 << 10
+    /// Reading resumes when only this many are left.
+    public var lowWaterBytes: Int = 32 << 10
+
+    /// From the first byte of a request to the end of its headers, then 408.
+    public var headerTimeout: Duration = .seconds(10)
+    /// From the end of the headers to the end of the body, then 408. Keep it shorter than the timeouts of the routes:
+    /// otherwise a client that does not complete its body gets 504.
+    public var bodyTimeout: Duration = .seconds(8)
+    /// How long a connection may be idle between requests.
+    public var idleTimeout: Duration = .seconds(60)
+    /// How long a response may make no progress: no byte from the instance, or none read by the client, which is
+    /// noticed after at most twice this time.
+    public var stallTimeout: Duration = .seconds(60)
+    /// How long a WebSocket, a tunnel or a gRPC call may be silent in both directions. `maxBodyBytes` and `bodyTimeout`
+    /// do not apply to them.
+    public var streamIdleTimeout: Duration = .seconds(3600)
+    /// How long to read on after rejecting a request, so that the client gets the response instead of a reset.
+    public var lingerTimeout: Duration = .seconds(1)
+    /// How long requests in flight have to complete at a graceful shutdown.
+    public var drainTimeout: Duration = .seconds(10)
+
+    /// The timeout for connecting to an instance.
+    public var connectTimeout: Duration = .seconds(1)
+    /// The most idle connections to each instance, for each thread.
+    public var maxIdlePerInstance: Int = 64
+    /// Whether plaintext HTTP/1 connections to a `ServiceHost` in this process that has `requestsOnEventLoop` pass
+    /// through memory instead of a socket. It needs an `eventLoopGroup` that outlives the hosts, whose ends of the
+    /// connections use the gateway's loops.
+    package var connectsInProcess = false
+    /// How long to keep an idle connection to an instance.
+    public var upstreamIdleTimeout: Duration = .seconds(30)
+    /// A request that is unsafe to retry uses a connection only if it was idle for less than this, since the instance
+    /// might just be closing an older one.
+    public var unsafeReuseLimit: Duration = .seconds(1)
+    /// How an instance is chosen for each request.
+    public var balancing = Balancing.leastRequest
+    /// Where the gateway runs, so that instances there are preferred; nil: all zones are alike.
+    public var zone: ZonePreference?
+    /// When failing instances are ejected, and how they return. For each service and thread.
+    public var ejection = OutlierConfiguration()
+    /// How many requests can be retried. For each service and thread.
+    public var retryBudget = RetryBudget.Configuration()
+
+    /// Paths that are never routed, whatever the routes say; services keep their internal endpoints below them.
+    public var hiddenPrefixes: [String] = ["/internal"]
+    /// Whether to trust `X-Forwarded-*` from clients: `-For` is added to, `-Proto` and `-Host` are kept. Only for a
+    /// gateway behind another proxy; otherwise they are replaced. If `AddressRules.trustedProxies` lists any
+    /// networks, only peers in them are trusted.
+    public var trustForwarded: Bool = false
+    /// The CORS policy for routes without their own, and for the gateway's own responses. Nil: the gateway adds no CORS
+    /// headers, and services can add their own.
+    public var cors: CORSPolicy?
+    /// Further domain names that the `Host` of a plaintext request over the loopback may have, where the gateway checks
+    /// it against DNS rebinding; see docs/guides/network/security.md. `*` stands for any text.
+    public var allowedHosts: [String] = []
+    /// Further origins whose pages may send requests, where the gateway rejects cross-site ones. `*` stands for any
+    /// text. Origins that a route's CORS policy allows need no entry.
+    public var allowedOrigins: [String] = []
+    /// Who may use the routes that have no policy of their own; nil lets everybody in.
+    public var access: AccessPolicy?
+    /// Where gateways divide their shared rate limits; the caller runs it.
+    public var quotaStore: (any CoordinationStore)?
+    /// The gateway's name in `Via`.
+    public var via: String = "apus"
+    /// Nil writes none.
+    public var accessLog: AccessLog?
+    /// With it, an instance that is registered with an identity is called by mutual TLS, and must prove that identity.
+    /// Set it before the gateway runs.
+    package var mutualTLS: MutualTLS?
+
+    public init() {}
+
+    public init(host: String = "127.0.0.1", port: Int) {
+        self.host = host
+        self.port = port
+    }
+}

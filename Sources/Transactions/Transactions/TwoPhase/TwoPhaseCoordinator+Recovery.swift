@@ -1,0 +1,193 @@
+import ApusChannels
+import ApusPrimitives
+import ApusResilience
+import ApusSQL
+import Logging
+import Metrics
+
+extension TwoPhaseCoordinator {
+    /// What waits in each database, sorted by name. It calls none of them, so it answers while they are away.
+    public var status: [TwoPhaseStatus] {
+        let now = time.now()
+        return participants.map { participant in
+            participant.doubts.withLock { $0.status(of: participant.name, at: now) }
+        }
+    }
+
+    /// The names of up to 1,000 branches that the log has decided to commit in databases that this coordinator does not have, by
+    /// database. Only a coordinator that has the database ends them.
+    ///
+    /// - Throws: `SQLError`.
+    public func decisionsElsewhere() async throws -> [String: [String]] {
+        Dictionary(grouping: try await log.decisions(outside: participants.map(\.name)), by: \.database)
+            .mapValues { $0.map(\.branch).sorted() }
+    }
+
+    /// Searches each database once for branches in doubt, and ends those that it may; `run` does this all the time.
+    ///
+    /// - Returns: `status` after that.
+    @discardableResult
+    public func recover() async -> [TwoPhaseStatus] {
+        await withDiscardingTaskGroup { group in
+            for participant in participants { group.addTask { await self.recover(participant) } }
+        }
+        return status
+    }
+
+    func keepRecovering(_ participant: TwoPhaseParticipant) async {
+        while !Task.isCancelled {
+            guard await recover(participant) else {
+                // News would only make it call a database that is away more often.
+                try? await time.sleep(for: settings.recoveryInterval)
+                continue
+            }
+            try? await select {
+                receive(from: participant.news) { _ in }
+                timeout(settings.recoveryInterval, time: time) {}
+            }
+        }
+    }
+
+    /// - Returns: whether it met no failure.
+    @discardableResult
+    private func recover(_ participant: TwoPhaseParticipant) async -> Bool {
+        var failure: String?
+        do {
+            try await settle(participant)
+        } catch {
+            guard !Task.isCancelled else { return false }
+            failure = "\(error)"
+        }
+        let now = time.now()
+        let (before, status) = participant.doubts.withLock { doubts in
+            (exchange(&doubts.failure, with: failure), doubts.status(of: participant.name, at: now))
+        }
+        if let failure, before == nil {
+            logger.error(
+                "cannot recover a database", metadata: ["database": "\(participant.name)", "error": "\(failure)"])
+        }
+        let dimensions = [("database", participant.name)]
+        Meter(label: "apus_two_phase_recovery_failing", dimensions: dimensions).set(failure == nil ? 0.0 : 1.0)
+        Meter(label: "apus_two_phase_waiting", dimensions: dimensions).set(Double(status.waiting.count))
+        Meter(label: "apus_two_phase_oldest_waiting_seconds", dimensions: dimensions)
+            .set(status.waiting.first?.age.seconds ?? 0)
+        return failure == nil
+    }
+
+    private func settle(_ participant: TwoPhaseParticipant) async throws {
+        let run = try await currentRun()
+        // Read before the search: a branch is prepared before it is decided, so one that the search misses has been committed.
+        var decided: Result<[TwoPhaseLog.Decision], any Error>
+        do {
+            let identity = participant.lastIdentity
+            decided = .success(try await askLog { try await $0.decisions(in: participant.name, identity: identity) })
+        } catch {
+            decided = .failure(error)
+        }
+        let found: (identity: String, branches: [String])
+        do {
+            found = try await within(settings.callTimeout, participant.name) {
+                let identity = try await participant.askIdentity()
+                let prepared = try await participant.database.preparedTransactions(prefix: run.prefix)
+                return (identity, prepared)
+            }
+        } catch {
+            suspect((try? decided.get()) ?? [], in: participant)
+            throw error
+        }
+        // After the search: a transaction that has a branch in it and is not active now has ended here.
+        let (own, active) = state.withLock { ($0.run, $0.active) }
+        let now = time.now()
+        var doubtful: [(name: String, run: TwoPhaseRun)] = []
+        // What is not for the recovery to end, but is shown with its age.
+        var watched = ((try? decided.get()) ?? []).filter { $0.identity != found.identity }.map(\.branch)
+        for name in found.branches {
+            guard let id = TwoPhaseID(branch: name, besides: run) else { continue }
+            if let began = active[id] {
+                if now - began > settings.timeout { watched.append(name) }
+            } else {
+                doubtful.append((name, id.run))
+            }
+        }
+        participant.doubts.withLock { $0.found(doubtful.map(\.name) + watched, at: now) }
+        let decisions = try decided.get()
+        let failure = try await end(Array(doubtful.prefix(TwoPhaseLog.batch)), in: participant, own: own)
+        try await forget(decisions, missingFrom: found, in: participant)
+        if let failure { throw failure }
+    }
+
+    /// - Returns: the first error of a branch; it does not keep the others from being ended.
+    private func end(
+        _ branches: [(name: String, run: TwoPhaseRun)], in participant: TwoPhaseParticipant, own: TwoPhaseRun?
+    ) async throws -> (any Error)? {
+        guard !branches.isEmpty else { return nil }
+        let names = branches.map(\.name)
+        var view = try await askLog { try await $0.view(of: names) }
+        var failure: (any Error)?
+        for branch in branches {
+            func next() -> TwoPhaseDoubts.Step {
+                let now = time.now()
+                return participant.doubts.withLock { [view] in
+                    $0.step(
+                        for: branch.name, of: branch.run.number, isOwn: branch.run == own, view: view,
+                        patience: settings.takeOverAfter, at: now)
+                }
+            }
+            var step = next()
+            if step == .strikeOut {
+                try await askLog { try await $0.strikeOut(run: branch.run.number) }
+                view = try await askLog { try await $0.view(of: names) }
+                step = next()
+            }
+            guard step == .commit || step == .rollBack else { continue }
+            do {
+                if try await end(branch.name, in: participant, commits: step == .commit) {
+                    report(branch.name, step == .commit ? .commit : .rollBack, in: participant)
+                }
+                participant.doubts.withLock { $0.ended(branch.name) }
+            } catch let error as SQLError where [.busy, .permissionDenied].contains(error.code) {
+                failure = failure ?? error
+            }
+        }
+        return failure
+    }
+
+    private func forget(
+        _ decisions: [TwoPhaseLog.Decision], missingFrom found: (identity: String, branches: [String]),
+        in participant: TwoPhaseParticipant
+    ) async throws {
+        let prepared = Set(found.branches)
+        let ended = decisions.filter { $0.identity == found.identity && !prepared.contains($0.branch) }.map(\.branch)
+        if !ended.isEmpty { try await askLog { try await $0.forget(ended) } }
+        if decisions.count >= TwoPhaseLog.batch, !ended.isEmpty { _ = participant.news.trySend(()) }
+        let strays = decisions.filter { $0.identity != found.identity }
+        guard let stray = strays.first else { return }
+        suspect(strays, in: participant)
+        throw SQLError(
+            .misuse,
+            "\(participant.name) is the database \(found.identity) here, but \(stray.branch) was prepared under that name in "
+                + "\(stray.identity): all coordinators of a log must mean the same by a name; "
+                + "after an upgrade or a restore, see Recovery in docs/guides/transactions/two-phase-commit.md")
+    }
+
+    private func suspect(_ decisions: [TwoPhaseLog.Decision], in participant: TwoPhaseParticipant) {
+        let now = time.now()
+        participant.doubts.withLock { doubts in
+            for decision in decisions { doubts.suspect(decision.branch, .commit, at: now) }
+        }
+    }
+
+    private func report(_ branch: String, _ fate: TwoPhaseStatus.Fate, in participant: TwoPhaseParticipant) {
+        Counter(
+            label: "apus_two_phase_recovered_total",
+            dimensions: [("database", participant.name), ("outcome", fate.rawValue)]
+        ).increment()
+        logger.info(
+            "ended a branch in doubt",
+            metadata: ["database": "\(participant.name)", "branch": "\(branch)", "outcome": "\(fate.rawValue)"])
+    }
+
+    private func askLog<T: Sendable>(_ body: @escaping @Sendable (TwoPhaseLog) async throws -> T) async throws -> T {
+        try await within(settings.callTimeout, "the log") { [log] in try await body(log) }
+    }
+}

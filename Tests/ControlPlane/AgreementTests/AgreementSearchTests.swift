@@ -1,0 +1,49 @@
+import ApusAgreement
+import Foundation
+import TestSupport
+import Testing
+
+struct AgreementSearchTests {
+    @Test(arguments: Experiment.allCases)
+    func `nothing is decided twice under faults, and everybody decides after them`(experiment: Experiment) {
+        for seed in Search.seeds(experiment == .multiPaxos ? 5 : 30, of: 1...1_000) {
+            #expect(experiment.flaw(seed: seed) == nil, "seed \(seed)")
+        }
+    }
+
+    @Test(arguments: Experiment.allCases) func `a seed always gives the same run`(experiment: Experiment) {
+        let isSame = experiment.run(seed: 3) == experiment.run(seed: 3)
+        let isOther = experiment.run(seed: 3) != experiment.run(seed: 38)
+        #expect(isSame && isOther)
+    }
+
+    @Test func `the search has every fault, and both outcomes`() {
+        var seen: Set<String> = []
+        for entry in (1...60).flatMap({ Experiment.twoPhase.run(seed: $0).trace }) {
+            switch entry.event {
+            case .message(_, _, _, _, true, _): seen.insert("duplicate")
+            case .message(_, _, _, _, _, .arrived(let tick)) where tick > entry.tick + Timing.timeout:
+                seen.insert("late")
+            case .message(_, _, _, _, _, .arrived), .message(_, _, _, _, _, .underWay): break
+            case .message(_, _, _, _, _, let fate): seen.insert("\(fate)")
+            case .incident(.restart): seen.insert("restart")
+            case .decided(_, let decision): seen.insert(decision.value)
+            default: break
+            }
+        }
+        #expect(seen == ["duplicate", "late", "lost", "cutOff", "receiverDown", "restart", "commit", "abort"])
+    }
+
+    /// The script also fails when any bug, hunted or not, no longer fits the core.
+    @Test(.timeLimit(.minutes(15))) func `each planted bug is found`() async throws {
+        let slice = [
+            "2pc-decision-not-on-disk", "3pc-no-precommit", "paxos-lowest-value", "multi-inherited",
+        ]
+        let script = ForeignProgram.tests.appending(path: "Simulation/scripts/mutants-agreement").standardized.path
+        let output = try await ForeignProgram([script] + (Search.isWhole ? [] : slice)).run()
+        let planted = try FileManager.default.contentsOfDirectory(
+            atPath: ForeignProgram.tests.appending(path: "ControlPlane/AgreementTests/Mutations").path)
+        #expect(
+            output.split(separator: "\n").count { $0.contains(": seed ") } == (Search.isWhole ? planted : slice).count)
+    }
+}

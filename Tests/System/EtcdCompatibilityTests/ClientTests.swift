@@ -1,0 +1,29 @@
+import Foundation
+import TestSupport
+import Testing
+
+/// Clients of other languages, unchanged, doing everything that they offer.
+@Suite(.serialized) struct ClientTests {
+    /// Debian's clientv3 3.4: no module is downloaded.
+    private static let goProgram = Result {
+        try ForeignProgram.go(
+            "System/EtcdCompatibilityTests/Clients/go",
+            environment: ["GO111MODULE=off", "GOPATH=/usr/share/gocode", "GOFLAGS="])
+    }
+
+    @Test(.timeLimit(.minutes(8)), arguments: Contender.nodes)
+    func `the official Go client does what it offers`(count: Int) async throws {
+        let program = try Self.goProgram.get()
+        let server = try await Contender.server(count: count)
+        let words = ["timeout", "180", program, server.endpointList] + Contender.goCases
+        print(try await ForeignProgram(words).run())
+    }
+
+    @Test(.timeLimit(.minutes(3)), arguments: ["grpc_client.py", "gateway_client.py"])
+    func `two Python clients do what they offer`(script: String) async throws {
+        let server = try await Contender.server()
+        let path = ForeignProgram.tests.appending(path: "System/EtcdCompatibilityTests/Clients/python/\(script)").path
+        let words = ["timeout", "120", "python3", path, "\(server.members[0].clientPort)"] + Contender.pythonCases
+        print(try await ForeignProgram(words).run())
+    }
+}

@@ -1,0 +1,43 @@
+import ApusPrimitives
+import AsyncHTTPClient
+import Foundation
+import TestSupport
+import Testing
+
+extension LiveShop {
+    /// As `Shopper.crowd`.
+    @discardableResult
+    func underLoad(
+        of count: Int, seed: UInt64, _ body: (Record, inout SeededRandom) async throws -> Void
+    ) async throws -> [String: Int] {
+        do {
+            let settings = try Operator(of: self, client: .shared).url
+            return try await Shopper.crowd(of: count, at: Doors([url]), settings: settings, seed: seed, body)
+        } catch {
+            throw Failure(description: "\(error)\n\(log)")
+        }
+    }
+
+    /// Runs a command, which must end with `status` and say `words`.
+    static func expect(
+        _ status: Int32, _ words: String, _ arguments: String..., location: SourceLocation = #_sourceLocation
+    ) async throws {
+        let result = try await run(arguments)
+        try #require(result.status == status && result.output.contains(words), "\(result)", sourceLocation: location)
+    }
+
+    /// A data folder of format 1 after `kill -9`: three customers with three orders each, and one more of Ada on its way.
+    static func unpackFirstRelease(to data: String) async throws {
+        try await unpack("format-1/shop-data", to: data)
+    }
+
+    /// Unpacks a sample of Tests/System/Released without its top directory.
+    static func unpack(_ sample: String, to folder: String) async throws {
+        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+        try await ForeignProgram(["tar", "-xf", archive(of: sample), "--strip-components=1", "-C", folder]).run()
+    }
+
+    static func archive(of sample: String) -> String {
+        ForeignProgram.tests.appending(path: "System/Released/\(sample).tar.gz").path
+    }
+}
