@@ -137,6 +137,20 @@ struct House {
                 path: "\(directory)/\(name)Tests", exclude: files, swiftSettings: settings))
     }
 
+    /// Drops every target except the named ones and their dependencies, because SwiftPM builds all tests to run one.
+    mutating func keep(only names: [String]) {
+        var (kept, pending) = (Set<String>(), names)
+        while let name = pending.popLast() {
+            guard let target = targets.first(where: { $0.name == name }) else {
+                fatalError("APUS_ONLY needs \(name), which is not a target")
+            }
+            guard kept.insert(name).inserted else { continue }
+            for case .targetItem(let dependency, _) in target.dependencies { pending.append(dependency) }
+        }
+        targets.removeAll { !kept.contains($0.name) }
+        products.removeAll { !kept.contains($0.name) }
+    }
+
     private mutating func add(
         _ name: String, in layer: Layer, on modules: [String], using libraries: [Library]
     ) {
@@ -709,6 +723,10 @@ house.tests(
 house.enter("Tests/Repository")
 house.tests("ParserWork", on: ["parser-work"], support: ["TestSupport"])
 house.tests("Tidy", on: [], support: ["TestSupport"])
+
+if let names = Context.environment["APUS_ONLY"], !names.isEmpty {
+    house.keep(only: names.split(separator: ",").map(String.init))
+}
 
 let package = Package(
     name: "apus",
