@@ -7,9 +7,16 @@ public enum BuiltProgram {
     }
 
     /// The executable `name`: it lies beside the bundle of the tests, or a few folders above.
+    /// If `APUS_PROGRAMS` names a directory, such as that of the packaged programs, only that directory is searched.
     ///
     /// - Throws: `Missing`.
     public static func url(_ name: String) throws -> URL {
+        if let directory = ProcessInfo.processInfo.environment["APUS_PROGRAMS"] {
+            guard FileManager.default.isExecutableFile(atPath: "\(directory)/\(name)") else {
+                throw Missing(description: "there is no \(name) in APUS_PROGRAMS, \(directory)")
+            }
+            return URL(filePath: directory).appending(path: name)
+        }
         let own = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? ""
         let places = [own, CommandLine.arguments[0]] + Bundle.allBundles.map { $0.bundlePath }
         for place in places {
