@@ -1,4 +1,4 @@
-# Two commands for a stranger: `make run` starts the order platform, `make test` proves everything.
+# `make run` starts the order platform, `make check` tests a change, and `make help` lists the other targets.
 
 SHELL := /bin/bash
 
@@ -30,29 +30,39 @@ EDGE_SECONDS ?= 600
 # How long the thread sanitizer watches.
 TSAN_SECONDS ?= 20
 
-.PHONY: help run run-cluster flash-sale profile-orders package test prove prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-dns bench-edge bench-gateway bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql bench-shards bench-sites bench-transactions smoke soak format lint tidy clean
+.PHONY: help run run-cluster flash-sale profile-orders package check release-check test prove prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-dns bench-edge bench-gateway bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql bench-shards bench-sites bench-transactions smoke soak format lint tidy clean
 
 help:
-	@echo 'make run      build and start the order platform;  PORT=8080 CONSOLE=auto DATA=shop-data CONFIGURATION=debug'
-	@echo 'make run-cluster  the same as 21 processes: three control-plane nodes, two of each service;  PORT=8080 (and 8081) DATA=shop-cluster-data'
-	@echo 'make flash-sale  10,000 buyers for 100 pieces, with a page to watch;  PORT=8080'
-	@echo 'make profile-orders  where the time of an order goes, as root'
-	@echo 'make package  a Debian package and an archive of apus and shop, in dist/'
-	@echo 'make test     build and run every test, with a slice of the long searches'
-	@echo 'make prove    the same with all of each search, planted bugs, 100,000 Raft clusters and a long attack;  takes hours'
-	@echo 'make prove-package  the part of it that tries the package, its units, the image, Apus as a dependency, and three sites, as root'
-	@echo 'make simulate  run Raft clusters with faults, from seeds 1 to SEEDS=2000'
-	@echo 'make attack   attack three members of the control plane, as root;  ATTACK_SECONDS=300 SEED=1'
-	@echo 'make resilience-figures  simulate overload and faults with the policies and without'
-	@echo 'make tsan     run channels and their like under the thread sanitizer;  TSAN_SECONDS=20'
-	@echo 'make bench    compare with the peers (Go, go-resiliency, grpc-go, hashicorp/raft, the disk), side by side on this machine; make bench-cache, bench-channels, bench-dns, bench-gateway, bench-grpc, bench-kv, bench-log, bench-mesh, bench-messages, bench-orders, bench-raft, bench-resilience, bench-rpc, bench-sql, bench-shards, bench-transactions  only one table'
-	@echo 'make bench-anomaly NAB=FOLDER  score the anomaly detectors on the Numenta Anomaly Benchmark'
-	@echo 'make bench-edge  a fleet of edge nodes through updates and failures;  EDGE_NODES=5000 EDGE_SECONDS=600 CONFIGURATION=debug'
-	@echo 'make bench-healing  twelve faults with and without the healer, used-up connections, and quiet days;  SEED=1'
-	@echo 'make bench-sites  how long traffic takes to move after each fault of three sites, as root;  SITE_SEEDS="1 2 3"'
-	@echo 'make soak     a long, steady load on the control plane and on etcd, one after the other;  SOAK_SECONDS=240'
-	@echo 'make smoke    place orders with curl, as docs/shop/shop.md does'
-	@echo 'make format   format the sources;  make lint  check them and the scripts;  make tidy  check the rules of the house'
+	@echo 'Run:'
+	@echo '  run                 build and start the order platform;  PORT=8080 CONSOLE=auto DATA=shop-data CONFIGURATION=debug'
+	@echo '  run-cluster         the same as 21 processes, with three control-plane nodes;  PORT=8080 (and 8081) DATA=shop-cluster-data'
+	@echo '  flash-sale          10,000 buyers for 100 units, with a page to watch;  PORT=8080'
+	@echo '  package             build a Debian package and an archive of apus and shop, in dist/'
+	@echo 'Check a change:'
+	@echo '  check               lint, build and test what the change affects;  BASE=main FILES= SYSTEM=1 DRY_RUN=1'
+	@echo '  test                build and run every test, with a slice of the long searches'
+	@echo '  format              format the Swift sources'
+	@echo '  lint                lint the sources and the scripts'
+	@echo '  tidy                check the package layout and the lint rules of the project'
+	@echo '  smoke               place orders with curl, as docs/shop/shop.md does'
+	@echo '  simulate            run simulated Raft clusters with faults;  SEEDS=2000'
+	@echo '  tsan                run channels and locks under the thread sanitizer;  TSAN_SECONDS=20'
+	@echo '  clean               remove all build products'
+	@echo 'Check a release:'
+	@echo '  release-check       build the package and check it against earlier releases;  PARTS="api examples package smoke samples"'
+	@echo '  prove               run every test with the full searches, 100,000 Raft clusters and prove-package;  takes hours'
+	@echo '  prove-package       test the package, its units, the image, Apus as a dependency, and three sites, as root'
+	@echo '  attack              inject faults into three members of the control plane, as root;  ATTACK_SECONDS=300 SEED=1'
+	@echo 'Measure:'
+	@echo '  bench               compare with the peers on this machine; bench-NAME runs one of cache, channels, dns, gateway,'
+	@echo '                      grpc, kv, log, mesh, messages, orders, raft, resilience, rpc, shards, sql and transactions'
+	@echo '  bench-anomaly       score the anomaly detectors on the Numenta Anomaly Benchmark;  NAB=DIRECTORY'
+	@echo '  bench-edge          take a fleet through updates and failures;  EDGE_NODES=5000 EDGE_SECONDS=600 CONFIGURATION=debug'
+	@echo '  bench-healing       twelve faults with and without the healer, exhausted connections, and quiet days;  SEED=1'
+	@echo '  bench-sites         failover times of three sites, as root;  SITE_SEEDS="1 2 3"'
+	@echo '  profile-orders      profile an order, as root'
+	@echo '  resilience-figures  simulate overload and faults with and without the policies'
+	@echo '  soak                put a long, steady load on the control plane, then on etcd;  SOAK_SECONDS=240'
 
 run:
 	@scripts/prepare
@@ -78,6 +88,14 @@ flash-sale:
 package:
 	@scripts/prepare package
 	scripts/package
+
+check:
+	@scripts/check $(if $(BASE),--base "$(BASE)") $(if $(filter 1,$(SYSTEM)),--system) $(if $(filter 1,$(DRY_RUN)),--dry-run) $(FILES)
+
+release-check:
+	@scripts/prepare test
+	@scripts/prepare package
+	scripts/release-check $(PARTS)
 
 test:
 	@scripts/prepare test
@@ -116,7 +134,7 @@ attack:
 	@folder="$$(swift build --show-bin-path)"; \
 	"$$folder/attack" --program "$$folder/apus server" --seconds $(ATTACK_SECONDS) --seed $(SEED)
 
-# What the policies do together, simulated: the table of docs/benchmarks.md.
+# What the policies do together, simulated: the table of Benchmarks/Base/resilience/RESULTS.md.
 resilience-figures:
 	@scripts/prepare
 	@APUS_PROVE=1 swift test --filter 'ResilienceTests\.SimulationTests' 2>&1 | grep -aE '^\||✘|error:'; test $${PIPESTATUS[0]} -eq 0
@@ -136,9 +154,8 @@ bench: bench-cache bench-channels bench-dns bench-gateway bench-grpc bench-kv be
 	bench-shards bench-transactions
 
 # NAB names a clone of numenta/NAB, or a folder with its data/, windows.json and profiles.json. Only the cores are built.
-NAB ?= ../shared/data/nab
 bench-anomaly:
-	@test -d "$(NAB)/data" || { echo '$(NAB) has no data/; name a clone of numenta/NAB: make bench-anomaly NAB=FOLDER' >&2; exit 1; }
+	@[[ -n "$(NAB)" && -d "$(NAB)/data" ]] || { echo 'name a clone of numenta/NAB, with its data/: make bench-anomaly NAB=DIRECTORY' >&2; exit 1; }
 	@scripts/prepare
 	swift build --configuration release --product anomaly-benchmark
 	@"$$(swift build --configuration release --show-bin-path)/anomaly-benchmark" "$(NAB)"
@@ -240,7 +257,7 @@ bench-raft:
 
 bench-resilience:
 	@scripts/prepare bench
-	Benchmarks/Base/resilience/run.py --into docs/benchmarks.md
+	Benchmarks/Base/resilience/run.py --into Benchmarks/Base/resilience/RESULTS.md
 
 # 10,000 leases, 10,000 watchers and 1,000,000 keys, on the control plane and on etcd 3.5.1.
 soak:
@@ -264,4 +281,4 @@ tidy:
 	scripts/tidy
 
 clean:
-	rm -rf .build .build-simulate .build-tsan dist
+	rm -rf .build .build-examples .build-simulate .build-tsan dist
