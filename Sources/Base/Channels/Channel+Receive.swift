@@ -25,7 +25,7 @@ extension Channel where Element: ~Copyable {
             lock.unlock()
             parcel = try await waitToReceive(place)
         }
-        return parcel.take()?.open()
+        return parcel.take()?.openAsOptional()
     }
 
     /// Receives the next element if one is there, or a sender waits with one.

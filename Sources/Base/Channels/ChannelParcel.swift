@@ -3,16 +3,24 @@
 // Safe: made only of an element that its sender gave away, and opened by its receiver alone.
 @usableFromInline
 struct ChannelParcel<Element: ~Copyable>: ~Copyable, @unchecked Sendable {
+    /// Never nil. An optional has a size even if `Element` has none, and the optimiser of Swift 6.3 (Mem2Reg) can crash
+    /// on a noncopyable value of size zero.
     // Safe: as above; the attribute lets it out again as `sending`.
-    @usableFromInline nonisolated(unsafe) var element: Element
+    @usableFromInline nonisolated(unsafe) var element: Element?
 
     @inlinable
     init(_ element: consuming sending Element) {
-        self.element = element
+        self.element = .some(element)
     }
 
     @inlinable
     consuming func open() -> sending Element {
+        element!
+    }
+
+    /// Returns the element without unwrapping it and wrapping it again, which provokes the same crash.
+    @inlinable
+    consuming func openAsOptional() -> sending Element? {
         element
     }
 }

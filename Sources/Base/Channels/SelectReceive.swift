@@ -81,14 +81,14 @@ public struct SelectReceive<Element: ~Copyable, Output>: SelectCases, ~Copyable 
     public mutating func runAtOnce(_ index: Int) throws -> Output? {
         if let cause { throw cause }
         guard case .atOnce(let handler) = handler else { return nil }
-        return try handler(parcel.take()?.open())
+        return try handler(parcel.take()?.openAsOptional())
     }
 
     @inlinable
     public mutating func run(_ index: Int) async throws -> Output {
         switch handler {
-        case .atOnce(let handler): try handler(parcel.take()?.open())
-        case .waiting(let handler): try await handler(parcel.take()?.open())
+        case .atOnce(let handler): try handler(parcel.take()?.openAsOptional())
+        case .waiting(let handler): try await handler(parcel.take()?.openAsOptional())
         }
     }
 }

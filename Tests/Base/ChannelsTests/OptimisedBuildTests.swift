@@ -1,0 +1,22 @@
+import Foundation
+import TestSupport
+import Testing
+
+struct OptimisedBuildTests {
+    @Test func `elements of size zero arrive`() async throws {
+        #expect(try await EmptyElements.counts() == [4, 4, 4, 4])
+    }
+
+    /// Channels are inlinable, so the optimiser specialises them even against a debug build of the module.
+    @Test func `channels of elements of size zero compile with optimisation`() async throws {
+        let build = Bundle.main.bundleURL.path
+        let source = ForeignProgram.tests.appending(path: "Base/ChannelsTests/EmptyElements.swift").path
+        try await ForeignProgram([
+            "swiftc", "-O", "-emit-sil", "-o", "/dev/null", "-swift-version", "6", "-parse-as-library", source,
+            "-I", "\(build)/Modules", "-I", "\(build)/CNIOAtomics.build",
+            // Whether invalid SIL crashes a later pass depends on the caller, so verify it after each pass.
+            // The lifetime verifier also objects to `Channel<Int>`, which compiles correctly.
+            "-Xfrontend", "-sil-verify-all", "-Xllvm", "-dont-abort-on-memory-lifetime-errors",
+        ]).run()
+    }
+}
