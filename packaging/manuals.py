@@ -51,7 +51,8 @@ class Command:
         self.summary = " ".join((summary or self.help.split("\n\n")[0].removeprefix("OVERVIEW:")).split())
         # A flag with a colon after it is one that `apus server` ignores or rejects.
         self.flags = sorted(set(re.findall(r"(?m)^  (?:-\w, )?(--[\w-]+)(?![\w:-])", self.help)))
-        listed = re.findall(r"(?m)^  ([a-z0-9][\w-]*).*?\s{2,}(.*(?:\n {3,}.*)*)", self.help.partition("\nSUBCOMMANDS:")[2])
+        # The first heading is "SUBCOMMANDS:", or that of a group, such as "TRAFFIC SUBCOMMANDS:".
+        listed = re.findall(r"(?m)^  ([a-z0-9][\w-]*).*?\s{2,}(.*(?:\n {3,}.*)*)", self.help.partition("SUBCOMMANDS:\n")[2])
         self.children = [Command(program, (*words, word), text) for word, text in listed]
 
     def all(self):

@@ -6,18 +6,37 @@ import ArgumentParser
 struct ApusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "apus",
-        abstract: "The control plane of Apus: one to seven nodes that speak the etcd v3 API.",
+        abstract: "Apus is a platform for building and running distributed services.",
         discussion: """
-            `apus server` starts a node, with etcd's flags. `apus server --help` lists them, and shows how to start one node \
-            or three. `apus --version` prints the version.
+            Services are written with its Swift libraries, or in any language behind a sidecar. This program runs and \
+            manages their infrastructure: an etcd-compatible control plane, an API gateway, a service mesh, a message \
+            broker, telemetry and a process supervisor.
+
+            `apus <subcommand> --help` describes a command. `apus --version` prints the version.
             """,
-        subcommands: [
-            ServerCommand.self, DialectsCommand.self, GatewayCommand.self, SidecarCommand.self, CtlCommand.self,
-            BrokerCommand.self, DNSCommand.self,
-            ConsoleCommand.self, TopCommand.self, TraceCommand.self, LogsCommand.self, BenchCommand.self,
-            LearnCommand.self, RulesCommand.self, AnomalyCommand.self, UpCommand.self, PsCommand.self,
-            ScaleCommand.self, RestartCommand.self, StopCommand.self, StartCommand.self, ChaosCommand.self,
-            MeshCommand.self, ShardsCommand.self, SiteCommand.self, EdgeCommand.self,
+        groupedSubcommands: [
+            CommandGroup(
+                name: "Control plane",
+                subcommands: [
+                    ServerCommand.self, CtlCommand.self, ConfigShortcut.self, DialectsCommand.self, BenchCommand.self,
+                ]),
+            CommandGroup(name: "Traffic", subcommands: [GatewayCommand.self, SidecarCommand.self, MeshCommand.self]),
+            CommandGroup(
+                name: "Messaging and data", subcommands: [BrokerCommand.self, TopicShortcut.self, ShardsCommand.self]),
+            CommandGroup(
+                name: "Deployment",
+                subcommands: [
+                    UpCommand.self, PsCommand.self, ScaleCommand.self, RestartCommand.self, StopCommand.self,
+                    StartCommand.self, ChaosCommand.self,
+                ]),
+            CommandGroup(
+                name: "Observability",
+                subcommands: [
+                    ConsoleCommand.self, TopCommand.self, TraceCommand.self, LogsCommand.self, RulesCommand.self,
+                    AnomalyCommand.self,
+                ]),
+            CommandGroup(name: "Site and edge", subcommands: [SiteCommand.self, DNSCommand.self, EdgeCommand.self]),
+            CommandGroup(name: "Learning", subcommands: [LearnCommand.self]),
         ])
 
     static func main() async {

@@ -7,7 +7,7 @@ import Foundation
 /// `apus anomaly`: the detector on a recorded metric.
 struct AnomalyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "anomaly", abstract: "Find the anomalies of a metric in a CSV file, and say why each is one.",
+        commandName: "anomaly", abstract: "Detect and explain anomalies in a CSV time series.",
         discussion: """
             The file has a column of times and one of values; without times, rows count as a second apart. Each row is \
             judged by those before it. An `alarm` is something new; `begins` and `ends` enclose a time outside the usual band.

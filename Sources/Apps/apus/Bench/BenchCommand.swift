@@ -8,7 +8,7 @@ import Foundation
 /// `apus bench`: how fast a control plane is, ours or etcd.
 struct BenchCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "bench", abstract: "Measure the performance of `apus server` or etcd.",
+        commandName: "bench", abstract: "Benchmark `apus server` or etcd.",
         discussion: """
             Each client sends its next request once it has the response to the last:
 

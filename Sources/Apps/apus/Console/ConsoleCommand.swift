@@ -21,7 +21,7 @@ import UnixSignals
 struct ConsoleCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "console",
-        abstract: "Receive traces, logs and metrics, raise alerts, and show it all in a browser.",
+        abstract: "Run the telemetry collector, alerting and web UI.",
         discussion: """
             It needs no other server. Services send to it with OTEL_EXPORTER_OTLP_ENDPOINT=http://127.0.0.1:4318. With \
             --endpoints it also shows the instances, settings and locks of that control plane.

@@ -6,7 +6,7 @@ import Logging
 
 struct LogsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "logs", abstract: "Print the log lines of all services.",
+        commandName: "logs", abstract: "Print or follow the logs of all services.",
         discussion: """
             With -f it waits for more until Ctrl-C, also over a restart of the console.
 

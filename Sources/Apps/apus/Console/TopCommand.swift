@@ -4,7 +4,7 @@ import Foundation
 
 struct TopCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "top", abstract: "Show rate, errors and time of each route, and who calls whom.",
+        commandName: "top", abstract: "Show request rate, errors and latency by route, and the service call graph.",
         discussion: """
             Routes that fail come first. On a terminal it goes on until Ctrl-C; into a pipe or a file it prints once.
 

@@ -3,7 +3,7 @@ import ArgumentParser
 
 struct TraceCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "trace", abstract: "Show a trace as a waterfall with its log lines, or search for one.",
+        commandName: "trace", abstract: "Search for traces, or show one with its logs.",
         discussion: """
             Without an ID it lists the latest spans that match, each with the ID of its trace.
 

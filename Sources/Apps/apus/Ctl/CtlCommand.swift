@@ -4,14 +4,14 @@ import ArgumentParser
 struct CtlCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "ctl",
-        abstract: "Read, write and administer a control plane, with etcdctl's commands.",
+        abstract: "Run etcdctl's commands against the control plane.",
         discussion: "`apus ctl --help` lists the commands.")
 
     @Argument(parsing: .captureForPassthrough, help: .hidden)
     var arguments: [String] = []
 
     func run() async throws {
-        let status = await CtlProgram.run(arguments)
+        let status = await CtlProgram.run(arguments, root: CtlRoot.self)
         if status != 0 { throw ExitCode(status) }
     }
 }

@@ -45,14 +45,15 @@ struct CtlFailure: Error {
 
 /// From words to an exit status.
 enum CtlProgram {
-    static func run(_ arguments: [String]) async -> Int32 {
+    static func run(_ arguments: [String], root: (some ParsableCommand).Type) async -> Int32 {
+        let program = root.configuration.commandName ?? "apus"
         let words = CtlArguments.normalized(arguments)
-        if let name = words.first, !name.hasPrefix("-"), name != "help", !CtlRoot.configuration.has(name) {
-            complain("unknown command \"\(name)\" for \"apus ctl\"\nRun 'apus ctl --help' for usage.")
+        if let name = words.first, !name.hasPrefix("-"), name != "help", !root.configuration.has(name) {
+            complain("unknown command \"\(name)\" for \"\(program)\"\nRun '\(program) --help' for usage.")
             return CtlFailure.Status.error.rawValue
         }
         do {
-            var command = try CtlRoot.parseAsRoot(words)
+            var command = try root.parseAsRoot(words)
             if var command = command as? any AsyncParsableCommand {
                 try await command.run()
             } else {
@@ -66,13 +67,13 @@ enum CtlProgram {
             complain(error.explained)
             return (error.isOfLogin ? CtlFailure.Status.badConnection : .error).rawValue
         } catch {
-            let code = CtlRoot.exitCode(for: error)
+            let code = root.exitCode(for: error)
             guard code != .success else {
-                print(CtlRoot.fullMessage(for: error))
+                print(root.fullMessage(for: error))
                 return 0
             }
-            let message = CtlRoot.message(for: error)
-            complain("\(message)\nRun 'apus ctl \(path(arguments))--help' for usage.")
+            let message = root.message(for: error)
+            complain("\(message)\nRun '\(program) \(path(arguments, below: root.configuration))--help' for usage.")
             // What is wrong with a flag, and not with the words.
             let isOfFlag = ["Unknown option", "Missing value", "The value"].contains(where: message.hasPrefix)
             return (isOfFlag ? CtlFailure.Status.error : .badArguments).rawValue
@@ -80,8 +81,8 @@ enum CtlProgram {
     }
 
     /// The command that was meant, for whoever should read its help.
-    private static func path(_ arguments: [String]) -> String {
-        var (path, commands) = ("", CtlRoot.configuration.subcommands)
+    private static func path(_ arguments: [String], below root: CommandConfiguration) -> String {
+        var (path, commands) = ("", root.subcommands)
         for word in CtlArguments.normalized(arguments) {
             guard let next = commands.first(where: { $0.configuration.commandName == word }) else { break }
             path += word + " "

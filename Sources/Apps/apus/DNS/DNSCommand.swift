@@ -10,7 +10,7 @@ import UnixSignals
 
 struct DNSCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "dns", abstract: "An authoritative DNS server that sends clients to a healthy site near them.",
+        commandName: "dns", abstract: "Run an authoritative DNS server that routes clients to a nearby healthy site.",
         discussion: """
               apus dns --zone example.com.zone --listen 127.0.0.1:5353
               apus dns --sites sites.yaml --site lisbon --name shop.example.com

@@ -4,7 +4,7 @@ import Foundation
 
 struct ChaosCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "chaos", abstract: "Try whether a steady state outlasts a fault.",
+        commandName: "chaos", abstract: "Inject faults and check that a steady state holds.",
         discussion: """
             The instances are those of `apus up --chaos` or `shop cluster --chaos`.
 

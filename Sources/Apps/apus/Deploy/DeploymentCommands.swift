@@ -4,7 +4,7 @@ import Foundation
 
 struct PsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ps", abstract: "List the instances of a supervisor, or of a namespace of Kubernetes.")
+        commandName: "ps", abstract: "List service instances, locally or on Kubernetes.")
 
     @Argument(help: "Only this service.") var service: String?
     @Flag(help: "Print JSON.") var json = false
@@ -24,7 +24,7 @@ struct PsCommand: AsyncParsableCommand {
 
 struct ScaleCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "scale", abstract: "Set how many instances a service has.")
+        commandName: "scale", abstract: "Set the number of replicas of a service.")
 
     @Argument(help: "Its name.") var service: String
     @Argument(help: "Between the least and the most that it may have.") var replicas: Int
@@ -40,7 +40,7 @@ struct ScaleCommand: AsyncParsableCommand {
 
 struct RestartCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "restart", abstract: "Replace one instance, or those of a service one after the other.")
+        commandName: "restart", abstract: "Restart an instance, or do a rolling restart of a service.")
 
     @Argument(help: "A service or an instance.") var name: String
     @Flag(help: "Kill the instance at once, whatever its grace period and disruption budget.") var force = false
@@ -64,7 +64,7 @@ struct RestartCommand: AsyncParsableCommand {
 }
 
 struct StopCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "stop", abstract: "End all instances of a service.")
+    static let configuration = CommandConfiguration(commandName: "stop", abstract: "Stop all instances of a service.")
 
     @Argument(help: "Its name.") var service: String
     @OptionGroup var options: ChangeOptions
@@ -79,7 +79,7 @@ struct StopCommand: AsyncParsableCommand {
 
 struct StartCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "start", abstract: "Give a service that was stopped its instances back.")
+        commandName: "start", abstract: "Start a stopped service.")
 
     @Argument(help: "Its name.") var service: String
     @OptionGroup var options: ChangeOptions

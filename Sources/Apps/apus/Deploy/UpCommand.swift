@@ -9,7 +9,7 @@ import UnixSignals
 
 struct UpCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "up", abstract: "Run the services of a file on this machine, and keep them running.",
+        commandName: "up", abstract: "Run and supervise services on this machine.",
         discussion: """
               services:
                 web:

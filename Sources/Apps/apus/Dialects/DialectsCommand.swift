@@ -9,7 +9,7 @@ import UnixSignals
 struct DialectsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "dialects",
-        abstract: "Serve Consul, Eureka, Nacos, Apollo, Spring Cloud Config and DNS in front of etcd or apus server.",
+        abstract: "Serve the Consul, Eureka, Nacos, Apollo, Spring Cloud Config and DNS compatibility APIs.",
         discussion: "All state is in the store, so any number of these can run. SIGTERM and SIGINT stop it gracefully.")
 
     @Option(name: [.long, .customLong("dialects")], help: help("dialects")) var listen = "127.0.0.1:8500"

@@ -5,7 +5,7 @@ import Foundation
 
 struct EdgeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "edge", abstract: "Run an edge node or a center, and manage their fleet.",
+        commandName: "edge", abstract: "Run edge nodes and centers, and manage their fleet.",
         discussion: """
             A fleet on one machine:
               apus edge keys

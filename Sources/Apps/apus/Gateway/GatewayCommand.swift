@@ -13,7 +13,8 @@ import UnixSignals
 
 struct GatewayCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "gateway", abstract: "A reverse proxy that reads short YAML, Istio's and the Gateway API's.",
+        commandName: "gateway",
+        abstract: "Run the API gateway, a reverse proxy configured by YAML, Istio or Gateway API resources.",
         discussion: """
             Save this as gateway.yaml, and run `apus gateway`:
 

@@ -5,8 +5,7 @@ import ArgumentParser
 struct LearnCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "learn",
-        abstract:
-            "Draw a simulated run of two-phase commit, three-phase commit, Paxos or Raft, with faults of your choice.",
+        abstract: "Simulate and draw two-phase commit, three-phase commit, Paxos or Raft under faults.",
         discussion: "Nothing is sent or stored. The help of each protocol has runs to begin with.",
         subcommands: [TwoPhase.self, ThreePhase.self, Paxos.self, Consensus.self])
 

@@ -6,7 +6,7 @@ import Foundation
 struct ServerCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "server",
-        abstract: "Start a node of the control plane, with etcd's flags.",
+        abstract: "Run a control-plane node that serves the etcd v3 API.",
         discussion: ServerHelp.text)
 
     @Argument(parsing: .captureForPassthrough, help: .hidden)

@@ -6,7 +6,7 @@ import Foundation
 
 struct ShardsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "shards", abstract: "Show, move and check the shards of a database, also while it is in use.",
+        commandName: "shards", abstract: "Inspect, verify and rebalance database shards online.",
         discussion: "Exit status: 0 if all is well; 1 if not; 64 for an invalid flag.",
         subcommands: [
             Show.self, Check.self, Create.self, Add.self, Remove.self, Spread.self, Move.self, Resume.self, Accept.self,

@@ -16,7 +16,8 @@ import UnixSignals
 
 struct SidecarCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "sidecar", abstract: "Give one service mutual TLS, policy and telemetry, without changing it.",
+        commandName: "sidecar",
+        abstract: "Run a proxy that adds mutual TLS, authorization and telemetry to one service.",
         usage: "apus sidecar [NAMESPACE/]SERVICE [OPTIONS] [-- COMMAND…]",
         discussion: """
               export APUS_MESH_TOKEN=$(apus mesh token shop/payment)

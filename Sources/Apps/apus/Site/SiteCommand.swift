@@ -4,7 +4,7 @@ import Foundation
 
 struct SiteCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "site", abstract: "Show the sites of a system, rehearse their failure, and call the best of them.",
+        commandName: "site", abstract: "Show site health, run failover drills, and send requests with failover.",
         discussion: "Exit status: 0 if all is well; 1 if not; 64 for an invalid flag.",
         subcommands: [Key.self, Status.self, Services.self, Drain.self, Fail.self, Return.self, Request.self])
 

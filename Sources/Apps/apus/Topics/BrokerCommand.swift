@@ -9,9 +9,9 @@ import UnixSignals
 
 struct BrokerCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "broker", abstract: "Serve a message log to other processes.",
+        commandName: "broker", abstract: "Run a message broker.",
         discussion: """
-            Programs reach it with RemoteBroker, and operators with `apus ctl topic`. It has neither TLS nor \
+            Programs reach it with RemoteBroker, and operators with `apus topic`. It has neither TLS nor \
             authentication: keep it in a private network.
 
             Exit status: 0 after SIGINT or SIGTERM; 1 if the folder or the port cannot be used, or the disk fails; 64 for \

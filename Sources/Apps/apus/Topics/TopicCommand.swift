@@ -3,16 +3,16 @@ import ArgumentParser
 
 struct TopicCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "topic", abstract: "Inspect and use the topics of a message broker.",
+        commandName: "topic", abstract: "Manage the topics and consumer groups of a broker.",
         discussion: """
             These commands talk to the broker in --broker or APUSCTL_BROKER, not to the control plane.
 
-              apus ctl topic declare orders
-              apus ctl topic declare orders mail
-              apus ctl topic publish orders hello --key 42
-              apus ctl topic lag
-              apus ctl topic peek orders mail --dead
-              apus ctl topic replay orders mail
+              apus topic declare orders
+              apus topic declare orders mail
+              apus topic publish orders hello --key 42
+              apus topic lag
+              apus topic peek orders mail --dead
+              apus topic replay orders mail
             """,
         subcommands: [List.self, Lag.self, Peek.self, Publish.self, Replay.self, Declare.self, Seek.self])
 

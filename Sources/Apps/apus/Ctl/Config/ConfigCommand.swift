@@ -8,13 +8,13 @@ import Logging
 
 struct ConfigCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "config", abstract: "Manage the settings of services.",
+        commandName: "config", abstract: "Manage the live configuration of services.",
         discussion: """
-              apus ctl config import ./settings                       publish a folder of files
-              apus ctl config set order limit 200 -m "for the sale"   change one item
-              apus ctl config publish order/db.yml db.yml --percent 10
-              apus ctl config promote order/db.yml
-              apus ctl config show order -e prod                      what an instance sees
+              apus config import ./settings                       publish a folder of files
+              apus config set order limit 200 -m "for the sale"   change one item
+              apus config publish order/db.yml db.yml --percent 10
+              apus config promote order/db.yml
+              apus config show order -e prod                      what an instance sees
             """,
         subcommands: [
             List.self, Show.self, Get.self, SetItem.self, UnsetItem.self, Draft.self, Discard.self, Diff.self,
