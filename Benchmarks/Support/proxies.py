@@ -1,4 +1,4 @@
-"""Configures the peers of gateway.py and mesh.py: one thread, no access log, and connections that are kept on both sides.
+"""Configures the peers of the gateway and mesh benchmarks: one thread, no access log, and connections that are kept on both sides.
 
 Each function takes a folder, the port, the origin's port and a PEM file or None, and returns the command.
 """

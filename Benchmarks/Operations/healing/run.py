@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The healer on `shop cluster` under load; docs/benchmarks.md says what the columns mean.
+"""The healer on `shop cluster` under load; RESULTS.md says what the columns mean.
 
 matrix        twelve faults, with the healer at the level act and without one
 connections   the connections of a database are used up (needs PostgreSQL)

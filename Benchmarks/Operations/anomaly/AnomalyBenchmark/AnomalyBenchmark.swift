@@ -3,7 +3,7 @@ import ApusPrimitives
 import Foundation
 import NAB
 
-/// Scores the detectors on a folder of NAB, and prints the tables of docs/benchmarks.md.
+/// Scores the detectors on a folder of NAB, and prints the tables of ../RESULTS.md.
 @main
 struct AnomalyBenchmark {
     private static let profiles = ["standard", "reward_low_FP_rate", "reward_low_FN_rate"]
