@@ -186,36 +186,41 @@ house.core("Primitives", using: [.nioConcurrency])
 house.core("Channels", on: ["Primitives"], using: [.deque, .heap])
 house.core("Resilience", on: ["Primitives", "Channels"])
 house.core("Placement", on: ["Primitives", "Resilience"])
-house.core("Patterns")
-house.platform("Text", on: [])
+house.core("Patterns", on: ["Primitives"])
+house.platform("Text", on: ["Primitives"])
 house.platform(
     "Observability", on: ["Primitives", "Channels", "Resilience"], using: [.deque, .logging, .metrics, .tracing])
 house.platform("Storage", on: ["Primitives"])
+house.platform("Runtime", on: ["Channels", "Primitives"], using: [.lifecycle, .logging])
+house.platform("JSON", on: ["Observability", "Primitives", "Resilience", "Text"])
+house.platform("Documents", on: ["Patterns", "Storage", "Text"], using: [.yams])
 
 house.enter("Sources/Network")
+house.platform("Net", on: ["Primitives", "Text"], using: [.asyncHTTPClient, .logging, .nioCore, .nioPosix, .nioSSL])
 house.system("CZlib")
 house.platform(
-    "HTTP", on: ["Primitives", "Resilience", "CZlib", "Text"],
+    "HTTP", on: ["Primitives", "Resilience", "CZlib", "Text", "Net", "Storage"],
     using: [.logging, .nioCore, .nioPosix, .nioSSL, .nioTLS])
 house.platform("PSK", on: [], using: [.nioCore, .nioSSL])
 house.platform(
-    "Security", on: ["Primitives", "Channels", "Resilience", "Text"],
+    "Security", on: ["Primitives", "Resilience", "Text", "Runtime"],
     using: [.asyncHTTPClient, .crypto, .cryptoExtras, .nioCore, .nioHTTP1, .nioPosix])
 house.platform(
-    "GRPC", on: ["Primitives", "Resilience", "Placement", "Observability", "HTTP", "CZlib"],
+    "GRPC", on: ["Primitives", "Resilience", "Placement", "Observability", "HTTP", "CZlib", "Text"],
     using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL, .nioTLS, .protobuf])
 
 house.enter("Sources/Coordination")
 house.core("KV", on: ["Primitives"], using: [.deque])
 house.platform("EtcdAPI", on: ["Primitives", "KV", "GRPC"], using: [.protobuf])
 house.platform(
-    "Coordination", on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Storage"],
+    "Coordination", on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Storage", "Runtime"],
     using: [.configuration, .lifecycle, .logging])
 house.platform(
-    "Config", on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Storage", "Coordination", "Patterns"],
-    using: [.crypto, .lifecycle, .logging, .yams])
+    "Config",
+    on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Storage", "Coordination", "Documents", "Runtime"],
+    using: [.crypto, .lifecycle, .logging])
 house.adapter(
-    "Etcd", on: ["Primitives", "Channels", "Resilience", "KV", "GRPC", "EtcdAPI", "Coordination"],
+    "Etcd", on: ["Primitives", "Channels", "Resilience", "KV", "GRPC", "EtcdAPI", "Coordination", "Net"],
     using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf])
 
 house.enter("Sources/Services")
@@ -223,14 +228,16 @@ house.platform(
     "RPC",
     on: [
         "Primitives", "Channels", "Resilience", "Placement", "Text", "Observability", "GRPC", "Coordination", "HTTP",
-        "Patterns",
+        "Patterns", "JSON", "Net",
     ], using: [.asyncHTTPClient, .deque, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .protobuf])
 house.platform(
-    "OTLP", on: ["Primitives", "Resilience", "Text", "Observability", "GRPC", "RPC"],
+    "OTLP", on: ["Primitives", "Resilience", "Text", "Observability", "GRPC", "JSON", "Net"],
     using: [.asyncHTTPClient, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .protobuf])
 house.platform(
     "Hosting",
-    on: ["Primitives", "Channels", "Resilience", "Observability", "HTTP", "GRPC", "Coordination", "RPC", "OTLP"],
+    on: [
+        "Primitives", "Channels", "Resilience", "Observability", "HTTP", "GRPC", "Coordination", "RPC", "OTLP", "Net",
+    ],
     using: [
         .configuration, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioHTTPTypes,
         .nioPosix, .nioSSL,
@@ -241,20 +248,21 @@ house.core("CRDT", on: ["Primitives"])
 house.platform(
     "SQL", on: ["Primitives", "Channels", "Resilience", "Observability"], using: [.deque, .grdb, .metrics, .sqlite])
 house.platform(
-    "Sharding", on: ["Primitives", "Channels", "Resilience", "Placement", "KV", "SQL", "Coordination"],
+    "Sharding", on: ["Primitives", "Channels", "Resilience", "Placement", "KV", "SQL", "Coordination", "Runtime"],
     using: [.lifecycle, .logging])
 house.platform(
-    "Cache", on: ["Primitives", "Channels", "Resilience", "Placement", "KV", "Coordination"],
+    "Cache", on: ["Primitives", "Channels", "Resilience", "Placement", "KV", "Coordination", "Runtime"],
     using: [.deque, .lifecycle, .logging, .metrics])
 house.platform(
-    "Consistency", on: ["Primitives", "Resilience", "KV", "CRDT", "SQL", "Coordination", "RPC", "Cache", "HTTP"],
+    "Consistency",
+    on: ["Primitives", "Resilience", "KV", "CRDT", "SQL", "Coordination", "RPC", "Cache", "HTTP", "Runtime"],
     using: [.lifecycle, .logging, .nioCore, .nioPosix])
 house.adapter("Postgres", on: ["Primitives", "Resilience", "SQL"], using: [.deque, .metrics])
 house.adapter(
-    "Redis", on: ["Primitives", "Channels", "Resilience", "Coordination", "Cache"],
+    "Redis", on: ["Primitives", "Channels", "Resilience", "Cache", "Net", "Runtime"],
     using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
 house.adapter(
-    "Cassandra", on: ["Primitives", "Resilience", "Coordination", "Consistency"],
+    "Cassandra", on: ["Primitives", "Resilience", "Consistency", "Net", "Runtime"],
     using: [.lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
 
 house.enter("Sources/Transactions")
@@ -266,16 +274,16 @@ house.platform(
     ],
     using: [.deque, .heap, .lifecycle, .logging, .metrics, .nioCore])
 house.platform(
-    "Transactions", on: ["Primitives", "Channels", "Resilience", "Observability", "SQL", "Storage"],
+    "Transactions", on: ["Primitives", "Channels", "Resilience", "Observability", "SQL", "Storage", "Runtime"],
     using: [.deque, .lifecycle, .logging, .metrics])
 house.platform(
-    "Participants", on: ["Primitives", "Channels", "Resilience", "GRPC", "RPC", "Transactions"],
+    "Participants", on: ["Primitives", "Channels", "Resilience", "GRPC", "RPC", "Transactions", "Net"],
     using: [.asyncHTTPClient, .httpTypes, .hummingbird, .nioCore, .nioHTTP1, .protobuf])
 house.adapter(
-    "RabbitMQ", on: ["Primitives", "Channels", "Resilience", "Messaging"],
+    "RabbitMQ", on: ["Primitives", "Channels", "Resilience", "Messaging", "Net"],
     using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
 house.adapter(
-    "ConfigBus", on: ["Primitives", "Channels", "Coordination", "Messaging", "Config", "RabbitMQ"],
+    "ConfigBus", on: ["Primitives", "Channels", "Coordination", "Messaging", "Config", "RabbitMQ", "Runtime"],
     using: [.lifecycle, .logging])
 
 house.enter("Sources/Sites")
@@ -283,13 +291,12 @@ house.core("SiteHealth", on: ["Primitives"])
 house.platform(
     "Sites",
     on: [
-        "Primitives", "Channels", "Resilience", "KV", "SiteHealth", "Text", "Coordination", "RPC", "Consistency",
-        "Config", "PSK",
-    ],
-    using: [.asyncHTTPClient, .crypto, .lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .nioTLS])
+        "Primitives", "Channels", "Resilience", "KV", "SiteHealth", "Text", "Coordination", "RPC", "Consistency", "PSK",
+        "Documents", "Net", "Runtime", "Storage",
+    ], using: [.asyncHTTPClient, .crypto, .lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .nioTLS])
 house.system("CDatagrams")
 house.platform(
-    "DNS", on: ["Primitives", "Channels", "Patterns", "SiteHealth", "Text", "Config", "CDatagrams"],
+    "DNS", on: ["Primitives", "Channels", "Patterns", "SiteHealth", "Text", "CDatagrams", "Documents", "Net"],
     using: [.lifecycle, .logging, .nioCore, .nioPosix])
 
 house.enter("Sources/ControlPlane")
@@ -298,13 +305,13 @@ house.core("Agreement", on: ["Primitives"])
 house.core("Bcrypt", on: ["Primitives"])
 house.platform("Bolt", on: ["Primitives"])
 house.platform(
-    "Node", on: ["Primitives", "Channels", "Raft", "Storage"],
+    "Node", on: ["Primitives", "Channels", "Raft", "Storage", "Net", "Resilience"],
     using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL])
 house.platform(
     "ControlPlane",
     on: [
         "Primitives", "Channels", "Resilience", "KV", "Raft", "Bcrypt", "Observability", "GRPC", "EtcdAPI", "Storage",
-        "Bolt", "Node", "HTTP", "Text",
+        "Bolt", "Node", "HTTP", "Text", "Runtime",
     ],
     using: [
         .crypto, .cryptoExtras, .deque, .heap, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL,
@@ -313,8 +320,8 @@ house.platform(
 house.platform(
     "Dialects",
     on: [
-        "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "GRPC", "Coordination", "RPC", "Hosting",
-        "Config", "DNS",
+        "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "GRPC", "Coordination", "Hosting",
+        "Config", "DNS", "Documents", "JSON", "Net", "Runtime",
     ],
     using: [
         .asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1,
@@ -328,54 +335,57 @@ house.core("Healing", on: ["Primitives", "Anomaly"])
 house.system("CSpawn")
 house.preloaded("ApusFaults")
 house.platform(
-    "Deployment", on: ["Primitives", "Channels", "Text", "Config", "CSpawn"],
-    using: [.asyncHTTPClient, .lifecycle, .nioCore, .nioHTTP1, .nioPosix])
+    "Deployment", on: ["Primitives", "Channels", "Text", "CSpawn", "Documents", "Net", "Resilience", "Storage"],
+    using: [.asyncHTTPClient, .configuration, .lifecycle, .nioCore, .nioHTTP1, .nioPosix])
 house.platform(
-    "Alerting", on: ["Primitives", "Resilience", "Patterns", "PromQL", "Storage", "Coordination", "Config"],
+    "Alerting",
+    on: ["Primitives", "Resilience", "Patterns", "PromQL", "Storage", "Documents", "Net", "Runtime", "Text"],
     using: [.asyncHTTPClient, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL])
 house.platform(
-    "TelemetryStore", on: ["Primitives", "PromQL", "Observability", "Storage"], using: [.lifecycle, .logging])
+    "TelemetryStore", on: ["Primitives", "PromQL", "Observability", "Storage", "Runtime"],
+    using: [.lifecycle, .logging])
 house.platform(
     "Console",
     on: [
-        "Primitives", "Resilience", "KV", "PromQL", "Observability", "Coordination", "RPC", "Hosting", "Config",
-        "TelemetryStore", "Alerting", "Text", "GRPC", "OTLP", "HTTP",
-    ],
-    using: [.asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .nioCore, .nioHTTP1])
+        "Primitives", "Resilience", "KV", "PromQL", "Observability", "Coordination", "Hosting", "Config",
+        "TelemetryStore", "Alerting", "Text", "GRPC", "OTLP", "HTTP", "JSON", "Net", "Runtime",
+    ], using: [.asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .nioCore, .nioHTTP1])
 house.platform(
     "Healer",
     on: [
-        "Primitives", "KV", "PromQL", "Healing", "Observability", "Coordination", "RPC", "Config", "Deployment",
-        "Alerting", "TelemetryStore", "Console", "Storage",
+        "Primitives", "KV", "PromQL", "Healing", "Observability", "Coordination", "Deployment", "Alerting",
+        "TelemetryStore", "Console", "Storage", "Documents", "JSON", "Runtime",
     ], using: [.lifecycle, .logging])
 house.adapter(
-    "Kubernetes", on: ["Primitives", "RPC", "Config", "Deployment"],
+    "Kubernetes", on: ["Primitives", "Deployment", "Documents", "JSON", "Net", "Text"],
     using: [.asyncHTTPClient, .nioCore, .nioHTTP1, .nioSSL])
 
 house.enter("Sources/Traffic")
 house.core("Traffic", on: ["Primitives", "Resilience", "Placement", "Patterns"])
-house.core("Authorization", on: ["Patterns"])
+house.core("Authorization", on: ["Patterns", "Primitives"])
 house.system("CEpoll")
 house.platform(
-    "Identity", on: ["Primitives", "Channels", "Resilience", "KV", "Security", "GRPC", "Storage", "Coordination"],
-    using: [.crypto, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL, .swiftASN1, .x509])
+    "Identity",
+    on: [
+        "Primitives", "Channels", "Resilience", "KV", "Security", "GRPC", "Storage", "Coordination", "Net", "Runtime",
+    ], using: [.crypto, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL, .swiftASN1, .x509])
 house.platform(
     "Gateway",
     on: [
-        "Primitives", "Resilience", "Placement", "Traffic", "Observability", "HTTP", "Security", "Coordination", "RPC",
-        "Channels", "CEpoll", "Patterns",
+        "Primitives", "Resilience", "Placement", "Traffic", "Observability", "HTTP", "Security", "Coordination",
+        "Channels", "CEpoll", "Patterns", "JSON", "Net",
     ], using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .nioTLS])
 house.platform(
     "GatewayConfig",
     on: [
-        "Resilience", "Placement", "Traffic", "Text", "HTTP", "Security", "Coordination", "Gateway", "Config",
-        "Observability", "Patterns",
-    ], using: [.lifecycle, .logging, .metrics, .nioCore, .nioPosix])
+        "Resilience", "Placement", "Traffic", "Text", "HTTP", "Security", "Coordination", "Gateway", "Observability",
+        "Patterns", "Documents", "Primitives",
+    ], using: [.lifecycle, .logging, .metrics, .nioPosix])
 house.platform(
     "Mesh",
     on: [
-        "Primitives", "Resilience", "KV", "Patterns", "Authorization", "Security", "Coordination", "Config", "HTTP",
-        "RPC", "Hosting", "Identity",
+        "Primitives", "Resilience", "KV", "Patterns", "Authorization", "Security", "Coordination", "HTTP", "RPC",
+        "Hosting", "Identity", "Documents", "Runtime",
     ], using: [.lifecycle, .logging, .metrics, .nioCore, .nioPosix])
 house.platform(
     "Sidecar",
@@ -388,10 +398,10 @@ house.platform(
 house.enter("Sources/Edge")
 house.core("Fleet", on: ["Primitives"])
 house.platform(
-    "Device", on: ["Primitives", "Channels", "Resilience", "Fleet", "Storage", "PSK"],
+    "Device", on: ["Primitives", "Channels", "Resilience", "Fleet", "Storage", "PSK", "Runtime"],
     using: [.crypto, .deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
 house.platform(
-    "Edge", on: ["Primitives", "Channels", "Resilience", "KV", "Fleet", "Coordination", "Device"],
+    "Edge", on: ["Primitives", "Channels", "Resilience", "KV", "Fleet", "Coordination", "Device", "Runtime"],
     using: [.lifecycle, .logging, .nioPosix])
 
 house.enter("Sources/Apps")
@@ -401,7 +411,7 @@ house.app(
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
         "Gateway", "Transactions", "Storage", "Etcd", "Postgres", "Messaging", "RabbitMQ", "Security", "HTTP", "Cache",
         "Redis", "OTLP", "Config", "Alerting", "TelemetryStore", "Console", "Deployment", "Healing", "Healer",
-        "Authorization", "Identity", "Mesh", "Sharding", "CRDT", "Consistency", "SiteHealth", "Sites",
+        "Authorization", "Identity", "Mesh", "Sharding", "CRDT", "Consistency", "SiteHealth", "Sites", "Net", "Runtime",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore,
@@ -414,7 +424,8 @@ house.app(
         "KV", "Coordination", "Messaging", "Hosting", "Config", "Dialects", "Console", "RabbitMQ", "ConfigBus", "HTTP",
         "Gateway", "GatewayConfig", "Raft", "Agreement", "Patterns", "Alerting", "OTLP", "TelemetryStore", "Anomaly",
         "Deployment", "Kubernetes", "Healing", "Healer", "Security", "Identity", "Authorization", "Mesh", "Sidecar",
-        "SQL", "Postgres", "Sharding", "Consistency", "SiteHealth", "Sites", "DNS", "Edge", "Storage",
+        "SQL", "Postgres", "Sharding", "Consistency", "SiteHealth", "Sites", "DNS", "Edge", "Storage", "Documents",
+        "Net", "Runtime",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,
@@ -437,7 +448,7 @@ house.example("Vehicle", product: "vehicle", on: ["Resilience", "Device"])
 house.example("Channels", product: "channels", on: ["Primitives", "Channels"])
 
 house.enter("Tests/Support")
-house.support("TestSupport", on: ["Primitives", "Channels"], using: [.nioCore, .nioPosix, .nioSSL])
+house.support("TestSupport", on: ["Primitives", "Channels"], using: [.logging, .nioCore, .nioPosix, .nioSSL])
 house.support("SQLConformance", on: ["Primitives", "SQL"])
 house.support("DiskSimulation", on: ["Primitives", "Storage"])
 house.support("CoordinationConformance", on: ["Primitives", "KV", "Coordination", "TestSupport"])
@@ -468,7 +479,7 @@ house.program(
     "ParserWork", product: "parser-work",
     on: [
         "Patterns", "Authorization", "PromQL", "Text", "Observability", "HTTP", "Security", "Coordination", "RPC",
-        "Gateway", "Config", "DNS", "Dialects", "Alerting", "Console", "Redis", "Cassandra", "RabbitMQ",
+        "Gateway", "Config", "DNS", "Dialects", "Alerting", "Console", "Redis", "Cassandra", "RabbitMQ", "Documents",
     ], using: [.nioCore])
 
 house.enter("Benchmarks/Data/shards")
@@ -491,12 +502,14 @@ house.tests("Placement", on: ["Primitives", "Resilience", "Placement"], support:
 house.tests(
     "Observability", on: ["Primitives", "Resilience", "Observability"], support: ["TestSupport"],
     using: [.logging, .metrics])
+house.tests("Runtime", on: ["Primitives", "Runtime"], support: ["TestSupport"], using: [.logging])
+house.tests("JSON", on: ["JSON", "Primitives"], support: ["TestSupport"])
 
 house.enter("Tests/Network")
+house.tests("Net", on: ["Net"], support: ["TestSupport"], using: [.nioSSL])
 house.tests(
-    "GRPC", on: ["greeter", "Primitives", "Resilience", "Placement", "Observability", "GRPC"],
-    support: ["TestSupport"],
-    using: [.lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .protobuf])
+    "GRPC", on: ["greeter", "Primitives", "Resilience", "Placement", "Observability", "GRPC", "Text"],
+    support: ["TestSupport"], using: [.lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .protobuf])
 house.tests(
     "HTTP", on: ["Primitives", "HTTP"], support: ["TestSupport"], using: [.nioCore])
 house.tests(
@@ -515,7 +528,8 @@ house.tests(
     on: ["arith", "Primitives", "Resilience", "Placement", "Coordination", "Observability", "GRPC", "RPC", "Hosting"],
     support: ["TestSupport"], using: [.logging, .nioCore, .nioHTTP1, .nioPosix, .protobuf])
 house.tests(
-    "Hosting", on: ["Primitives", "Resilience", "KV", "Coordination", "Observability", "GRPC", "RPC", "Hosting"],
+    "Hosting",
+    on: ["Primitives", "Resilience", "KV", "Coordination", "Observability", "GRPC", "RPC", "Hosting", "HTTP"],
     support: ["TestSupport"], using: [.configuration, .hummingbird, .lifecycle, .logging, .nioCore, .nioPosix])
 house.tests(
     "OTLP",
@@ -580,7 +594,8 @@ house.tests(
 house.enter("Tests/Sites")
 house.tests("SiteHealth", on: ["Primitives", "SiteHealth"], support: ["TestSupport"], using: [.heap])
 house.tests(
-    "DNS", on: ["Primitives", "Channels", "SiteHealth", "Config", "DNS"], support: ["TestSupport"], using: [.nioCore])
+    "DNS", on: ["Primitives", "Channels", "SiteHealth", "DNS", "Documents"], support: ["TestSupport"], using: [.nioCore]
+)
 
 house.enter("Tests/ControlPlane")
 house.tests("Raft", on: ["Primitives", "Raft"], except: ["Transcripts"])
@@ -617,7 +632,7 @@ house.tests(
         "Healer",
     ], support: ["TestSupport"], using: [.logging])
 house.tests(
-    "Alerting", on: ["Primitives", "Resilience", "PromQL", "Config", "Alerting"], support: ["TestSupport"],
+    "Alerting", on: ["Primitives", "Resilience", "PromQL", "Alerting", "Documents"], support: ["TestSupport"],
     using: [.logging], except: ["Files"])
 house.tests("PromQL", on: ["Primitives", "PromQL"], support: ["TestSupport"])
 
@@ -634,21 +649,20 @@ house.tests("Traffic", on: ["Primitives", "Patterns", "Traffic"])
 house.tests(
     "GatewayConfig",
     on: [
-        "Primitives", "Resilience", "Traffic", "Coordination", "Gateway", "Config", "GatewayConfig", "Observability",
-        "Security", "RPC", "Hosting",
-    ],
-    support: ["TestSupport"], using: [.crypto, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL])
+        "Primitives", "Resilience", "Traffic", "Coordination", "Gateway", "GatewayConfig", "Observability", "Security",
+        "RPC", "Hosting", "Documents", "Config",
+    ], support: ["TestSupport"], using: [.crypto, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL])
 house.tests(
     "Mesh",
     on: [
-        "Primitives", "Resilience", "KV", "Authorization", "Security", "Coordination", "Config", "Mesh", "Etcd",
-        "Observability", "RPC", "Hosting", "Identity",
-    ],
-    support: ["TestSupport"], using: [.crypto, .hummingbird, .lifecycle, .logging], except: ["Examples.txt"])
+        "Primitives", "Resilience", "KV", "Authorization", "Security", "Coordination", "Mesh", "Etcd", "Observability",
+        "RPC", "Hosting", "Identity", "Documents", "Runtime",
+    ], support: ["TestSupport"], using: [.crypto, .hummingbird, .lifecycle, .logging], except: ["Examples.txt"])
 house.tests(
     "Identity",
-    on: ["Primitives", "Channels", "Resilience", "KV", "HTTP", "Security", "GRPC", "Coordination", "Identity"],
-    support: ["TestSupport"],
+    on: [
+        "Primitives", "Channels", "Resilience", "KV", "HTTP", "Security", "GRPC", "Coordination", "Identity", "Runtime",
+    ], support: ["TestSupport"],
     using: [.crypto, .heap, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .swiftASN1, .x509], except: ["Programs"]
 )
 
@@ -666,14 +680,14 @@ house.tests(
     "Sites",
     on: [
         "apus", "Primitives", "Resilience", "KV", "CRDT", "SiteHealth", "SQL", "Coordination", "RPC", "Consistency",
-        "Config", "Sites", "Etcd", "PSK",
+        "Sites", "Etcd", "PSK", "Config",
     ], support: ["TestSupport"], using: [.logging, .nioCore, .nioHTTP1, .nioPosix])
 house.tests(
     "Shop",
     on: [
         "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
         "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Console", "Deployment", "Consistency", "Sites",
-        "Storage", "Postgres",
+        "Storage", "Postgres", "Runtime",
     ], support: ["TestSupport"],
     using: [.argumentParser, .asyncHTTPClient, .crypto, .jwtKit, .lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix],
     except: ["Install/manifests.py"])
@@ -694,7 +708,7 @@ house.tests(
     support: ["TestSupport"], using: [.hummingbird, .lifecycle, .logging, .nioCore, .nioPosix])
 house.tests("ConsoleProgram", on: ["apus", "shop"], support: ["TestSupport"])
 house.tests(
-    "Sidecar", on: ["apus", "Authorization", "Observability", "Coordination", "Identity", "Mesh", "Sidecar"],
+    "Sidecar", on: ["apus", "meshed", "Authorization", "Observability", "Coordination", "Identity", "Mesh", "Sidecar"],
     support: ["TestSupport"], using: [.lifecycle, .logging, .nioCore])
 house.tests("SiteLab", on: ["apus", "shop"], support: ["TestSupport"])
 house.program(
@@ -705,10 +719,8 @@ house.tests(
     "Apus",
     on: [
         "apus", "Primitives", "Resilience", "Text", "GRPC", "EtcdAPI", "ControlPlane", "Messaging", "HTTP", "Identity",
-        "Authorization", "Mesh", "Etcd",
-    ],
-    support: ["TestSupport"],
-    using: [.logging, .nioCore, .nioSSL, .protobuf])
+        "Authorization", "Mesh", "Etcd", "Net",
+    ], support: ["TestSupport"], using: [.logging, .nioCore, .nioSSL, .protobuf])
 house.tests(
     "EtcdCompatibility", on: ["apus", "Primitives", "GRPC", "EtcdAPI"], support: ["TestSupport"], using: [.protobuf],
     except: ["Clients"])
@@ -717,8 +729,10 @@ house.tests(
     using: [.lifecycle, .logging], except: ["Programs"])
 house.tests(
     "Subcommand",
-    on: ["apus", "vehicle", "edge-fleet", "Consistency", "Coordination", "Edge", "Primitives", "Sites", "Storage"],
-    support: ["TestSupport"], using: [.logging])
+    on: [
+        "apus", "vehicle", "edge-fleet", "Consistency", "Coordination", "Edge", "Primitives", "Sites", "Storage",
+        "Device", "Documents", "GRPC", "Node", "Text", "Gateway",
+    ], support: ["TestSupport"], using: [.logging])
 
 house.enter("Tests/Repository")
 house.tests("ParserWork", on: ["parser-work"], support: ["TestSupport"])

@@ -10,6 +10,13 @@ package struct JSONText {
         bytes.reserveCapacity(512)
     }
 
+    /// Returns text as a JSON string, cut after `maxStringBytes` characters.
+    package static func quoted(_ text: String) -> String {
+        var json = JSONText()
+        json.quote(text)
+        return String(decoding: json.bytes, as: UTF8.self)
+    }
+
     package mutating func object(_ body: (inout JSONText) -> Void) {
         open(UInt8(ascii: "{"))
         body(&self)

@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 /// The ways in which servers read one request path. The gateway and the mesh deny a path if they deny any reading.
 package struct PathReadings: Sendable {
     /// The headers by which some frameworks let a client replace the method.
@@ -98,8 +100,4 @@ extension UInt8 {
     fileprivate static var dot: UInt8 { UInt8(ascii: ".") }
     fileprivate static var percent: UInt8 { UInt8(ascii: "%") }
     fileprivate static var semicolon: UInt8 { UInt8(ascii: ";") }
-
-    fileprivate var hexDigit: UInt8? {
-        self &- 0x30 < 10 ? self &- 0x30 : (self | 0x20) &- 0x61 < 6 ? (self | 0x20) &- 0x57 : nil
-    }
 }

@@ -22,12 +22,7 @@ public struct ByteWriter: Sendable {
 
     /// Seven bits a byte, lowest first: 1 to 10 bytes.
     public mutating func writeVariable(_ value: UInt64) {
-        var rest = value
-        while rest >= 0x80 {
-            bytes.append(UInt8(truncatingIfNeeded: rest) | 0x80)
-            rest >>= 7
-        }
-        bytes.append(UInt8(rest))
+        Varint.write(value) { bytes.append($0) }
     }
 
     /// Small magnitudes of either sign stay short (zigzag).

@@ -49,6 +49,13 @@ extension Duration {
         return Int64(clamping: attoseconds / 1_000_000_000)
     }
 
+    /// The whole milliseconds of this duration, rounded toward zero.
+    @inlinable
+    package var milliseconds: Int64 { nanoseconds / 1_000_000 }
+
+    /// The milliseconds of this duration, rounded up so that no wait is written down as none.
+    package var millisecondsRoundedUp: Int64 { nanoseconds % 1_000_000 > 0 ? milliseconds + 1 : milliseconds }
+
     /// This duration in seconds, as a floating-point number, for metrics and messages.
     @inlinable
     public var seconds: Double {

@@ -31,5 +31,7 @@ package struct DiskError: Error, CustomStringConvertible {
     /// A failed sync is never only this: what was to be written may be lost.
     package var isFull: Bool { [ENOSPC, EDQUOT, EFBIG].contains(number) && operation != Self.sync }
 
-    package var description: String { "\(operation) \(path): \(String(cString: strerror(number)))" }
+    package var reason: String { String(cString: strerror(number)) }
+
+    package var description: String { "\(operation) \(path): \(reason)" }
 }

@@ -100,8 +100,11 @@ package final class DiskFile: Sendable {
     /// Locks the file against every other that opened it, in this process or another; the lock goes with the file.
     ///
     /// - Returns: whether nobody else has it.
-    package func lock() throws(DiskError) -> Bool {
-        while flock(descriptor, LOCK_EX | LOCK_NB) != 0 {
+    package func lock() throws(DiskError) -> Bool { try lock(shared: false) }
+
+    /// As `lock()`, but several can hold a shared lock together.
+    package func lock(shared: Bool) throws(DiskError) -> Bool {
+        while flock(descriptor, (shared ? LOCK_SH : LOCK_EX) | LOCK_NB) != 0 {
             if errno == EWOULDBLOCK { return false }
             guard errno == EINTR else { throw failure("lock", errno) }
         }

@@ -93,6 +93,29 @@ package struct DiskFolder: Sendable {
         return try file.read(at: 0, count: file.size())
     }
 
+    /// Creates the file at `path` with mode 0600, atomically and durably. Of concurrent callers, one succeeds.
+    ///
+    /// - Throws: `DiskError`, with `EEXIST` if the file exists.
+    package static func create(fileAt path: String, with bytes: [UInt8]) throws(DiskError) {
+        let parent = DiskFolder(path: URL(filePath: path).deletingLastPathComponent().path)
+        var number: Int32 = 0
+        do {
+            let draft = try DiskFile(parent.file(".\(UUID().uuidString)"), .replace)
+            defer { unlink(draft.path) }
+            try draft.write(bytes, at: 0)
+            try draft.sync()
+            // A hard link fails where a rename would replace. FAT has no hard links, but reports an existing file first.
+            if link(draft.path, path) != 0, ![EPERM, ENOTSUP].contains(errno) || rename(draft.path, path) != 0 {
+                number = errno
+            }
+            // Also for a caller that was second, which goes on to use the file. A write-only directory cannot be synced.
+            if access(parent.path, R_OK) == 0 { try parent.sync() }
+        } catch {
+            number = error.number
+        }
+        if number != 0 { throw DiskError(operation: "create", path: path, number: number) }
+    }
+
     /// Creates or replaces the file at `path` with mode 0600, atomically and durably, also if others do so concurrently.
     package static func replace(fileAt path: String, with bytes: [UInt8]) throws(DiskError) {
         let url = URL(filePath: path)

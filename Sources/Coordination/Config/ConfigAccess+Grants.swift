@@ -1,4 +1,5 @@
 import ApusKV
+import ApusPrimitives
 
 /// For administrators only.
 extension ConfigAccess {

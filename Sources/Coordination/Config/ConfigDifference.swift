@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusDocuments
 
 /// A value that was added (`old` is nil), removed (`new` is nil) or changed. Secrets are masked.
 public struct ConfigDifference: Hashable, Encodable, Sendable {

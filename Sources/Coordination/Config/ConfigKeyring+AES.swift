@@ -1,4 +1,5 @@
 public import ApusCoordination
+import ApusDocuments
 import ApusPrimitives
 import ApusText
 import Crypto
@@ -39,8 +40,4 @@ extension ConfigKeyring {
             }.first
         }
     }
-}
-
-extension Sequence<UInt8> {
-    var hexDigits: String { map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined() }
 }

@@ -1,3 +1,5 @@
+import ApusDocuments
+
 /// Why the config center refused a request. Nothing was changed, and repeating it is useless. It quotes no values, so it
 /// can be logged.
 public struct ConfigRefusal: Error, Hashable, Sendable, CustomStringConvertible {
@@ -42,6 +44,16 @@ public struct ConfigRefusal: Error, Hashable, Sendable, CustomStringConvertible 
 
     static func invalid(_ message: String, line: Int? = nil, key: String? = nil) -> Self {
         Self(.invalid, message, line: line, key: key)
+    }
+
+    /// Calls a reader of documents, and throws its error as `.invalid`.
+    static func rethrowing<Value>(_ read: (String) throws(DocumentError) -> Value, _ text: String) throws(Self) -> Value
+    {
+        do { return try read(text) } catch { throw invalid(error.message, line: error.line) }
+    }
+
+    static func checkMarks(in text: String, line: Int? = nil) throws(Self) {
+        do { try ConfigNode.checkMarks(in: text) } catch { throw invalid(error.message, line: line) }
     }
 
     static func duplicate(_ key: String, line: Int, first: Int) -> Self {

@@ -1,6 +1,7 @@
 import ApusCoordination
 import ApusKV
 import ApusPrimitives
+import ApusRuntime
 import Foundation
 
 /// Reads and writes that take effect together with their audit record, and only if nothing that was read has changed.
@@ -36,7 +37,7 @@ extension ConfigAccess {
         let record = ConfigRecord(
             action: action, subject: subject,
             author: holder ?? String(name.unicodeScalars.prefix(Self.maximumNameBytes)), note: note,
-            unixMilliseconds: Int64(Date().timeIntervalSince1970 * 1_000))
+            unixMilliseconds: WallClock.system.milliseconds)
         return ConfigTransaction(store: manager.store, record: record)
     }
 

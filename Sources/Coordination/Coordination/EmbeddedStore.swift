@@ -1,6 +1,7 @@
 public import ApusKV
 import ApusPrimitives
 public import ApusResilience
+import ApusRuntime
 import ApusStorage
 public import Logging
 public import ServiceLifecycle
@@ -150,7 +151,7 @@ public final class EmbeddedStore: CoordinationStore, Service {
     ///
     /// - Throws: the `CoordinationError` `.failed` of a disk that failed.
     public func run() async throws {
-        try await ending { try await self.letTimeAct() }
+        try await runUntilShutdown { try await self.letTimeAct() }
     }
 
     private func letTimeAct() async throws {

@@ -1,12 +1,7 @@
-import ServiceLifecycle
+import ApusRuntime
 
-/// Runs `body`, which does not end by itself, until graceful shutdown, and then returns.
-///
-/// - Throws: `CancellationError` when the task was cancelled, or what `body` throws.
+// The released API has this name in this module.
+@available(*, deprecated, renamed: "runUntilShutdown")
 package func ending(_ body: @Sendable @escaping () async throws -> Void) async throws {
-    do {
-        try await cancelWhenGracefulShutdown(body)
-    } catch is CancellationError {
-        try Task.checkCancellation()
-    }
+    try await runUntilShutdown(body)
 }

@@ -2,6 +2,7 @@ import ApusChannels
 import ApusKV
 import ApusPrimitives
 public import ApusResilience
+import ApusRuntime
 public import Logging
 public import ServiceLifecycle
 
@@ -96,7 +97,7 @@ public final class ServiceDirectory: Sendable, Service {
 
     /// Follows the registry until graceful shutdown or cancellation.
     public func run() async throws {
-        try await ending {
+        try await runUntilShutdown {
             try await withThrowingTaskGroup { group in
                 group.addTask { try await self.follower.run { self.receive($0) } }
                 group.addTask { try await self.dropMissing() }

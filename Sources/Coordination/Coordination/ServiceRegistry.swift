@@ -2,6 +2,7 @@ import ApusChannels
 import ApusKV
 import ApusPrimitives
 public import ApusResilience
+import ApusRuntime
 public import Logging
 public import ServiceLifecycle
 
@@ -84,7 +85,7 @@ public final class ServiceRegistry: Sendable, Service {
     /// Keeps all instances registered until graceful shutdown, which deregisters them, or cancellation, after which
     /// they expire.
     public func run() async throws {
-        try await ending { try await self.keepRegistered() }
+        try await runUntilShutdown { try await self.keepRegistered() }
         try await conversation.withPermit { await self.withdrawAll() }
     }
 

@@ -1,6 +1,7 @@
 import ApusKV
 public import ApusPrimitives
 public import ApusResilience
+import ApusRuntime
 public import Logging
 public import ServiceLifecycle
 
@@ -127,7 +128,7 @@ public final class SharedQuota: Sendable, Service {
     public func run() async throws {
         state.withLock { $0.shares.start(at: time.now()) }
         defer { state.withLock { $0.shares.stop(at: time.now()) } }
-        try await ending { try await self.settleForEver() }
+        try await runUntilShutdown { try await self.settleForEver() }
         await giveUp()
     }
 }

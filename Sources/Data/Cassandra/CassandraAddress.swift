@@ -1,3 +1,4 @@
+import ApusPrimitives
 import Foundation
 
 /// Where one node listens for clients.
@@ -5,7 +6,7 @@ struct CassandraEndpoint: Hashable, Sendable, CustomStringConvertible {
     let host: String
     let port: Int
 
-    var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+    var description: String { HostPort(host: host, port: port).description }
 }
 
 /// A URL of Cassandra; docs/guides/data/cassandra.md has its forms. No error quotes it, since it may hold a password.

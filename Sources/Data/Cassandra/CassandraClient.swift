@@ -1,6 +1,6 @@
-import ApusCoordination
 import ApusPrimitives
 import ApusResilience
+import ApusRuntime
 import Foundation
 public import Logging
 public import NIOCore
@@ -70,7 +70,7 @@ public final class CassandraClient: Service, Sendable {
     /// Keeps the ring current while no calls come, and closes the client at graceful shutdown or cancellation.
     public func run() async throws {
         defer { close() }
-        try await ending { [topology] in
+        try await runUntilShutdown { [topology] in
             while true {
                 topology.maintain()
                 try await TimeSource.continuous.sleep(for: .seconds(1))

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import Foundation
 
 /// Where one server listens.
@@ -6,7 +7,7 @@ struct RedisEndpoint: Hashable, Comparable, Sendable, CustomStringConvertible {
     let host: String
     let port: Int
 
-    var description: String { port == 0 ? host : host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+    var description: String { port == 0 ? host : HostPort(host: host, port: port).description }
 
     static func < (left: Self, right: Self) -> Bool { (left.host, left.port) < (right.host, right.port) }
 }

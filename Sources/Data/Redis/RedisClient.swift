@@ -1,6 +1,6 @@
-import ApusCoordination
 import ApusPrimitives
 import ApusResilience
+import ApusRuntime
 import Foundation
 public import Logging
 public import NIOCore
@@ -67,7 +67,7 @@ public final class RedisClient: Service, Sendable {
     /// Follows failovers before a command fails by them, and closes the client at graceful shutdown or cancellation.
     public func run() async throws {
         defer { close() }
-        try await ending { [topology] in
+        try await runUntilShutdown { [topology] in
             while true {
                 try await TimeSource.continuous.sleep(for: .seconds(1))
                 topology.suspect()

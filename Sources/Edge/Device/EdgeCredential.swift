@@ -66,18 +66,13 @@ public struct EdgeCredential: Sendable, Codable, CustomStringConvertible {
     ///
     /// - Throws: `EdgeError` `.invalid` if the file exists; `.storage`.
     public func write(to path: String) throws(EdgeError) {
-        let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else {
-            throw EdgeError(.invalid, "cannot \(DiskError(operation: "create", path: path, number: errno))")
-        }
-        close(descriptor)
         do {
-            let (file, encoder) = (try DiskFile(path, .readWrite), JSONEncoder())
+            let encoder = JSONEncoder()
             encoder.outputFormatting = [.prettyPrinted, .sortedKeys]
-            try file.write(Array(try encoder.encode(self)) + [10], at: 0)
-            try file.sync()
+            try DiskFolder.create(fileAt: path, with: Array(try encoder.encode(self)) + [10])
+        } catch let error as DiskError where !error.isFull && error.number != EIO {
+            throw EdgeError(.invalid, "cannot \(error)")
         } catch {
-            unlink(path)
             throw EdgeError(.storage, "cannot \(error)")
         }
     }

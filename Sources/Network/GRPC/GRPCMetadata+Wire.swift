@@ -1,3 +1,5 @@
+import ApusText
+
 /// How metadata stands in a list of header fields.
 extension GRPCMetadata {
     /// What one field counts for besides its name and value (RFC 9113, section 6.5.2).
@@ -56,7 +58,7 @@ extension GRPCMetadata {
             return true
         }
         for part in value.utf8.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false) {
-            guard let bytes = Base64.decode(part) else { return false }
+            guard let bytes = Base64.standard.decode(allowingPadding: ArraySlice(part)) else { return false }
             entries.append(Entry(name: name, value: .binary(bytes)))
         }
         return true

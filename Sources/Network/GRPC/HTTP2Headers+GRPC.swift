@@ -1,5 +1,6 @@
 import ApusHTTP
 import ApusPrimitives
+import ApusText
 import SwiftProtobuf
 
 /// Status and metadata as fields.
@@ -10,7 +11,7 @@ extension HTTP2Headers {
             // A value has no blank at either end on the wire: a peer would refuse the whole call (RFC 9113, 8.2.1).
             case .text(let text): append(name: entry.name, value: String(text[...].trimmingBlanks()))
             case .binary(let bytes):
-                append(name: entry.name, value: String(decoding: Base64.encode(bytes), as: UTF8.self))
+                append(name: entry.name, value: Base64.standard.encode(bytes))
             }
         }
     }
@@ -22,7 +23,7 @@ extension HTTP2Headers {
                 .grpcMessage, String(decoding: PercentCoding.encode(error.message), as: UTF8.self), indexing: .literal)
         }
         if let pushback = error.retryPushback {
-            append(.grpcRetryPushback, String(pushback.nanoseconds / 1_000_000), indexing: .literal)
+            append(.grpcRetryPushback, String(pushback.milliseconds), indexing: .literal)
         }
         guard !error.details.isEmpty else { return }
         let status = Google_Rpc_Status.with {
@@ -31,7 +32,7 @@ extension HTTP2Headers {
             $0.details = error.details
         }
         guard let bytes: [UInt8] = try? status.serializedBytes() else { return }
-        append(.grpcStatusDetails, String(decoding: Base64.encode(bytes), as: UTF8.self), indexing: .literal)
+        append(.grpcStatusDetails, Base64.standard.encode(bytes), indexing: .literal)
     }
 
     /// The status of a call that did not end with OK; nil for OK. Nil too where there is no status: see `hasStatus`.
@@ -44,7 +45,8 @@ extension HTTP2Headers {
             // What is not a number asks for no further attempt (A6).
             error.retryPushback = .milliseconds(Int64(text) ?? -1)
         }
-        if let bytes = withValue(of: .grpcStatusDetails, { Base64.decode($0) }) ?? nil,
+        if let bytes = withValue(of: .grpcStatusDetails, { Base64.standard.decode(allowingPadding: ArraySlice($0)) })
+            ?? nil,
             let status = try? Google_Rpc_Status(serializedBytes: bytes)
         {
             error.details = status.details

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import Foundation
 package import NIOCore
 
@@ -88,11 +89,10 @@ package struct CrossSiteGuard: Sendable {
 
     /// Splits the value of `Host`. The name is in lower case, without brackets and without a final dot.
     package static func split(_ authority: String) -> (name: String, port: Int?) {
-        let colon = authority.hasSuffix("]") ? nil : authority.lastIndex(of: ":")
-        var name = authority[..<(colon ?? authority.endIndex)]
-        if name.hasPrefix("[") { name = name.dropFirst().dropLast() }
+        let (host, port) = HostPort.split(authority[...])
+        var name = HostPort.unbracketed(host)
         if name.hasSuffix(".") { name = name.dropLast() }
-        return (name.lowercased(), colon.flatMap { Int(authority[$0...].dropFirst()) })
+        return (name.lowercased(), port.flatMap { Int($0) })
     }
 
     /// Splits a setting whose entries are separated by commas or spaces.

@@ -1,4 +1,5 @@
 import ApusPrimitives
+import ApusRuntime
 import ApusStorage
 import Foundation
 import Logging
@@ -23,7 +24,7 @@ final class AlertFolder: Sendable {
     private let installation: Installation
     private let folder: DiskFolder
     private let lock: DiskFile
-    private let queue = DispatchQueue(label: "apus.alerts.files")
+    private let queue = BlockingQueue("apus.alerts.files")
 
     init(path: String) throws(AlertingError) {
         installation = Installation(directory: path, advice: "restore it from a backup")
@@ -67,13 +68,10 @@ final class AlertFolder: Sendable {
     func inTurn<Value: Sendable>(_ body: @escaping @Sendable () throws -> Value) async throws(AlertingError) -> Value {
         // The thread lets go of `body` before the caller goes on: it would keep the folder locked after its owner has gone.
         let held = Locked<Work<Value>?>(Work(body: body))
-        let result = await withCheckedContinuation { continuation in
-            queue.async {
-                let result = Result {
-                    guard let work = held.withLock({ $0.take() }) else { throw CancellationError() }
-                    return try work.body()
-                }
-                continuation.resume(returning: result)
+        let result = await queue.perform {
+            Result {
+                guard let work = held.withLock({ $0.take() }) else { throw CancellationError() }
+                return try work.body()
             }
         }
         do { return try result.get() } catch { throw error as? AlertingError ?? AlertingError(.storage, "\(error)") }

@@ -1,7 +1,7 @@
 import ApusPrimitives
 import ApusPromQL
 import ApusResilience
-import Dispatch
+import ApusRuntime
 import Logging
 import Metrics
 public import ServiceLifecycle
@@ -13,7 +13,7 @@ extension AlertService: Service {
     /// While nothing happens, the file is still written this often: it tells how long a stop was.
     private static let refresh = Duration.seconds(300)
     /// Queries read files and take CPU, so they run beside the tasks, and one at a time.
-    private static let evaluator = DispatchQueue(label: "apus.alerts.rules")
+    private static let evaluator = BlockingQueue("apus.alerts.rules")
 
     /// Runs until it is cancelled or shut down. No failure of a rule, a receiver or the disk ends it.
     public func run() async {
@@ -46,15 +46,13 @@ extension AlertService: Service {
 
     private func evaluate(_ index: Int) async {
         let before = state.withLock { $0.groups[index] }
-        var (machine, series, resolved, now) = await withCheckedContinuation { continuation in
-            Self.evaluator.async { [self] in
-                var (machine, scope) = (
-                    before, TemplateScope(source: source, time: Self.now, externalURL: settings.externalURL)
-                )
-                scope.engine.subqueryStepMilliseconds = settings.intervalMilliseconds
-                let outcome = machine.evaluate(in: scope)
-                continuation.resume(returning: (machine, outcome.series, outcome.resolved, scope.time))
-            }
+        var (machine, series, resolved, now) = await Self.evaluator.perform { [self] in
+            var (machine, scope) = (
+                before, TemplateScope(source: source, time: Self.now, externalURL: settings.externalURL)
+            )
+            scope.engine.subqueryStepMilliseconds = settings.intervalMilliseconds
+            let outcome = machine.evaluate(in: scope)
+            return (machine, outcome.series, outcome.resolved, scope.time)
         }
         for rule in machine.rules.indices {
             report(machine.rules[rule], before: before.rules[rule].error)

@@ -1,5 +1,6 @@
 import ApusPrimitives
 public import ApusPromQL
+import ApusRuntime
 import Foundation
 public import Logging
 
@@ -29,7 +30,7 @@ public final class AlertService: Sendable {
     let record: Record
     let changes: Changes
 
-    static var now: Int64 { Int64(Date().timeIntervalSince1970 * 1000) }
+    static var now: Int64 { WallClock.system.milliseconds }
 
     /// - Parameter folder: where silences and alerts survive a restart; made if it is not there.
     /// - Throws: `AlertingError` if the folder cannot be used.

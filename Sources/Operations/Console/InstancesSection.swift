@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusPrimitives
 
 /// Every registered instance with its health; those in trouble come first.
 struct InstancesSection: ConsoleSection {
@@ -61,7 +62,7 @@ struct InstancesSection: ConsoleSection {
     }
 
     private func address(of instance: ServiceInstance) -> String {
-        (instance.host.contains(":") ? "[\(instance.host)]" : instance.host) + ":\(instance.port)"
+        HostPort(host: instance.host, port: instance.port).description
     }
 
     private func tone(of health: InstanceHealth) -> HTML.Tone {

@@ -1,4 +1,6 @@
 import ApusPrimitives
+// The released API of this module includes the conformances that this library gives to `Duration`.
+import Configuration
 
 extension Duration {
     /// As in a file: `250ms`, `1.5s`, `2h`.

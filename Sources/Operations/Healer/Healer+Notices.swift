@@ -1,5 +1,5 @@
 public import ApusAlerting
-import ApusConfig
+import ApusDocuments
 import ApusHealing
 import ApusPromQL
 import ApusTelemetryStore

@@ -1,4 +1,5 @@
 import ApusHealing
+import ApusRuntime
 import ApusStorage
 import Foundation
 import Logging
@@ -20,7 +21,7 @@ final class HealerLog: Sendable {
 
     let installation: Installation
     private let logger: Logger
-    private let queue = DispatchQueue(label: "apus.healer.log")
+    private let queue = BlockingQueue("apus.healer.log")
 
     init(folder: String, logger: Logger) throws(HealerError) {
         installation = Installation(directory: folder, advice: "restore it from a backup")
@@ -53,12 +54,9 @@ final class HealerLog: Sendable {
             logger.notice("\(line.event.kind.rawValue): \(line.event.text)", metadata: ["incident": "\(line.incident)"])
         }
         let data = Data(lines.compactMap { try? JSONEncoder.sorted.encode($0) + [0x0A] }.joined())
-        await withCheckedContinuation { continuation in
-            queue.async { [self] in
-                do { try append(data) } catch {
-                    logger.error("the healer's audit log was not written", metadata: ["error": "\(error)"])
-                }
-                continuation.resume()
+        await queue.perform { [self] in
+            do { try append(data) } catch {
+                logger.error("the healer's audit log was not written", metadata: ["error": "\(error)"])
             }
         }
     }

@@ -1,6 +1,6 @@
 import ApusConsole
 import ApusHealing
-import ApusRPC
+import ApusJSON
 import Foundation
 
 /// The incidents, the story of each, and the buttons to approve or refuse.

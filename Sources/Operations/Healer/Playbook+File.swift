@@ -1,4 +1,4 @@
-import ApusConfig
+import ApusDocuments
 public import ApusHealing
 
 extension Playbook {

@@ -1,4 +1,5 @@
-import ApusConfig
+import ApusDocuments
+import ApusNet
 import Foundation
 import NIOSSL
 
@@ -19,7 +20,7 @@ struct Kubeconfig {
         }
         var access = KubernetesAccess(server: server)
         if let namespace = try context["namespace"]?.string(), !namespace.isEmpty { access.namespace = namespace }
-        if let roots = try pem("certificate-authority", in: cluster, NIOSSLCertificate.fromPEMBytes) {
+        if let roots = try pem("certificate-authority", in: cluster, { try $0.certificates() }) {
             access.tls.trustRoots = .certificates(roots)
         }
         if try cluster["insecure-skip-tls-verify"]?.bool() == true { access.tls.certificateVerification = .none }
@@ -30,8 +31,8 @@ struct Kubeconfig {
             "is not supported; use a token (`kubectl create token`) or a client certificate")
         access.token =
             try user["tokenFile"].map { .file(try $0.path()) } ?? user["token"].map { .text(try $0.string()) }
-        let chain = try pem("client-certificate", in: user, NIOSSLCertificate.fromPEMBytes)
-        let key = try pem("client-key", in: user) { try NIOSSLPrivateKey(bytes: $0, format: .pem) }
+        let chain = try pem("client-certificate", in: user, { try $0.certificates() })
+        let key = try pem("client-key", in: user) { try $0.privateKey() }
         guard (chain == nil) == (key == nil) else {
             throw user.node.error("a client certificate and its key go together")
         }
@@ -55,7 +56,7 @@ struct Kubeconfig {
     }
 
     /// From `name-data` in Base64, or else from the file `name`.
-    private func pem<Value>(_ name: String, in fields: PolicyFields, _ parse: ([UInt8]) throws -> Value) throws
+    private func pem<Value>(_ name: String, in fields: PolicyFields, _ parse: (PEMFile) throws -> Value) throws
         -> Value?
     {
         guard let node = fields[name + "-data"] ?? fields[name] else { return nil }
@@ -64,7 +65,7 @@ struct Kubeconfig {
             isInline
             ? Data(base64Encoded: try node.string(), options: .ignoreUnknownCharacters)
             : FileManager.default.contents(atPath: try node.path())
-        guard let bytes, !bytes.isEmpty, let value = try? parse(Array(bytes)) else {
+        guard let bytes, !bytes.isEmpty, let value = try? parse(PEMFile(Array(bytes), path: name)) else {
             throw node.error(isInline ? "is not PEM in Base64" : "\(try node.path()) cannot be read as PEM")
         }
         return value

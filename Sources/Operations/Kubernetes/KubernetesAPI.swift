@@ -1,5 +1,6 @@
 import ApusDeployment
-import ApusRPC
+import ApusJSON
+import ApusText
 import AsyncHTTPClient
 import Foundation
 import NIOCore
@@ -42,7 +43,7 @@ struct KubernetesAPI: Sendable {
             let page: Page<Item> = try await get("\(path)?limit=\(Self.pageSize)\(next)")
             items += page.items ?? []
             guard let token = page.metadata?.continue, !token.isEmpty else { return items }
-            next = "&continue=" + (token.addingPercentEncoding(withAllowedCharacters: .alphanumerics) ?? "")
+            next = "&continue=" + URLCoding.escape(token)
         }
         throw DeploymentError(.failed, "\(path) has more than \(Self.maxPages) pages")
     }

@@ -1,5 +1,7 @@
-import ApusConfig
 public import ApusDeployment
+import ApusDocuments
+import ApusNet
+import ApusPrimitives
 public import Foundation
 public import NIOSSL
 
@@ -57,11 +59,11 @@ public struct KubernetesAccess: Sendable {
                 .invalid, "this is not a pod: KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set")
         }
         var access = KubernetesAccess(
-            server: "https://\(host.contains(":") ? "[\(host)]" : host):\(port)",
+            server: "https://\(HostPort.bracketed(host)):\(port)",
             namespace: try line(in: account + "/namespace"),
             token: .file(account + "/token"))
         do {
-            access.tls.trustRoots = .certificates(try NIOSSLCertificate.fromPEMFile(account + "/ca.crt"))
+            access.tls = try ClientTLS(authorityFile: account + "/ca.crt").load()
         } catch {
             throw DeploymentError(.invalid, "\(account)/ca.crt cannot be read as certificates in PEM")
         }

@@ -1,5 +1,5 @@
 public import ApusDeployment
-import ApusRPC
+import ApusJSON
 import Foundation
 import NIOHTTP1
 

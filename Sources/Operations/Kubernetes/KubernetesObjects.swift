@@ -1,5 +1,5 @@
+import ApusJSON
 import ApusPrimitives
-import ApusRPC
 import Foundation
 
 // Of each object, the fields that are read.

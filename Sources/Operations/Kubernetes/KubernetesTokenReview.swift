@@ -1,5 +1,5 @@
 import ApusDeployment
-import ApusRPC
+import ApusJSON
 import Foundation
 import NIOHTTP1
 

@@ -1,4 +1,5 @@
 import ApusDeployment
+import ApusPrimitives
 import Foundation
 
 extension PodObject {
@@ -15,7 +16,7 @@ extension PodObject {
             name: metadata.name, service: service, state: state(started: started), revision: revision, started: started,
             restarts: containers.map(\.restartCount).reduce(0, +),
             lastEnd: end.map { "ended with status \($0.exitCode)" + ($0.reason.map { " (\($0))" } ?? "") },
-            address: status?.podIP.flatMap { host in port.map { "\(host.contains(":") ? "[\(host)]" : host):\($0)" } })
+            address: status?.podIP.flatMap { host in port.map { "\(HostPort.bracketed(host)):\($0)" } })
     }
 
     private func state(started: Date?) -> DeployedInstance.State {

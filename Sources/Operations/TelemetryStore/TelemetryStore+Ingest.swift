@@ -1,6 +1,7 @@
 public import ApusObservability
 import ApusPrimitives
 public import ApusPromQL
+import ApusRuntime
 import ApusStorage
 import Logging
 

@@ -1,7 +1,7 @@
 import ApusObservability
 import ApusPrimitives
+import ApusRuntime
 package import ApusStorage
-import Dispatch
 public import Logging
 public import ServiceLifecycle
 
@@ -36,8 +36,8 @@ public final class TelemetryStore: Service {
     let files: Locked<TelemetryFiles?>
     let metrics: Locked<MetricKeeper>
     let contents = Locked(Contents())
-    let writing = DispatchQueue(label: "apus.telemetry.write")
-    let reading = DispatchQueue(label: "apus.telemetry.read")
+    let writing = BlockingQueue("apus.telemetry.write")
+    let reading = BlockingQueue("apus.telemetry.read")
     private let clock: @Sendable () -> Int64
 
     /// Opens the folder, or makes it, and reads what is there. Torn and damaged writes are left out.
@@ -107,12 +107,5 @@ public final class TelemetryStore: Service {
     /// Writes what waits and unlocks the folder. For a store that is not run.
     public func close() async {
         await writing.perform { self.files.withLock { $0 = nil } }
-    }
-}
-
-extension DispatchQueue {
-    /// For work that blocks in the disk, which must not hold a thread of Swift's pool.
-    func perform<Result: Sendable>(_ work: @escaping @Sendable () -> Result) async -> Result {
-        await withCheckedContinuation { continuation in self.async { continuation.resume(returning: work()) } }
     }
 }

@@ -145,7 +145,7 @@ final class CallResponder: MethodMiddleware {
         if let refusal = error as? ResilienceError, let problem = Problem(refusal: refusal, of: policy) {
             return problem
         }
-        if let error = error as? GRPCError { return Problem(error).received }
+        if let error = error as? GRPCError { return error.receivedProblem }
         return ServiceHost.problem(of: error, thrownBy: method, logger)
     }
 }

@@ -1,4 +1,5 @@
 import ApusGRPC
+import ApusHTTP
 import ApusRPC
 import HTTPTypes
 import Hummingbird
@@ -14,7 +15,7 @@ extension GatewayRules {
         }
     }
 
-    private static let field = HTTPField.Name(headerName)!
+    private static let field = HTTPField.Name(GatewayRulesHeader.name)!
 
     init?(_ request: Request) { self.init(request.headers[values: Self.field]) }
 

@@ -1,4 +1,5 @@
 import ApusChannels
+import ApusNet
 public import ApusRPC
 public import Logging
 import NIOCore
@@ -59,15 +60,10 @@ public struct JSONRPCServer: Service {
     }
 
     private var bootstrap: ServerBootstrap {
-        ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-            .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
-            .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
-            .childChannelInitializer { [connections, settings, responder, logger] channel in
-                channel.eventLoop.makeCompletedFuture {
-                    guard connections.count < settings.maxConnections else { throw ChannelError.ioOnClosedChannel }
-                    connections.add(channel)
-                    try ServiceHost.serve(responder, on: channel, settings, logger)
-                }
-            }
+        Listener.bootstrap { [connections, settings, responder, logger] channel in
+            guard connections.count < settings.maxConnections else { throw ChannelError.ioOnClosedChannel }
+            connections.add(channel)
+            try ServiceHost.serve(responder, on: channel, settings, logger)
+        }
     }
 }

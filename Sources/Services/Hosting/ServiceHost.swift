@@ -169,5 +169,5 @@ public struct ServiceAddress: Hashable, Sendable, CustomStringConvertible {
     /// `http://127.0.0.1:8080`
     public var url: String { "\(isTLS ? "https" : "http")://\(description)" }
 
-    public var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+    public var description: String { HostPort(host: host, port: port).description }
 }

@@ -1,4 +1,5 @@
 import ApusGRPC
+import ApusNet
 import ApusObservability
 import ApusPrimitives
 import ApusResilience
@@ -49,34 +50,39 @@ struct OTLPClient: Sendable {
     private let destination: TelemetrySettings.Destination
     private let transport: Transport
 
+    private static func tls(for destination: TelemetrySettings.Destination) throws -> TLSConfiguration {
+        let files = ClientTLS(
+            authorityFile: destination.authorityFile, certificateFile: destination.certificateFile,
+            keyFile: destination.keyFile)
+        do {
+            return try files.load()
+        } catch {
+            // A certificate may be set without a key, and the collector may not ask for it.
+            guard error.file == .key, destination.keyFile == nil else { throw error }
+        }
+        return try ClientTLS(authorityFile: destination.authorityFile).load()
+    }
+
     /// - Throws: when the URL or a file of TLS is invalid.
     init(_ signal: OTLPSignal, to destination: TelemetrySettings.Destination) throws {
         guard let address = OTLPAddress(destination.url) else {
             throw OTLPError("the endpoint is no http or https URL")
         }
         (self.signal, self.destination) = (signal, destination)
-        var tls = TLSConfiguration.makeClientConfiguration()
-        if let file = destination.authorityFile {
-            tls.trustRoots = .certificates(try NIOSSLCertificate.fromPEMFile(file))
-        }
-        if let file = destination.certificateFile {
-            tls.certificateChain = try NIOSSLCertificate.fromPEMFile(file).map { .certificate($0) }
-        }
-        if let file = destination.keyFile {
-            tls.privateKey = .privateKey(try NIOSSLPrivateKey(file: file, format: .pem))
-        }
+        let tls = try Self.tls(for: destination)
         if destination.usesGRPC {
             var settings = GRPCClientSettings()
             (settings.tls, settings.drainTimeout) = (address.usesTLS ? tls : nil, .zero)
             settings.backoff = ConnectionBackoff(maximum: .seconds(5))
             transport = .grpc(try GRPCClient([.host(address.host, port: address.port)], settings: settings))
         } else {
-            var configuration = HTTPClient.Configuration(tlsConfiguration: tls, redirectConfiguration: .disallow)
-            configuration.connectionPool.retryConnectionEstablishment = false
-            configuration.connectionPool.idleTimeout = .seconds(20)
-            // Its spans would be the next batch.
-            configuration.tracing.tracer = nil
-            transport = .http(HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration))
+            let client = HTTPClient.make {
+                $0.tlsConfiguration = tls
+                $0.connectionPool.idleTimeout = .seconds(20)
+                // Its spans would be the next batch.
+                $0.tracing.tracer = nil
+            }
+            transport = .http(client)
         }
     }
 

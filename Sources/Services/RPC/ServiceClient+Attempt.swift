@@ -190,7 +190,7 @@ extension ServiceClient {
     }
 
     static func authority(_ host: String, _ port: Int) -> String {
-        host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
+        HostPort(host: host, port: port).description
     }
 }
 

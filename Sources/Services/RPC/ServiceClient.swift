@@ -1,4 +1,5 @@
 public import ApusCoordination
+import ApusNet
 import ApusObservability
 import ApusPlacement
 import ApusPrimitives
@@ -45,7 +46,7 @@ public final class ServiceClient: Sendable {
     }
 
     /// Never shut down: it lives as long as the process.
-    private static let shared = HTTPClient(eventLoopGroupProvider: .singleton, configuration: .betweenServices)
+    private static let shared = HTTPClient.make(from: .betweenServices)
 
     /// Sends a request and returns the response, whatever its status.
     ///

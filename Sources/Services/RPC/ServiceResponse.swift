@@ -12,7 +12,7 @@ public struct ServiceResponse: Sendable {
 
     /// On a 503: the instance has not started the request, so it can be retried whatever its method. It is a header,
     /// not a member of the problem, so that a service that passes on another's problem does not pass this on.
-    public static let unprocessedHeader = "apus-unprocessed"
+    public static let unprocessedHeader = Problem.unprocessedHeader
 
     /// On a 5xx: the downstream service that failed. The caller then neither counts the failure against the instance
     /// that responded nor retries on another one, since retries at every level multiply the load on the failing

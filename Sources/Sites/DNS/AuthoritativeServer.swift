@@ -1,4 +1,5 @@
 import ApusChannels
+import ApusDocuments
 import ApusPrimitives
 package import ApusSiteHealth
 package import Logging

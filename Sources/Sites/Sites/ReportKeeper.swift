@@ -52,7 +52,3 @@ struct ReportKeeper: Sendable {
         }
     }
 }
-
-extension Duration {
-    var milliseconds: Int64 { nanoseconds / 1_000_000 }
-}

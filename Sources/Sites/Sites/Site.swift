@@ -1,5 +1,5 @@
+import ApusPrimitives
 import Foundation
-import NIOCore
 
 /// A place on earth, in degrees.
 public struct SiteLocation: Sendable, Equatable {
@@ -23,13 +23,11 @@ public struct SiteAddress: Sendable, Hashable, CustomStringConvertible {
 
     /// Reads `host:port` or `[IPv6]:port`, with a port from 1 to 65535.
     public init?(_ text: String) {
-        guard let parts = text.wholeMatch(of: /(?:\[([0-9A-Fa-f:.]+)\]|([A-Za-z0-9._-]+)):([0-9]{1,5})/),
-            let host = parts.1 ?? parts.2, let port = Int(parts.3), (1...65535).contains(port)
-        else { return nil }
-        self.init(host: String(host), port: port)
+        guard let address = HostPort(text), HostPort.isHost(address.host), address.port > 0 else { return nil }
+        self.init(host: address.host, port: address.port)
     }
 
-    public var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+    public var description: String { HostPort(host: host, port: port).description }
 }
 
 /// One place that runs the whole system.
@@ -56,7 +54,7 @@ public struct Site: Sendable, Equatable {
         self.addresses = addresses ?? hosts.reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
     }
 
-    static func isIPAddress(_ text: String) -> Bool { (try? SocketAddress(ipAddress: text, port: 0)) != nil }
+    static func isIPAddress(_ text: String) -> Bool { IPAddress(droppingZone: text) != nil }
 
     /// Without the slash at its end; nil unless it is HTTP or HTTPS with a host, and without user, query and fragment.
     static func baseURL(_ text: String) -> String? {

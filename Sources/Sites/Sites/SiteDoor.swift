@@ -4,6 +4,7 @@ import ApusKV
 import ApusPrimitives
 import ApusRPC
 import ApusResilience
+import ApusRuntime
 import ApusSiteHealth
 public import Logging
 public import ServiceLifecycle
@@ -76,7 +77,7 @@ public final class SiteDoor: Service {
             try await answer(name, input, among: methods)
         }
         defer { network.announce(nil, drill: state.withLock { $0.drill?.drill }, door: door) }
-        try await ending { [self] in
+        try await runUntilShutdown { [self] in
             // First of all, or a site that restarts in a drill would show a sign of life.
             try? await readDrill()
             announce()

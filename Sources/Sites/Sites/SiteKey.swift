@@ -1,5 +1,6 @@
-import ApusConfig
 import ApusCoordination
+import ApusDocuments
+import ApusStorage
 import ApusText
 import Crypto
 import Foundation
@@ -25,7 +26,7 @@ public struct SiteKey: Sendable, Equatable {
     public init(contentsOf path: String) throws(SiteError) {
         let text: String
         do {
-            text = try LocalFile.text(at: path, format: .text)
+            text = try DocumentFile.text(at: path)
         } catch {
             throw SiteError(.invalidFile, "\(path): \(error); `apus site key FILE` makes a key")
         }
@@ -49,17 +50,11 @@ public struct SiteKey: Sendable, Equatable {
     ///
     /// - Throws: `SiteError` `.invalidFile`, also if the file exists: a key in use is never replaced.
     public func write(to path: String) throws(SiteError) {
-        func failure() -> SiteError { SiteError(.invalidFile, "\(path): \(String(cString: strerror(errno)))") }
-        let file = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
-        guard file >= 0 else { throw failure() }
-        defer { close(file) }
         let line = secret.withUnsafeBytes { Data($0).base64EncodedData() } + [UInt8(ascii: "\n")]
         do {
-            try FileHandle(fileDescriptor: file).write(contentsOf: line)
-            guard fsync(file) == 0 else { throw failure() }
+            try DiskFolder.create(fileAt: path, with: Array(line))
         } catch {
-            defer { unlink(path) }
-            throw failure()
+            throw SiteError(.invalidFile, "\(path): \(error.reason)")
         }
     }
 }

@@ -1,6 +1,7 @@
 import ApusCoordination
 import ApusPrimitives
 import ApusResilience
+import ApusRuntime
 public import ApusSiteHealth
 import Foundation
 public import Logging
@@ -71,7 +72,7 @@ public final class SiteNetwork: Service {
             state.health.start(at: time.now())
         }
         defer { state.withLock { $0.probingSince = nil } }
-        try await ending { [self] in
+        try await runUntilShutdown { [self] in
             try await withThrowingDiscardingTaskGroup { group in
                 for link in links { group.addTask { [self] in await DoorProbe(link, of: self).run() } }
                 try await judge()

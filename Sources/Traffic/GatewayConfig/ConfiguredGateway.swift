@@ -1,5 +1,5 @@
-package import ApusConfig
 package import ApusCoordination
+package import ApusDocuments
 package import ApusGateway
 package import ApusObservability
 package import ApusResilience

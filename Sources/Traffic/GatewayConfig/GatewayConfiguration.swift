@@ -1,4 +1,4 @@
-package import ApusConfig
+package import ApusDocuments
 package import ApusGateway
 import ApusTraffic
 

@@ -1,5 +1,5 @@
-package import ApusConfig
 package import ApusCoordination
+package import ApusDocuments
 import NIOPosix
 
 /// Where the policy comes from.

@@ -1,3 +1,4 @@
+import ApusStorage
 import Foundation
 
 /// A file with a secret: only its owner can read it, and it is whole or not there.
@@ -32,37 +33,30 @@ package struct PrivateFile {
     /// Its text, which is `new` when there was no file. Of several that come at once, all get the same.
     package func text(creating new: String) throws(IdentityError) -> String {
         if let data = try read() { return Self.trimmed(data) }
-        try place(Data("\(new)\n".utf8)) { link($0, path) == 0 || errno == EEXIST }
+        try place(Data("\(new)\n".utf8), by: DiskFolder.create(fileAt:with:))
         return try text()
     }
 
     func write(_ data: Data) throws(IdentityError) {
-        try place(data) { rename($0, path) == 0 }
+        try place(data, by: DiskFolder.replace(fileAt:with:))
     }
 
     func remove() throws(IdentityError) {
         guard unlink(path) == 0 || errno == ENOENT else { throw failure("remove") }
     }
 
-    private func place(_ data: Data, by move: (_ temporary: String) -> Bool) throws(IdentityError) {
+    private func place(_ data: Data, by write: (String, [UInt8]) throws(DiskError) -> Void) throws(IdentityError) {
         let folder = URL(filePath: path).deletingLastPathComponent().path(percentEncoded: false)
         // A folder that cannot be made shows in the next step, with the system's reason.
         try? FileManager.default.createDirectory(
             atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
-        let temporary = "\(path).\(UInt64.random(in: 0 ... .max))"
-        let descriptor = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw failure("write") }
-        defer {
-            close(descriptor)
-            unlink(temporary)
+        do {
+            try write(path, Array(data))
+        } catch {
+            guard error.number == EEXIST else {
+                throw IdentityError(.invalid, "cannot write '\(path)': \(error.reason)")
+            }
         }
-        guard (try? FileHandle(fileDescriptor: descriptor).write(contentsOf: data)) != nil, fsync(descriptor) == 0,
-            move(temporary)
-        else { throw failure("write") }
-        let parent = open(folder, O_RDONLY | O_CLOEXEC)
-        guard parent >= 0 else { throw failure("sync") }
-        defer { close(parent) }
-        guard fsync(parent) == 0 else { throw failure("sync") }
     }
 
     private static func trimmed(_ data: Data) -> String {

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import Crypto
 import Foundation
 import SwiftASN1
@@ -37,16 +38,7 @@ package struct SelfSignedCertificate: Sendable {
         var seen: Set<String> = []
         return (names + ["localhost", "127.0.0.1", "::1"]).filter { !$0.isEmpty && seen.insert($0).inserted }.map {
             name in
-            address(name).map { .ipAddress(ASN1OctetString(contentBytes: $0[...])) } ?? .dnsName(name)
+            IPAddress.bytes(of: name).map { .ipAddress(ASN1OctetString(contentBytes: $0[...])) } ?? .dnsName(name)
         }
-    }
-
-    /// The bytes of an IP address; nil for a name.
-    package static func address(_ text: String) -> [UInt8]? {
-        var four = in_addr()
-        if inet_pton(AF_INET, text, &four) == 1 { return withUnsafeBytes(of: four) { Array($0) } }
-        var six = in6_addr()
-        if inet_pton(AF_INET6, text, &six) == 1 { return withUnsafeBytes(of: six) { Array($0) } }
-        return nil
     }
 }

@@ -1,8 +1,10 @@
 public import ApusAuthorization
 import ApusCoordination
+import ApusHTTP
 import ApusPrimitives
 import ApusRPC
 public import ApusResilience
+import ApusRuntime
 public import ApusSecurity
 public import CoreMetrics
 public import Foundation
@@ -70,7 +72,7 @@ public final class PolicyGuard: Service {
     public func run() async throws {
         let reporter = source.store.map { WorkloadReporter(ledger: ledger, store: $0, time: time, logger: logger) }
         do {
-            try await ending { [self] in
+            try await runUntilShutdown { [self] in
                 try await withThrowingTaskGroup(of: Void.self) { group in
                     group.addTask { try await self.follow() }
                     if let reporter { group.addTask { try await reporter.run() } }
@@ -140,7 +142,7 @@ public final class PolicyGuard: Service {
         return denial
     }
 
-    /// Returns the header of `GatewayRules` for an allowed RPC request, if the policy denies its caller any path.
+    /// Returns the `GatewayRulesHeader` for an allowed RPC request, if the policy denies its caller any path.
     package func rulesHeader(for request: MeshRequest, _ admission: MeshVerdict.Admission) -> String? {
         guard let http = request.http, http.method == "POST", let enforcement = state.withLock({ $0.enforcement }),
             !enforcement.guardedPaths.isEmpty, let path = http.normalizedPath
@@ -152,7 +154,7 @@ public final class PolicyGuard: Service {
         let facts = RequestFacts(request, path: path, admission: admission, trustedProxies: trustedProxies)
         var rules = enforcement.guardedPaths.flatMap { $0.rules(for: facts, namesMethod: !isJSONRPC, by: enforcement) }
         while rules.last?.isAllowed == true { rules.removeLast() }
-        return rules.isEmpty ? nil : ([GatewayRules.named] + rules.map(\.text)).joined(separator: " ")
+        return rules.isEmpty ? nil : ([GatewayRulesHeader.named] + rules.map(\.text)).joined(separator: " ")
     }
 
     private func judge(_ request: MeshRequest, by enforcement: Enforcement?, tokens: MeshVerdict? = nil) -> MeshVerdict

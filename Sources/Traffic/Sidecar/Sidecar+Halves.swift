@@ -89,7 +89,7 @@ extension InboundVerdict {
         switch verdict {
         case .pending: return nil
         case .allow(let admission):
-            let rules = policy.rulesHeader(for: request, admission).map { [(GatewayRules.headerName, $0)] } ?? []
+            let rules = policy.rulesHeader(for: request, admission).map { [(GatewayRulesHeader.name, $0)] } ?? []
             self = .allow(
                 target: admission.path, removing: admission.removedHeaders,
                 adding: admission.addedHeaders.map { ($0.name, $0.value) } + rules)

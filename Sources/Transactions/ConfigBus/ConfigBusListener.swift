@@ -2,6 +2,7 @@ public import ApusCoordination
 import ApusMessaging
 import ApusPrimitives
 public import ApusRabbitMQ
+import ApusRuntime
 public import Logging
 public import ServiceLifecycle
 
@@ -31,7 +32,7 @@ public final class ConfigBusListener: Service {
     ///
     /// - Throws: a `MessagingError` that no retry helps, such as a wrong password.
     public func run() async throws {
-        try await ending {
+        try await runUntilShutdown {
             try await withThrowingDiscardingTaskGroup { group in
                 group.addTask { try await self.takeSpringEvents() }
                 guard !self.center.hasStore else { return }

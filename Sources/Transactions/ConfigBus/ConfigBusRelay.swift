@@ -4,6 +4,7 @@ import ApusCoordination
 import ApusMessaging
 import ApusPrimitives
 public import ApusRabbitMQ
+import ApusRuntime
 public import Logging
 public import ServiceLifecycle
 
@@ -34,7 +35,7 @@ public final class ConfigBusRelay: Service {
 
     /// Relays until graceful shutdown or cancellation. What changes while the broker is away is sent when it is back.
     public func run() async throws {
-        try await ending { [self] in
+        try await runUntilShutdown { [self] in
             try await manager.waitUntilReady()
             let initial = folders
             try await withThrowingDiscardingTaskGroup { group in

@@ -1,6 +1,7 @@
 import ApusConfig
 import ApusMessaging
 import ApusRabbitMQ
+import ApusRuntime
 import Foundation
 
 /// Spring Cloud Bus's `RemoteApplicationEvent` in JSON. A service's ID there is `application:profile:instance`.
@@ -15,7 +16,7 @@ struct SpringBusEvent: Codable {
     var originService: String?
     var destinationService: String?
     var id: String? = UUID().uuidString.lowercased()
-    var timestamp: Int64? = Int64(Date().timeIntervalSince1970 * 1_000)
+    var timestamp: Int64? = WallClock.system.milliseconds
     var ackId: String?
     var ackDestinationService: String?
     var event: String?

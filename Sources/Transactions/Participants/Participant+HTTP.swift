@@ -1,4 +1,5 @@
 import ApusChannels
+import ApusNet
 import ApusPrimitives
 public import ApusRPC
 import ApusResilience
@@ -84,17 +85,12 @@ struct HTTPCall {
     private static let longestWait = Duration.seconds(60)
 
     /// Never shut down: it lives as long as the process.
-    static let client: HTTPClient = {
-        var configuration = HTTPClient.Configuration()
-        // A POST that is redirected becomes a GET, whose 200 would pass for a success.
-        configuration.redirectConfiguration = .disallow
-        configuration.connectionPool.idleTimeout = .seconds(20)
-        configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = 256
+    static let client: HTTPClient = .make {
+        $0.connectionPool.idleTimeout = .seconds(20)
+        $0.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = 256
         // The step has a span and a retry policy of its own.
-        configuration.tracing.tracer = nil
-        configuration.connectionPool.retryConnectionEstablishment = false
-        return HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
-    }()
+        $0.tracing.tracer = nil
+    }
 
     let headers: [(name: String, value: String)]
     let body: [UInt8]

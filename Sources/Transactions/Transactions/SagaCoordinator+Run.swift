@@ -104,7 +104,7 @@ extension SagaCoordinator {
 
     /// One pass for each poll replaces a timer for each step, and bounds the extra saves when overload makes every saga slow.
     private func saveSlowSagas(in group: inout ThrowingDiscardingTaskGroup<any Error>) {
-        let limit = clock.now() - settings.maxUnsavedTime.wholeMilliseconds
+        let limit = clock.now() - settings.maxUnsavedTime.milliseconds
         for progress in active.withLock({ Array($0.sagas.values) }) {
             guard let unsaved = progress.takeUnsaved(since: limit) else { continue }
             // Nothing depends on this save, and the execution's own next one reports a database that fails.
@@ -179,7 +179,7 @@ extension SagaCoordinator {
             do {
                 metrics.counted(stuck: try await store.countStuck(known: names, at: clock.now()))
                 metrics.counted(overdue: try await store.countOverdue())
-                let limit = clock.wall() - settings.retention.wholeMilliseconds
+                let limit = clock.wall() - settings.retention.milliseconds
                 let batch = max(settings.purgeBatch, 1)
                 while try await store.purge(endedBefore: limit, limit: batch) == batch {}
             } catch {
@@ -197,5 +197,5 @@ extension SagaCoordinator {
         }
     }
 
-    var claimMilliseconds: Int64 { settings.claimTTL.wholeMilliseconds }
+    var claimMilliseconds: Int64 { settings.claimTTL.milliseconds }
 }

@@ -1,6 +1,7 @@
 import ApusChannels
 import ApusPrimitives
 public import ApusResilience
+import ApusRuntime
 public import ApusSQL
 import Foundation
 public import Logging
@@ -105,7 +106,7 @@ public final class SagaCoordinator: Service {
 
     /// The machine's clock, in milliseconds since 1970.
     public static let systemMilliseconds: @Sendable () -> Int64 = {
-        Int64(Date().timeIntervalSince1970 * 1000)
+        WallClock.system.milliseconds
     }
 
     /// Registers `saga`. Call it before `run`, on every coordinator of the database: a stored saga that is not

@@ -266,7 +266,8 @@ final class SagaExecution {
     private func backOff(after error: any Error, attempt: Int) async throws {
         try Task.checkCancellation()
         logger.warning("cannot save the saga", metadata: ["error": "\(error)", "attempt": "\(attempt)"])
-        try await coordinator.time.sleep(for: .milliseconds(min(10 << min(attempt, 7), 1_000)))
+        let backoff = Backoff(from: .milliseconds(10), to: .seconds(1))
+        try await coordinator.time.sleep(for: backoff.delay(afterFailures: attempt + 1))
     }
 
     @inline(never)

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import ApusResilience
 
 /// The state machine of a saga: a value that turns events into actions.
@@ -118,9 +119,9 @@ struct SagaMachine: Sendable {
         let due = dueSteps(at: now)
         for index in due {
             guard let wait = postponed[index], let policy = policy(of: index) else { continue }
-            let spread = Int64.random(in: 0...policy.maxDelay.wholeMilliseconds, using: &random)
+            let spread = Int64.random(in: 0...policy.maxDelay.milliseconds, using: &random)
             let reason = record.steps[index].error ?? "the retry budget allowed no further attempt"
-            schedule(index, for: now + wait.wholeMilliseconds + spread, because: reason, at: now)
+            schedule(index, for: now + wait.milliseconds + spread, because: reason, at: now)
         }
         return advance(retrying: due.filter { postponed[$0] == nil }, at: now)
     }
@@ -203,7 +204,7 @@ struct SagaMachine: Sendable {
 
     private mutating func becomesOverdue(_ index: Int, at now: Int64) -> Bool {
         guard record.steps[index].overdueAt == nil, let since = record.steps[index].mustEndSince,
-            now - since >= overdueAfter.wholeMilliseconds
+            now - since >= overdueAfter.milliseconds
         else { return false }
         record.steps[index].overdueAt = now
         return true
@@ -241,7 +242,7 @@ struct SagaMachine: Sendable {
             } else {
                 record.steps[index].attempts = 0
             }
-            schedule(index, for: now + max(pause, .zero).wholeMilliseconds, because: reason, at: now)
+            schedule(index, for: now + max(pause, .zero).milliseconds, because: reason, at: now)
         }
     }
 
@@ -256,7 +257,7 @@ struct SagaMachine: Sendable {
         var asked = Duration.zero
         if case .retryAfter(let duration) = decision { asked = min(duration, policy.maxDelay) }
         let delay = max(policy.delay(afterAttempt: work.attempt, using: &random), asked)
-        schedule(work.index, for: now + delay.wholeMilliseconds, because: message, at: now)
+        schedule(work.index, for: now + delay.milliseconds, because: message, at: now)
     }
 
     private mutating func schedule(_ index: Int, for due: Int64, because message: String, at now: Int64) {
@@ -286,7 +287,7 @@ struct SagaMachine: Sendable {
         guard step.phase == .running, !step.mustEnd, let start = step.startedAt,
             let deadline = plans[step.name]?.deadline
         else { return false }
-        return due - start > deadline.wholeMilliseconds
+        return due - start > deadline.milliseconds
     }
 
     private mutating func end(_ phase: SagaPhase, at now: Int64) -> [Action] {

@@ -15,7 +15,7 @@ public struct SagaSignal<Payload: Codable & Sendable>: Sendable {
 extension SagaStep {
     /// A durable timer: the step ends `duration` after it began, even if the clock is set back. Meanwhile the saga is only a row.
     public static func sleep(_ name: String, for duration: Duration) -> SagaStep {
-        timer(name) { _, waiting in waiting.since + duration.wholeMilliseconds }
+        timer(name) { _, waiting in waiting.since + duration.milliseconds }
     }
 
     /// A durable timer that ends at a time which the state gives.
@@ -48,7 +48,7 @@ extension SagaStep {
                 }
                 return try receive(&state, payload)
             }
-            let end = timeout.map { waiting.since + $0.wholeMilliseconds } ?? .max
+            let end = timeout.map { waiting.since + $0.milliseconds } ?? .max
             // An empty signal says that an earlier attempt has found the time over.
             if waiting.signal == nil, waiting.now < end { throw pause("waiting for the signal", until: end, waiting) }
             guard let onTimeout else { throw SagaAbort("the signal did not come in time") }
@@ -87,8 +87,4 @@ extension SagaStep {
         step.role = role
         return step
     }
-}
-
-extension Duration {
-    var wholeMilliseconds: Int64 { nanoseconds / 1_000_000 }
 }

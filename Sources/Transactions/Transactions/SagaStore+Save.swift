@@ -1,3 +1,4 @@
+import ApusPrimitives
 import ApusSQL
 
 extension SagaStore {
@@ -72,7 +73,7 @@ extension SagaStore {
 
     /// On PostgreSQL, a later statement or the commit throws the error for a duplicate ID.
     func insert(_ rows: [NewRow], claimedFor claimTTL: Duration, in connection: any SQLConnection) throws {
-        let expiry = clock.now() + claimTTL.wholeMilliseconds
+        let expiry = clock.now() + claimTTL.milliseconds
         try connection.execute(each: rows) { insertion(of: $0, due: $0.isClaimed ? expiry : $0.createdAt) }
     }
 

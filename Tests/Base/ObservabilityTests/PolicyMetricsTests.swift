@@ -64,7 +64,9 @@ import Testing
 
     @Test func theBreakersStateIsAGaugeAndItsChangeAWarning() async throws {
         let lines = Locked<[String]>([])
-        var logger = Logger(label: "test") { _ in LineHandler(lines: lines) }
+        var logger = Logger(label: "test") { _ in
+            LogRecorder(lines, level: .trace) { "\($0.level) \($0.message) \($0["policy"])" }
+        }
         logger.logLevel = .info
         let time = ManualTime()
         let policy = policy(.init(breaker: .init(minimumCalls: 1, openFor: .seconds(5))), logger: logger, on: time)
@@ -85,21 +87,5 @@ import Testing
         let policy = policy(.init(loadShedding: .init()))
         policy.update(.init(loadShedding: .init(maximumLimit: 20)))
         expect(#"apus_policy_limit{policy="payment"} 20"#)
-    }
-
-    private struct LineHandler: LogHandler {
-        let lines: Locked<[String]>
-        var metadata: Logger.Metadata = [:]
-        var logLevel = Logger.Level.trace
-
-        subscript(metadataKey key: String) -> Logger.Metadata.Value? {
-            get { metadata[key] }
-            set { metadata[key] = newValue }
-        }
-
-        func log(event: LogEvent) {
-            let policy = event.metadata?["policy"].map { "\($0)" } ?? ""
-            lines.withLock { $0.append("\(event.level) \(event.message) \(policy)") }
-        }
     }
 }

@@ -5,7 +5,7 @@ import Testing
 
 /// What the policies do together, each time beside the same users and faults without them.
 ///
-/// Every test prints its row of the table in docs/benchmarks.md: `make resilience-figures`.
+/// Every test prints its row of the table in Benchmarks/Base/resilience/RESULTS.md: `make resilience-figures`.
 @Suite struct SimulationTests {
     private static let seeds = Search.seeds(3, of: 1...10)
 

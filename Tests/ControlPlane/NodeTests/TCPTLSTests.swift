@@ -142,20 +142,5 @@ final class Lines: Sendable {
 
     func count(_ text: String) -> Int { lines.withLock { $0.count { $0.contains(text) } } }
 
-    var logger: Logger { Logger(label: "test") { _ in Handler(lines: self) } }
-
-    private struct Handler: LogHandler {
-        let lines: Lines
-        var metadata: Logger.Metadata = [:]
-        var logLevel = Logger.Level.debug
-
-        subscript(metadataKey key: String) -> Logger.Metadata.Value? {
-            get { metadata[key] }
-            set { metadata[key] = newValue }
-        }
-
-        func log(event: LogEvent) {
-            lines.lines.withLock { $0.append("\(event.message) \(event.metadata ?? [:])") }
-        }
-    }
+    var logger: Logger { Logger(label: "test") { _ in LogRecorder(lines, level: .debug) } }
 }

@@ -4,7 +4,7 @@ import ApusResilience
 import TestSupport
 import Testing
 
-/// The real cache through a day, or its first hour, with each defence and without. It prints the rows of docs/benchmarks.md.
+/// The real cache through a day, or its first hour, with each defence and without. It prints the rows of Benchmarks/Data/cache/RESULTS.md.
 ///
 /// The readers of a step come at one moment, and the origin answers after the last of them.
 struct SimulatedDayTests {

@@ -1,4 +1,5 @@
 import ApusPrimitives
+import ApusText
 import NIOCore
 import SwiftProtobuf
 import Testing
@@ -59,13 +60,13 @@ import Testing
         var random = SeededRandom(seed: 11)
         for count in 0..<100 {
             let bytes = (0..<count).map { _ in UInt8.random(in: 0...255, using: &random) }
-            let text = Base64.encode(bytes)
-            #expect(Base64.decode(text) == bytes)
+            let text = Array(Base64.standard.encode(bytes).utf8)
+            #expect(Base64.standard.decode(allowingPadding: text[...]) == bytes)
             let padded = text + [UInt8](repeating: UInt8(ascii: "="), count: (4 - text.count % 4) % 4)
-            #expect(Base64.decode(padded) == bytes)
+            #expect(Base64.standard.decode(allowingPadding: padded[...]) == bytes)
         }
         for wrong in ["A", "AB=", "AAAAA", "A!==", "====", "AB\n=", "AR=="] {
-            #expect(Base64.decode(Array(wrong.utf8)) == nil, "\(wrong)")
+            #expect(Base64.standard.decode(allowingPadding: Array(wrong.utf8)[...]) == nil, "\(wrong)")
         }
     }
 
@@ -133,7 +134,7 @@ import Testing
         #expect(try #require(GRPCEndpoint(text)).description == description)
     }
 
-    @Test(arguments: ["", "a", "a:", ":1", "a:0", "a:65536", "::1:80", "unix:", "a:x"])
+    @Test(arguments: ["", "a", "a:", ":1", "a:0", "a:65536", "::1", "http://a:80", "unix:", "a:x"])
     func `what is no endpoint is refused`(text: String) {
         #expect(GRPCEndpoint(text) == nil)
     }

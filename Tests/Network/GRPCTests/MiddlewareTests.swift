@@ -166,23 +166,5 @@ import Testing
 private final class Log: Sendable {
     let lines = Locked<[String]>([])
 
-    var handler: any LogHandler { Handler(log: self) }
-
-    private struct Handler: LogHandler {
-        let log: Log
-        var metadata: Logger.Metadata = [:]
-        var logLevel = Logger.Level.trace
-
-        subscript(metadataKey key: String) -> Logger.Metadata.Value? {
-            get { metadata[key] }
-            set { metadata[key] = newValue }
-        }
-
-        func log(event: LogEvent) {
-            let metadata = event.metadata ?? [:]
-            let line =
-                "\(event.level) \(metadata["method"].map { "\($0)" } ?? "") \(metadata["status"].map { "\($0)" } ?? "")"
-            log.lines.withLock { $0.append(line) }
-        }
-    }
+    var handler: any LogHandler { LogRecorder(lines, level: .trace) { "\($0.level) \($0["method"]) \($0["status"])" } }
 }

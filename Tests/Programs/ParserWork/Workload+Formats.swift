@@ -1,3 +1,5 @@
+import ApusDocuments
+
 #if DEBUG
     @testable import ApusConfig
     @testable import ApusConsole

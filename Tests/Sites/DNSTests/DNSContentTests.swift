@@ -1,4 +1,5 @@
-import ApusConfig
+import ApusDocuments
+import ApusPrimitives
 import ApusSiteHealth
 import Foundation
 import TestSupport

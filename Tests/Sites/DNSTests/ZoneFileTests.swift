@@ -1,4 +1,4 @@
-import ApusConfig
+import ApusDocuments
 import ApusPrimitives
 import Foundation
 import TestSupport

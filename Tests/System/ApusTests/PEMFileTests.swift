@@ -1,4 +1,5 @@
 import ApusHTTP
+import ApusNet
 import Foundation
 import TestSupport
 import Testing

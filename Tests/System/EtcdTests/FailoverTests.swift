@@ -109,8 +109,11 @@ import Testing
             let frozen = try #require(server.members.first { $0.clientURL == current })
             frozen.pause()
             defer { frozen.resume() }
-            #expect(try await store.get("a")?.value == "1")
-            #expect(store.client.currentEndpoint.description != current)
+            // The member can still respond until the signal has stopped all its threads.
+            try await eventually {
+                #expect(try await store.get("a")?.value == "1")
+                return store.client.currentEndpoint.description != current
+            }
             try await eventually { (try? await store.put("a", "2")) != nil }
             #expect(try await events.next()?.events.first?.kv.value == "2")
         }

@@ -3,6 +3,7 @@ import ApusHosting
 import ApusKV
 import ApusPrimitives
 import ApusRPC
+import ApusRuntime
 import ApusSecurity
 import AsyncHTTPClient
 import Foundation

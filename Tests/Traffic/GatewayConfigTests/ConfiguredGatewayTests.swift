@@ -1,5 +1,6 @@
 import ApusConfig
 import ApusCoordination
+import ApusDocuments
 import ApusObservability
 import ApusPrimitives
 import Foundation

@@ -2,6 +2,7 @@ import ApusChannels
 import ApusCoordination
 import ApusKV
 import ApusPrimitives
+import ApusRuntime
 import ApusSecurity
 import Crypto
 import Foundation
@@ -45,7 +46,7 @@ final class IdentityBench: Sendable {
 
     var folder: String { files.file("authority") }
     var domain: TrustDomain { TrustDomain(store: store, clock: clock()) }
-    var logger: Logger { Logger(label: "test") { [lines] _ in Recorder(lines: lines) } }
+    var logger: Logger { Logger(label: "test") { [lines] _ in LogRecorder(lines) } }
 
     /// The time of day, which moves with `time`.
     func clock(off: Duration = .zero) -> WallClock {
@@ -126,21 +127,6 @@ func signingRequest(_ key: P256.Signing.PrivateKey = P256.Signing.PrivateKey()) 
         version: .v1, subject: DistinguishedName { CommonName(AuthorityProtocol.serverName) },
         privateKey: Certificate.PrivateKey(key), attributes: CertificateSigningRequest.Attributes()
     ).der
-}
-
-private struct Recorder: LogHandler {
-    let lines: Locked<[String]>
-    var metadata: Logger.Metadata = [:]
-    var logLevel = Logger.Level.info
-
-    subscript(metadataKey key: String) -> Logger.Metadata.Value? {
-        get { metadata[key] }
-        set { metadata[key] = newValue }
-    }
-
-    func log(event: LogEvent) {
-        lines.withLock { $0.append("\(event.message) \(event.metadata ?? [:])") }
-    }
 }
 
 /// A store that can be away, or lose the answer to its next transaction.

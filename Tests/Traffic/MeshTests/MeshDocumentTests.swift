@@ -1,5 +1,5 @@
 import ApusAuthorization
-import ApusConfig
+import ApusDocuments
 import Foundation
 import TestSupport
 import Testing

@@ -3,6 +3,7 @@ import ApusCoordination
 import ApusKV
 import ApusPrimitives
 import ApusResilience
+import ApusRuntime
 import ApusSecurity
 import Foundation
 import Logging

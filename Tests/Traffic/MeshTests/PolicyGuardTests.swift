@@ -1,6 +1,6 @@
 import ApusAuthorization
-import ApusConfig
 import ApusCoordination
+import ApusDocuments
 import ApusEtcd
 import ApusKV
 import ApusPrimitives

@@ -50,7 +50,7 @@ struct ChannelBenchmark {
     struct Missing: Error {}
 }
 
-/// What the Go program of `Peers/gochan` measures too.
+/// What the Go program of `../gochan` measures too.
 enum Workload: String, CaseIterable {
     case pingPong = "ping-pong"
     case oneToOne = "1-1"

@@ -1,3 +1,5 @@
+import ApusText
+
 extension Books {
     /// The books as a table for a person, without the findings.
     var report: String {

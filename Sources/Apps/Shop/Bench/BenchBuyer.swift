@@ -1,5 +1,6 @@
 import ApusChannels
 import ApusPrimitives
+import ApusResilience
 import ApusSecurity
 
 /// One customer of the bench. Every latency counts from when the visit was due, not from when the buyer got to it.
@@ -69,7 +70,7 @@ struct BenchBuyer: Sendable {
         guard answer.status / 100 == 2, let id = answer["id"] else { throw answer.unexpected("POST /orders") }
         let (accepted, estimate) = (time.now(), answer["estimated_wait_ms"].flatMap(Int.init))
         tally.record(.accepted, since: due)
-        var pause = Duration.milliseconds(10)
+        var backoff = Backoff(from: .milliseconds(10), to: .seconds(1))
         while answer["status"] == "pending" {
             guard time.now() - accepted < Self.wait.order else {
                 throw BenchFailure(description: "the order \(id) does not end")
@@ -81,9 +82,9 @@ struct BenchBuyer: Sendable {
             let asked = time.now()
             answer = try await call("GET", "/orders/\(id)?wait_ms=\(isFar ? 0 : Self.wait.request)")
             guard answer.status == 200 else { throw answer.unexpected("the order \(id) was accepted, and then") }
+            let pause = backoff.next()
             // A shop of an earlier release does not wait.
             if !isFar, answer["status"] == "pending" { try await time.sleep(until: asked + pause) }
-            pause = min(pause * 2, .seconds(1))
         }
         let isConfirmed = answer["status"] == "confirmed"
         tally.record(isConfirmed ? .confirmed : .cancelled, since: due)

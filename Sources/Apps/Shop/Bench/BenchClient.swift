@@ -10,7 +10,7 @@ final class BenchClient: Sendable {
         let host: String
         let port: Int
 
-        var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+        var description: String { HostPort(host: host, port: port).description }
 
         /// - Throws: `ValidationError`.
         init(_ url: String, from flag: String) throws {

@@ -1,5 +1,6 @@
 import ApusPrimitives
 import ApusResilience
+import ApusText
 import Foundation
 
 /// The result of a run: its JSON, and the same for a person.

@@ -1,5 +1,6 @@
 import ApusConsistency
 import ApusHTTP
+import ApusPrimitives
 import ArgumentParser
 import Foundation
 
@@ -39,15 +40,8 @@ struct CartOptions: ParsableArguments {
 
 /// The settings of carts that are CRDTs.
 struct CartReplication: Sendable, Equatable {
-    struct Address: Sendable, Hashable, CustomStringConvertible {
-        let host: String
-        var port: Int
-
-        var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
-    }
-
     struct Peer: Sendable, Equatable, CustomStringConvertible {
-        let addresses: [Address]
+        let addresses: [HostPort]
 
         var description: String { addresses.map(\.description).joined(separator: "+") }
 
@@ -58,7 +52,7 @@ struct CartReplication: Sendable, Equatable {
 
     static let maxPeers = 16
 
-    var listen: Address?
+    var listen: HostPort?
     var peers: [Peer] = []
 
     /// For the processes of a cluster.
@@ -97,19 +91,17 @@ struct CartReplication: Sendable, Equatable {
         }
     }
 
-    private static func address(_ text: Substring, from name: String) throws -> Address {
-        let pattern = /(?:([A-Za-z0-9_.\-]{1,253})|\[([0-9A-Fa-f:.]+)\]):([0-9]{1,5})/
-        guard let match = text.trimmingCharacters(in: .whitespaces).wholeMatch(of: pattern),
-            let host = match.1 ?? match.2,
-            let port = Int(match.3), (1...65535).contains(port)
+    private static func address(_ text: Substring, from name: String) throws -> HostPort {
+        guard let address = HostPort(text.trimmingCharacters(in: .whitespaces)), HostPort.isHost(address.host),
+            address.port > 0
         else { throw ValidationError("\(name): '\(text)' is not an address with a port, such as 10.0.0.5:7400") }
-        return Address(host: String(host), port: port)
+        return address
     }
 }
 
 extension RunSettings {
     /// Where an instance of the cart service answers other places.
-    func cartAddress(of instance: ShopInstance) -> CartReplication.Address? {
+    func cartAddress(of instance: ShopInstance) -> HostPort? {
         var address = carts?.listen
         address?.port += firstNumber - 1 + (names(of: .cart).firstIndex(of: instance.id) ?? 0)
         return address

@@ -1,6 +1,7 @@
 import ApusCRDT
 import ApusConsistency
 import ApusHTTP
+import ApusPrimitives
 import ApusRPC
 import ApusResilience
 import ApusSQL
@@ -97,8 +98,7 @@ struct CartReplica: Sendable {
     }
 
     /// What runs as long as the instance does.
-    func services(listeningAt address: CartReplication.Address?, certificate: SharedCertificate? = nil) -> [any Service]
-    {
+    func services(listeningAt address: HostPort?, certificate: SharedCertificate? = nil) -> [any Service] {
         let adoption = PeriodicWork(
             name: "taking over carts", pause: { Self.adoptionInterval }, time: .continuous, logger: logger
         ) { try await adoptAll() }
@@ -113,7 +113,7 @@ struct CartReplica: Sendable {
 
     private struct Door: Service {
         let server: FrameServer
-        let address: CartReplication.Address
+        let address: HostPort
 
         func run() async throws {
             do {

@@ -1,4 +1,5 @@
 import ApusDeployment
+import ApusStorage
 import Foundation
 
 /// The ports of the control plane's nodes. They are chosen once: a node is known to the others by its address.
@@ -22,7 +23,7 @@ struct ClusterPorts: Codable, Sendable, Equatable {
             try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
             let free = try LoopbackPorts.free(2 * count)
             let ports = ClusterPorts(clients: Array(free[..<count]), peers: Array(free[count...]))
-            try JSONEncoder().encode(ports).write(to: file, options: .atomic)
+            try DiskFolder.replace(fileAt: file.path(percentEncoded: false), with: Array(JSONEncoder().encode(ports)))
             return ports
         } catch let failure as DeploymentError {
             throw failure

@@ -3,12 +3,12 @@ import ApusCoordination
 import ApusDeployment
 import ApusEtcd
 import ApusObservability
+import ApusRuntime
 import ApusStorage
 import ApusText
 import Foundation
 import Logging
 import ServiceLifecycle
-import UnixSignals
 
 /// A cluster, from its settings to its end by a signal.
 enum ClusterProcess {
@@ -55,12 +55,8 @@ enum ClusterProcess {
             credentials: credentials)
         var services: [any Service] = [store, directory] + (console?.services ?? []) + [supervisor]
         if let healer = console?.healer { services.append(healer) }
-        var configuration = ServiceGroupConfiguration(
-            services: services + [opening],
-            gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
-        configuration.maximumGracefulShutdownDuration = shutdownLimit
-        configuration.maximumCancellationDuration = .seconds(10)
-        try await ServiceGroup(configuration: configuration).run()
+        try await runUntilSignal(
+            services + [opening], shutdownTimeout: shutdownLimit, cancellationTimeout: .seconds(10), logger: logger)
     }
 
     static func write(_ line: String) {

@@ -1,9 +1,10 @@
 import ApusObservability
 import ApusResilience
+import ApusRuntime
 import Logging
 import ServiceLifecycle
 
-/// Does something again and again until the process stops. The first of several failures is logged, and each turn tries again.
+/// Runs a `PeriodicTask` as a service.
 struct PeriodicWork: Service {
     let name: String
     /// The pause between two turns; read before each, so that the config center can change it.
@@ -14,22 +15,12 @@ struct PeriodicWork: Service {
 
     func run() async throws {
         await cancelWhenGracefulShutdown {
-            var isFailing = false
-            while !Task.isCancelled {
-                do {
-                    // Not sampled, or its turns would bury the traces of orders.
-                    try await TraceContext.$current.withValue(TelemetryRecorder.isOn ? .single() : nil) {
-                        try await work()
-                    }
-                    isFailing = false
-                } catch {
-                    if Task.isCancelled { return }
-                    logger.log(
-                        level: isFailing ? .debug : .warning, "\(name) failed; retrying",
-                        metadata: ["error": "\(error)"])
-                    isFailing = true
+            let task = PeriodicTask(name, time: time, logger: logger) { _ in pause() }
+            await task.run {
+                // Not sampled, or its turns would bury the traces of orders.
+                try await TraceContext.$current.withValue(TelemetryRecorder.isOn ? .single() : nil) {
+                    try await work()
                 }
-                try? await time.sleep(for: pause())
             }
         }
     }

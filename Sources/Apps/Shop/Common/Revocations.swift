@@ -87,41 +87,23 @@ final class Revocations: Service, Sendable {
     /// Keeps the remembered set up to date until the task is cancelled.
     func run() async throws {
         await cancelWhenGracefulShutdown { [self] in
-            let pauses = RetryPolicy(
-                maxAttempts: .max, baseDelay: .milliseconds(50), maxDelay: .seconds(3), jitter: .decorrelated)
-            var random = SystemRandomNumberGenerator()
-            var pause = Duration.zero
-            var failures = 0
-            var last = Revision.zero
-            while !Task.isCancelled {
-                do {
-                    try await follow(from: &last, failures: &failures)
-                } catch {
-                    guard !Task.isCancelled else { return }
+            try? await PrefixFollower(store: store, prefix: Self.keyPrefix, time: time).run { update in
+                switch update {
+                case .listed(let entries, _, let lostHistory): replace(with: entries, lostHistory: lostHistory)
+                case .changed(let events, _): apply(events)
+                case .away(let error):
                     logger.debug("cannot watch the revoked sessions", metadata: ["error": "\(error)"])
                 }
-                failures += 1
-                pause = pauses.delay(afterAttempt: failures, previous: pause, using: &random)
-                try? await time.sleep(for: pause)
             }
         }
     }
 
-    private func follow(from last: inout Revision, failures: inout Int) async throws {
-        let list = try await store.list(prefix: Self.keyPrefix)
-        let listed = list.kvs.map { Self.sessionID($0.key) }
+    private func replace(with entries: [KeyValue], lostHistory: Bool) {
+        let listed = entries.map { Self.sessionID($0.key) }
         // A store that went back has lost data; what it has forgotten stays refused here.
-        let lostHistory = list.revision < last
         state.withLock { state in
             state.sessions = lostHistory ? state.sessions.union(listed) : Set(listed)
             state.isComplete = state.sessions.count <= Self.maxRemembered
-        }
-        last = list.revision
-        let watch = try await store.watch(.prefix(Self.keyPrefix), from: list.revision.next)
-        for try await batch in watch {
-            failures = 0
-            apply(batch.events)
-            last = batch.revision
         }
     }
 

@@ -107,7 +107,7 @@ struct DashboardSource: Sendable {
     }
 
     private static func health(of instance: ServiceInstance) async -> DashboardSnapshot.Health {
-        let host = instance.host.contains(":") ? "[\(instance.host)]" : instance.host
+        let host = HostPort.bracketed(instance.host)
         let start = ContinuousClock.now
         do {
             let answer = try await HTTPClient.shared.execute(
@@ -122,7 +122,7 @@ struct DashboardSource: Sendable {
             let took = start.duration(to: .now)
             let isLate = took >= healthTimeout
             return .unreachable(
-                detail: isLate ? "no response in \(healthTimeout.nanoseconds / 1_000_000) ms" : "no connection")
+                detail: isLate ? "no response in \(healthTimeout.milliseconds) ms" : "no connection")
         }
     }
 

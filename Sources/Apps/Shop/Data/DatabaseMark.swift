@@ -1,3 +1,4 @@
+import ApusRuntime
 import ApusSQL
 import ApusStorage
 import Foundation
@@ -24,7 +25,7 @@ enum DatabaseMark {
     ///
     /// Generations advance far less often than once a millisecond, so the time is above all that were recorded.
     static func succeed(_ identity: String?, _ connection: any SQLConnection) throws {
-        let now = Int64(Date().timeIntervalSince1970 * 1000)
+        let now = WallClock.system.milliseconds
         try connection.execute("UPDATE shop_mark SET generation = \(now) WHERE generation < \(now)")
         if let identity { try connection.execute("UPDATE shop_mark SET id = \(identity)") }
     }

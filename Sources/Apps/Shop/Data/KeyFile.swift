@@ -48,15 +48,11 @@ struct KeyFile: Sendable {
     func readOrCreate(_ new: [UInt8] = Secrets.randomBytes(length)) throws -> [UInt8] {
         if let key = try read() { return key }
         try ShopFolder.prepare(URL(filePath: folder.path), flag: "--keys")
-        let draft = try DiskFile("\(path).\(UUID().uuidString)", .replace)
-        defer { unlink(draft.path) }
-        try draft.write(new, at: 0)
-        try draft.sync()
-        // A hard link fails where a rename would replace.
-        guard link(draft.path, path) == 0 || errno == EEXIST else {
-            throw DiskError(operation: "create", path: path, number: errno)
+        do {
+            try DiskFolder.create(fileAt: path, with: new)
+        } catch {
+            guard error.number == EEXIST else { throw error }
         }
-        try folder.sync()
         return try read(matching: nil)
     }
 

@@ -1,6 +1,7 @@
 import ApusCoordination
 import ApusHTTP
 import ApusMessaging
+import ApusPrimitives
 import Foundation
 import Logging
 import ServiceLifecycle
@@ -55,5 +56,5 @@ struct EventLog: Service {
 }
 
 extension ServiceInstance {
-    var hostAndPort: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+    var hostAndPort: String { HostPort(host: host, port: port).description }
 }

@@ -1,3 +1,4 @@
+import ApusRuntime
 import ApusSecurity
 import ApusStorage
 import Foundation
@@ -23,7 +24,7 @@ struct MailFolder: Sendable {
     private let journals: DiskFolder
     private let drafts: DiskFolder
     private let journalName: String
-    private let lane = WorkLanes("shop-mail", count: 1, maxWaiting: maxWriters)
+    private let lane = BlockingQueue("shop-mail", count: 1, maxWaiting: maxWriters)
 
     /// Removes the drafts that a crash of `instance` has left.
     init(in folder: URL, for instance: String, disk: Disk = .posix) throws {

@@ -1,4 +1,5 @@
 import ApusEtcd
+import ApusNet
 import ArgumentParser
 import Foundation
 import Logging
@@ -92,22 +93,11 @@ struct ControlPlaneAccess: Sendable, Equatable {
 
     func tls() throws -> TLSConfiguration? {
         guard authority != nil || certificate != nil else { return nil }
-        var tls = TLSConfiguration.makeClientConfiguration()
-        func read<T>(_ flag: String, _ path: String, _ parse: (String) throws -> T) throws -> T {
-            guard let value = try? parse(path) else {
-                throw StartFailure(description: "\(flag): \(path) is missing, unreadable, or not such a PEM file")
-            }
-            return value
+        do {
+            return try ClientTLS(authorityFile: authority, certificateFile: certificate, keyFile: key).load()
+        } catch {
+            let flag = error.file == .authority ? "--cacert" : error.file == .certificate ? "--cert" : "--key"
+            throw StartFailure(description: "\(flag): \(error)")
         }
-        if let authority {
-            tls.trustRoots = .certificates(try read("--cacert", authority, NIOSSLCertificate.fromPEMFile))
-        }
-        if let certificate, let key {
-            tls.certificateChain = try read("--cert", certificate, NIOSSLCertificate.fromPEMFile).map {
-                .certificate($0)
-            }
-            tls.privateKey = .privateKey(try read("--key", key) { try NIOSSLPrivateKey(file: $0, format: .pem) })
-        }
-        return tls
     }
 }

@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusPrimitives
 import Foundation
 
 /// What `shop run` prints once it takes requests: where it is, and an order that works when it is pasted.
@@ -38,7 +39,7 @@ enum OpeningMessage {
     /// Where somebody on this machine finds a gateway that listens on `host`.
     static func url(host: String, port: Int) -> String {
         let host = ["0.0.0.0", "::"].contains(host) ? "127.0.0.1" : host
-        return host.contains(":") ? "http://[\(host)]:\(port)" : "http://\(host):\(port)"
+        return "http://\(HostPort(host: host, port: port))"
     }
 
     /// Lines for a POSIX shell with curl and sed.

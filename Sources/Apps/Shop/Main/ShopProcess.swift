@@ -1,8 +1,10 @@
 import ApusCoordination
 import ApusGateway
 import ApusHosting
+import ApusNet
 import ApusOTLP
 import ApusObservability
+import ApusRuntime
 import ApusSQL
 import ApusStorage
 import ApusText
@@ -11,7 +13,6 @@ import Logging
 import NIOCore
 import NIOPosix
 import ServiceLifecycle
-import UnixSignals
 
 /// A shop as a process: from its settings to its end by a signal.
 enum ShopProcess {
@@ -38,12 +39,9 @@ enum ShopProcess {
                 if let healer = made.healer { services.append(healer) }
             }
             services.append(Announcer(shop: shop, console: console, settings: settings, logger: logger))
-            var configuration = ServiceGroupConfiguration(
-                services: TelemetryExporter.fromEnvironment() + services,
-                gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
-            configuration.maximumGracefulShutdownDuration = shutdownLimit
-            configuration.maximumCancellationDuration = .seconds(10)
-            try await ServiceGroup(configuration: configuration).run()
+            try await runUntilSignal(
+                TelemetryExporter.fromEnvironment() + services, shutdownTimeout: shutdownLimit,
+                cancellationTimeout: .seconds(10), logger: logger)
             await shop.close()
         } catch let error as any CustomStringConvertible & Error {
             throw StartFailure(description: "\(error)")
@@ -70,9 +68,7 @@ enum ShopProcess {
     /// - Parameter flags: how those for this host and port begin.
     static func checkAddress(_ host: String, _ port: Int, flags: String = "--") async throws {
         do {
-            let channel = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-                .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
-                .bind(host: host, port: port).get()
+            let channel = try await Listener.bootstrap { $0.close(promise: nil) }.bind(host: host, port: port).get()
             try await channel.close()
         } catch let error as IOError where error.errnoCode == EADDRINUSE {
             throw StartFailure(

@@ -1,3 +1,4 @@
+import ApusRuntime
 import ApusSQL
 import ApusSecurity
 import ArgumentParser

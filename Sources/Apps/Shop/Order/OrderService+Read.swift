@@ -75,7 +75,7 @@ extension OrderService {
         let time = TimeSource.continuous
         let limit = time.now() + wait
         return try await open.watching(id) { end in
-            var pause = Self.firstPause
+            var backoff = Backoff(from: Self.firstPause, to: .seconds(1))
             while true {
                 guard var order = try await store.order(id, of: user) else {
                     throw Problem.notFound("There is no such order.")
@@ -86,7 +86,9 @@ extension OrderService {
                     let isQueued = steps.first?.phase == SagaStepPhase.pending.rawValue
                     return OrderView(order, steps: steps, queue: isQueued ? try await open.queue().place(of: id) : nil)
                 }
-                let saga = try? await Deadline(expires: min(time.now() + pause, limit)).run { try await end.value }
+                let saga = try? await Deadline(expires: min(time.now() + backoff.next(), limit)).run {
+                    try await end.value
+                }
                 try Task.checkCancellation()
                 if let saga {
                     let steps = saga.steps.map(OrderStep.init)
@@ -98,7 +100,6 @@ extension OrderService {
                     }
                     return OrderView(order, steps: steps)
                 }
-                pause = min(pause * 2, .seconds(1))
             }
         }
     }

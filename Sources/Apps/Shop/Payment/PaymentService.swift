@@ -68,7 +68,7 @@ final class PaymentService: Sendable {
             let verdict = try await verdict(on: card)
             if case let took = time.now() - start, took > Self.slowBank {
                 logger.warning(
-                    "the bank was slow to answer", metadata: ["milliseconds": "\(took.nanoseconds / 1_000_000)"])
+                    "the bank was slow to answer", metadata: ["milliseconds": "\(took.milliseconds)"])
             }
             let settlement = PaymentStore.Settlement(
                 request: order, verdict: verdict, ledgerID: Identifiers.next(at: clock), now: clock.milliseconds)

@@ -1,3 +1,5 @@
+import ApusText
+
 /// Checks that the books of all sites agree with each other; `Books` checks those of each.
 struct SitesAudit {
     private let all: [(books: Books, site: SiteBooks)]

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import ApusStorage
 import Crypto
 import Foundation
@@ -80,8 +81,7 @@ struct BackupFolder {
     }
 
     private static func checksum(_ file: URL) throws -> String {
-        SHA256.hash(data: try Data(contentsOf: file, options: .mappedIfSafe)).map { String(format: "%02x", $0) }
-            .joined()
+        SHA256.hash(data: try Data(contentsOf: file, options: .mappedIfSafe)).hexDigits
     }
 
     private static func write(_ bytes: Data, to url: URL) throws {

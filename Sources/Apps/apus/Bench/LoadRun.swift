@@ -89,7 +89,7 @@ struct LoadReport: Sendable {
     }
 
     /// A second.
-    var rate: Double { elapsed > .zero ? Double(latencies.count) / elapsed.inSeconds : 0 }
+    var rate: Double { elapsed > .zero ? Double(latencies.count) / elapsed.seconds : 0 }
 
     /// In milliseconds.
     func quantile(_ part: Double) -> Double {
@@ -103,8 +103,4 @@ struct LoadReport: Sendable {
         let sum = latencies.reduce(0.0) { $0 + (Double($1) - mean) * (Double($1) - mean) }
         return (sum / Double(latencies.count - 1)).squareRoot() / 1e9
     }
-}
-
-extension Duration {
-    var inSeconds: Double { Double(components.seconds) + Double(components.attoseconds) / 1e18 }
 }

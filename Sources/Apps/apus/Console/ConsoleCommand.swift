@@ -9,6 +9,8 @@ import ApusGRPC
 import ApusHealer
 import ApusHosting
 import ApusObservability
+import ApusPrimitives
+import ApusRuntime
 import ApusStorage
 import ApusTelemetryStore
 import ApusText
@@ -16,7 +18,6 @@ import ArgumentParser
 import Foundation
 import Logging
 import ServiceLifecycle
-import UnixSignals
 
 struct ConsoleCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -127,13 +128,11 @@ struct ConsoleCommand: AsyncParsableCommand {
         let console = ConsoleServer(sources, settings: settings, logger: logger)
         services.append(console)
         if let healer { services.append(healer) }
-        var group = ServiceGroupConfiguration(
-            services: services, gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
-        group.maximumGracefulShutdownDuration = ServerProcess.shutdownLimit
-        group.maximumCancellationDuration = ServerProcess.shutdownLimit
         let lastLines = remarks
         async let _ = Self.announce(console, remarks: lastLines)
-        try await ServiceGroup(configuration: group).run()
+        try await runUntilSignal(
+            services, shutdownTimeout: ServerProcess.shutdownLimit, cancellationTimeout: ServerProcess.shutdownLimit,
+            logger: logger)
     }
 
     private static func announce(_ console: ConsoleServer, remarks: [String]) async throws {
@@ -191,7 +190,7 @@ struct ConsoleCommand: AsyncParsableCommand {
             settings.externalURL = externalUrl.hasSuffix("/") ? String(externalUrl.dropLast()) : externalUrl
         } else if console.port != 0 {
             let host = ["0.0.0.0", "::"].contains(console.host) ? console.hostNames.min() ?? "127.0.0.1" : console.host
-            settings.externalURL = "http://\(host.contains(":") ? "[\(host)]" : host):\(console.port)"
+            settings.externalURL = "http://\(HostPort.bracketed(host)):\(console.port)"
         }
         return settings
     }

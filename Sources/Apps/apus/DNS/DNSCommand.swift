@@ -1,5 +1,7 @@
 import ApusDNS
 import ApusObservability
+import ApusPrimitives
+import ApusRuntime
 import ApusSiteHealth
 import ApusSites
 import ArgumentParser
@@ -44,10 +46,7 @@ struct DNSCommand: AsyncParsableCommand {
                     let lines = server.initial.summary + (try await server.boundEndpoints).map { "listening on \($0)" }
                     try FileHandle.standardOutput.write(contentsOf: Data((lines.joined(separator: "\n") + "\n").utf8))
                 }
-                try await ServiceGroup(
-                    services: (network.map { [$0] } ?? []) + [server], gracefulShutdownSignals: [.sigterm, .sigint],
-                    logger: logger
-                ).run()
+                try await runUntilSignal((network.map { [$0] } ?? []) + [server], logger: logger)
             }
         }
     }
@@ -79,7 +78,7 @@ struct DNSCommand: AsyncParsableCommand {
         @OptionGroup var arguments: DNSArguments
 
         func run() async throws {
-            let address = client.flatMap(ClientAddress.init)
+            let address = client.flatMap(ClientAddress.init(_:))
             if let client, address == nil { throw ValidationError("--client: '\(client)' is not an IP address") }
             var options = arguments.options
             if options.configuration == nil, options.names.isEmpty { options.names = [asked] }

@@ -1,4 +1,5 @@
 import ApusDeployment
+import ApusText
 import Foundation
 
 /// A line for each instance, and for each service that has none.
@@ -12,13 +13,7 @@ struct DeploymentTable {
         rows = [titles] + services.flatMap(Self.rows)
     }
 
-    var text: String {
-        let widths = rows[0].indices.map { column in rows.map { $0.dropFirst(column).first?.count ?? 0 }.max() ?? 0 }
-        return rows.map { row in
-            zip(row, widths).map { $0.padding(toLength: $1, withPad: " ", startingAt: 0) }.joined(separator: "  ")
-                .trimmingCharacters(in: .whitespaces)
-        }.joined(separator: "\n")
-    }
+    var text: String { TextTable.lines(rows, textColumns: .max).joined(separator: "\n") }
 
     private static func rows(of service: DeployedService) -> [[String]] {
         let head = [service.name, "\(service.instances.count { $0.state == .ready })/\(service.replicas)"]

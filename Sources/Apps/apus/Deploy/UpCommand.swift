@@ -1,11 +1,11 @@
 import ApusDeployment
 import ApusObservability
+import ApusRuntime
 import ApusText
 import ArgumentParser
 import Foundation
 import Logging
 import ServiceLifecycle
-import UnixSignals
 
 struct UpCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -63,10 +63,7 @@ struct UpCommand: AsyncParsableCommand {
             announce(line: "\($0)")
         }
         // Its shutdown needs no limit: each service has a grace period.
-        try await ServiceGroup(
-            services: [supervisor, Opening(supervisor: supervisor, limit: limit)],
-            gracefulShutdownSignals: [.sigterm, .sigint],
-            logger: Logger(label: "apus.up")
-        ).run()
+        try await runUntilSignal(
+            [supervisor, Opening(supervisor: supervisor, limit: limit)], logger: Logger(label: "apus.up"))
     }
 }

@@ -1,10 +1,10 @@
 import ApusOTLP
 import ApusObservability
+import ApusRuntime
 import ArgumentParser
 import Foundation
 import Logging
 import ServiceLifecycle
-import UnixSignals
 
 struct DialectsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -39,12 +39,10 @@ struct DialectsCommand: AsyncParsableCommand {
             service: "apus", instance: "dialects", logLevel: LogOutput.level(values.text("log-level")))
         let logger = Logger(label: "apus.dialects")
         FileLimit.raise()
-        var group = ServiceGroupConfiguration(
-            services: try TelemetryExporter.fromEnvironment()
+        try await runUntilSignal(
+            TelemetryExporter.fromEnvironment()
                 + options.services(connection: connection, logger: logger),
-            gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
-        group.maximumGracefulShutdownDuration = ServerProcess.shutdownLimit
-        try await ServiceGroup(configuration: group).run()
+            shutdownTimeout: ServerProcess.shutdownLimit, logger: logger)
     }
 
     private var given: GivenValues {

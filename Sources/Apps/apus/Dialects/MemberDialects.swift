@@ -1,4 +1,5 @@
 import ApusControlPlane
+import ApusPrimitives
 import ArgumentParser
 import Logging
 import NIOCore
@@ -32,6 +33,6 @@ struct MemberDialects: Service {
         }
         if url.isUnix { return url.description }
         let host = ["0.0.0.0": "127.0.0.1", "::": "::1"][url.host] ?? url.host
-        return "http://\(host.contains(":") ? "[\(host)]" : host):\(url.port == 0 ? first.port ?? 0 : url.port)"
+        return "http://\(HostPort.bracketed(host)):\(url.port == 0 ? first.port ?? 0 : url.port)"
     }
 }

@@ -2,11 +2,12 @@ import ApusCoordination
 import ApusEdge
 import ApusEtcd
 import ApusObservability
+import ApusPrimitives
+import ApusRuntime
 import ArgumentParser
 import Foundation
 import Logging
 import ServiceLifecycle
-import UnixSignals
 
 extension EdgeCommand {
     struct Node: AsyncParsableCommand {
@@ -98,13 +99,10 @@ extension EdgeCommand {
         port: @Sendable () async throws -> Int
     ) async throws {
         FileLimit.raise()
-        var configuration = ServiceGroupConfiguration(
-            services: services, gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
-        configuration.maximumGracefulShutdownDuration = shutdownLimit
-        configuration.maximumCancellationDuration = shutdownLimit
-        let host = address.split(separator: ":", omittingEmptySubsequences: false).dropLast().joined(separator: ":")
+        let host = HostPort.split(address[...]).host
         async let _ = FileHandle.standardOutput.write(
             contentsOf: Data("The \(name) listens at \(host):\(port())\n".utf8))
-        try await ServiceGroup(configuration: configuration).run()
+        try await runUntilSignal(
+            services, shutdownTimeout: shutdownLimit, cancellationTimeout: shutdownLimit, logger: logger)
     }
 }

@@ -3,6 +3,7 @@ import ApusGateway
 import ApusGatewayConfig
 import ApusOTLP
 import ApusObservability
+import ApusRuntime
 import ApusText
 import ArgumentParser
 import Foundation
@@ -46,10 +47,7 @@ struct GatewayCommand: AsyncParsableCommand {
                 let service = try await ConfiguredGateway(
                     source, directory: directory, metrics: ApusObservability.current, logger: logger)
                 async let _ = Self.printAddresses(of: service)
-                try await ServiceGroup(
-                    services: TelemetryExporter.fromEnvironment() + [service],
-                    gracefulShutdownSignals: [.sigterm, .sigint], logger: logger
-                ).run()
+                try await runUntilSignal(TelemetryExporter.fromEnvironment() + [service], logger: logger)
             }
         }
 

@@ -1,15 +1,15 @@
 import ApusEtcd
-import ApusGRPC
 import ApusIdentity
 import ApusKubernetes
 import ApusOTLP
 import ApusObservability
+import ApusPrimitives
+import ApusRuntime
 import ApusText
 import ArgumentParser
 import Foundation
 import Logging
 import ServiceLifecycle
-import UnixSignals
 
 extension MeshCommand {
     struct Authority: AsyncParsableCommand {
@@ -39,24 +39,20 @@ extension MeshCommand {
             let store = EtcdStore(try DialectOptions.client(connection, logger: logger), logger: logger)
             let authority = MeshAuthority(store: store, settings: settings, logger: logger)
             let printer = AuthorityPrinter(authority: authority, host: settings.listen?.host ?? "")
-            var group = ServiceGroupConfiguration(
-                services: TelemetryExporter.fromEnvironment() + [store, authority, printer],
-                gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
-            group.maximumGracefulShutdownDuration = ServerProcess.shutdownLimit
-            try await ServiceGroup(configuration: group).run()
+            try await runUntilSignal(
+                TelemetryExporter.fromEnvironment() + [store, authority, printer],
+                shutdownTimeout: ServerProcess.shutdownLimit, logger: logger)
         }
 
         private func settings() throws -> AuthoritySettings {
             var settings = AuthoritySettings(folder: dir)
-            // An endpoint has no port 0.
-            let isAnyPort = listen.hasSuffix(":0")
-            guard case .host(let host, let port)? = GRPCEndpoint(isAnyPort ? listen.dropLast() + "1" : listen) else {
+            guard let address = HostPort(listen) else {
                 throw ValidationError("--listen: '\(listen)' is not host:port")
             }
             guard let grace = GoDuration.parse(renewalGrace), grace >= .zero else {
                 throw ValidationError("--renewal-grace: '\(renewalGrace)' is not a duration such as 0s or 24h")
             }
-            (settings.listen, settings.socket, settings.renewalGrace) = ((host, isAnyPort ? 0 : port), socket, grace)
+            (settings.listen, settings.socket, settings.renewalGrace) = ((address.host, address.port), socket, grace)
             if kubernetes || kubeconfig != nil {
                 let access = try kubeconfig.map { try KubernetesAccess.kubeconfig($0) } ?? .standard()
                 let review = KubernetesTokenReview(access, audience: audience)
@@ -76,7 +72,7 @@ private struct AuthorityPrinter: Service {
         try? await cancelWhenGracefulShutdown {
             guard let port = try await authority.boundPort else { return }
             try FileHandle.standardOutput.write(
-                contentsOf: Data("authority \(GRPCEndpoint.host(host, port: port))\n".utf8))
+                contentsOf: Data("authority \(HostPort(host: host, port: port))\n".utf8))
         }
         try? await gracefulShutdown()
     }

@@ -4,6 +4,7 @@ import ApusIdentity
 import ApusMesh
 import ApusOTLP
 import ApusObservability
+import ApusPrimitives
 import ApusSidecar
 import ApusText
 import ArgumentParser
@@ -173,9 +174,7 @@ extension SidecarSettings.Wire: ExpressibleByArgument {}
 
 extension SidecarSettings.Address: ExpressibleByArgument {
     package init?(argument: String) {
-        let colon = argument.lastIndex(of: ":")
-        guard let port = UInt16(colon.map { argument[$0...].dropFirst() } ?? argument[...]) else { return nil }
-        let host = colon.map { argument[..<$0].trimmingCharacters(in: ["[", "]"]) }
-        self.init(host?.isEmpty == true ? nil : host, port: Int(port))
+        guard let address = HostPort(argument, defaultHost: "") else { return nil }
+        self.init(address.host.isEmpty ? nil : address.host, port: address.port)
     }
 }

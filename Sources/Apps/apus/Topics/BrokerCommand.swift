@@ -1,11 +1,12 @@
 import ApusMessaging
 import ApusOTLP
 import ApusObservability
+import ApusPrimitives
+import ApusRuntime
 import ArgumentParser
 import Foundation
 import Logging
 import ServiceLifecycle
-import UnixSignals
 
 struct BrokerCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -40,14 +41,11 @@ struct BrokerCommand: AsyncParsableCommand {
         let (logger, (host, port)) = (Logger(label: "apus.broker"), try address())
         let broker = try EmbeddedBroker(directory: dataDir, logger: logger)
         let server = BrokerServer(broker, host: host, port: port, logger: logger)
-        var configuration = ServiceGroupConfiguration(
-            services: TelemetryExporter.fromEnvironment() + [broker, server],
-            gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
-        configuration.maximumGracefulShutdownDuration = Self.shutdownLimit
-        configuration.maximumCancellationDuration = Self.shutdownLimit
-        async let _ = announce(server, on: host.contains(":") ? "[\(host)]" : host)
+        async let _ = announce(server, on: HostPort.bracketed(host))
         do {
-            try await ServiceGroup(configuration: configuration).run()
+            try await runUntilSignal(
+                TelemetryExporter.fromEnvironment() + [broker, server], shutdownTimeout: Self.shutdownLimit,
+                cancellationTimeout: Self.shutdownLimit, logger: logger)
         } catch {
             throw Failure(description: "cannot serve \(dataDir) at \(listen): \(error)")
         }

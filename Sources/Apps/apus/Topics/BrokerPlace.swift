@@ -1,7 +1,9 @@
 import ApusHTTP
 import ApusMessaging
+import ApusPrimitives
 import ApusRabbitMQ
 import ApusStorage
+import ApusText
 import Foundation
 
 /// What `--broker` names.
@@ -29,10 +31,9 @@ enum BrokerPlace {
 
     /// Reads `host:port` and `[::1]:port`.
     static func address(_ text: String) -> (host: String, port: Int)? {
-        guard let parts = text.wholeMatch(of: /\s*(?:([\w.\-]+)|\[([0-9A-Fa-f:.]+)\]):([0-9]+)\s*/),
-            let host = parts.1 ?? parts.2, let port = UInt16(parts.3)
+        guard let address = HostPort(text.trimmed), HostPort.isHost(HostName.canonical(address.host) ?? address.host)
         else { return nil }
-        return (String(host), Int(port))
+        return (address.host, address.port)
     }
 
     /// - Parameter creates: whether a folder without a log gets one.

@@ -16,7 +16,9 @@ package struct SpanFacts: Sendable {
         (self.name, self.kind, self.error, self.attributes) = (name, kind, error, attributes)
     }
 
-    /// Of an HTTP server. - Parameter path: without the query, which often holds secrets.
+    /// Returns the facts of a request to an HTTP server.
+    ///
+    /// - Parameter path: without the query, which often holds secrets.
     package static func request(_ method: String, route: String?, path: String, status: Int) -> SpanFacts {
         SpanFacts(
             route.map { "\(method) \($0)" } ?? method, .server, error: status >= 500 ? "status \(status)" : nil,

@@ -13,7 +13,7 @@ extension CircuitBreaker {
         static let lengths: ClosedRange<Duration> = .milliseconds(1) ... .seconds(86_400)
 
         static func buckets(of length: Duration) -> ClosedRange<Int> {
-            1...Int(min(max(length.nanoseconds / 1_000_000, 1), 1_000))
+            1...Int(min(max(length.milliseconds, 1), 1_000))
         }
 
         var clamped: Window {

@@ -11,7 +11,7 @@ extension Deadline {
     ///
     /// A call whose deadline has passed should not be sent at all; check `hasPassed(at:)` first.
     public func headerValue(at now: MonotonicTime) -> String {
-        let milliseconds = remaining(at: now).nanoseconds / 1_000_000
+        let milliseconds = remaining(at: now).milliseconds
         return String(min(max(milliseconds, 1), Self.maximumHeaderMilliseconds))
     }
 

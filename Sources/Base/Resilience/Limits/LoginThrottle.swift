@@ -78,8 +78,7 @@ package struct LoginThrottle: Sendable {
     private static func pause(after failures: Int, limits: Limits) -> Duration {
         let excess = failures - limits.freeFailures
         guard excess >= 0 else { return .zero }
-        let doublings = min(excess, 30)
-        return min(limits.maxPause, limits.firstPause * (1 << doublings))
+        return Backoff(from: limits.firstPause, to: limits.maxPause).delay(afterFailures: excess + 1)
     }
 
     private mutating func trim() {

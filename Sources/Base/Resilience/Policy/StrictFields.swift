@@ -47,7 +47,7 @@ struct StrictFields<Key: CodingKey & CaseIterable> {
         default standard: @autoclosure () -> Duration
     ) throws -> Duration {
         guard has(key) else { return standard() }
-        let bounds = range.lowerBound.wholeMilliseconds...range.upperBound.wholeMilliseconds
+        let bounds = range.lowerBound.millisecondsRoundedUp...range.upperBound.millisecondsRoundedUp
         let expected = "whole milliseconds from \(bounds.lowerBound) to \(bounds.upperBound)"
         return .milliseconds(try value(key, expected) { (found: Int64) in bounds.contains(found) })
     }
@@ -154,7 +154,7 @@ private struct AnyName: CodingKey {
 extension KeyedEncodingContainer {
     /// Writes what `StrictFields.milliseconds` reads.
     mutating func encode(milliseconds duration: Duration, forKey key: Key) throws {
-        try encode(duration.wholeMilliseconds, forKey: key)
+        try encode(duration.millisecondsRoundedUp, forKey: key)
     }
 
     /// Writes what `StrictFields.optionalMilliseconds` reads.
@@ -165,13 +165,5 @@ extension KeyedEncodingContainer {
     /// Writes what `StrictFields.part` reads.
     mutating func encode(part: (some Encodable)?, forKey key: Key) throws {
         if let part { try encode(part, forKey: key) } else { try encode(false, forKey: key) }
-    }
-}
-
-extension Duration {
-    /// Rounded up, so that no wait is written down as none.
-    var wholeMilliseconds: Int64 {
-        let (whole, rest) = nanoseconds.quotientAndRemainder(dividingBy: 1_000_000)
-        return rest > 0 ? whole + 1 : whole
     }
 }

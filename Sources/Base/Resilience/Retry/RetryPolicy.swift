@@ -60,22 +60,6 @@ public struct RetryPolicy: Hashable, Sendable {
     }
 
     private func backoff(afterAttempt n: Int) -> Duration {
-        guard baseDelay > .zero else { return .zero }
-        let limit = maxDelay.nanoseconds
-        let delay = Double(baseDelay.nanoseconds) * power(multiplier, max(n, 1) - 1)
-        return delay < Double(limit) ? .nanoseconds(Int64(delay)) : .nanoseconds(limit)
-    }
-
-    /// By squaring, so that a hopeless retry's millionth wait costs no more than its first.
-    private func power(_ base: Double, _ exponent: Int) -> Double {
-        var result = 1.0
-        var square = base
-        var rest = exponent
-        while rest > 0 {
-            if rest & 1 == 1 { result *= square }
-            square *= square
-            rest >>= 1
-        }
-        return result
+        Backoff(from: baseDelay, to: maxDelay, multiplier: multiplier).delay(afterFailures: n)
     }
 }

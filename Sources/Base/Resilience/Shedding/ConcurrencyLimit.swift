@@ -154,7 +154,8 @@ public struct ConcurrencyLimit: Sendable {
         var message = "\(inFlight) requests are in flight, the limit is \(limit)"
         if priority != .critical { message += ", \(limit(for: priority)) for \(priority) ones" }
         if let latency, let baseline {
-            message += "; the latency is \(latency.milliseconds) ms, without queueing \(baseline.milliseconds) ms"
+            func text(_ duration: Duration) -> String { "\((duration.seconds * 10_000).rounded() / 10) ms" }
+            message += "; the latency is \(text(latency)), without queueing \(text(baseline))"
         }
         return ResilienceError(code: .overloaded, message: message, policy: name, retryAfter: roomAfter)
     }
@@ -170,9 +171,4 @@ public struct ConcurrencyLimit: Sendable {
 extension ResilienceError.Code {
     /// A concurrency limit rejected the request; it was not started.
     public static let overloaded = ResilienceError.Code(rawValue: "overloaded")
-}
-
-extension Duration {
-    /// With one digit after the point, for messages.
-    fileprivate var milliseconds: Double { (seconds * 10_000).rounded() / 10 }
 }

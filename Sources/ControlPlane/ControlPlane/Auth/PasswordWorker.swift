@@ -1,7 +1,8 @@
 import ApusBcrypt
 import ApusEtcdAPI
 import ApusPrimitives
-import NIOPosix
+import ApusRuntime
+import NIOCore
 
 /// Hashes and checks passwords, off the event loops: each takes tens of milliseconds on purpose.
 final class PasswordWorker: Sendable {
@@ -9,7 +10,8 @@ final class PasswordWorker: Sendable {
     static let maximumWaiting = 256
 
     private let cost: Int
-    private let waiting = Locked(0)
+    private let queue: BlockingQueue = BlockingQueue(
+        "apus.bcrypt", count: System.coreCount, maxWaiting: max(1, maximumWaiting / System.coreCount))
     /// A hash of nothing that anybody knows: checking a user who is not there takes as long as checking one who is.
     private let nobody: Bytes
 
@@ -36,15 +38,10 @@ final class PasswordWorker: Sendable {
     }
 
     private func run<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async throws(EtcdError) -> Value {
-        let isAdmitted = waiting.withLock { waiting in
-            guard waiting < Self.maximumWaiting else { return false }
-            waiting += 1
-            return true
-        }
-        guard isAdmitted else { throw .tooManyRequests }
-        defer { waiting.withLock { $0 -= 1 } }
         do {
-            return try await NIOThreadPool.singleton.runIfActive(work)
+            return try await queue.run(work)
+        } catch is BlockingQueue.Overloaded {
+            throw .tooManyRequests
         } catch {
             throw .stopped
         }

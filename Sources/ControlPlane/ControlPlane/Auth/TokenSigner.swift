@@ -1,5 +1,7 @@
 import ApusEtcdAPI
 import ApusGRPC
+import ApusPrimitives
+import ApusText
 import Foundation
 
 /// Gives signed tokens and reads them: `username`, `revision` (of users and roles, at the log-in) and `exp`, as etcd has them.
@@ -85,12 +87,11 @@ extension EtcdError {
 
 extension Data {
     /// RFC 4648, section 5, without padding.
-    fileprivate var base64URL: String {
-        base64EncodedString().replacing("+", with: "-").replacing("/", with: "_").replacing("=", with: "")
-    }
+    fileprivate var base64URL: String { Base64.url.encode(Array(self)) }
 
     fileprivate init?(base64URL text: Substring) {
         let letters = text.replacing("-", with: "+").replacing("_", with: "/")
-        self.init(base64Encoded: letters + String(repeating: "=", count: (4 - letters.utf8.count % 4) % 4))
+        guard let bytes = Base64.standard.decode(allowingPadding: ArraySlice(letters.utf8)) else { return nil }
+        self.init(bytes)
     }
 }

@@ -192,7 +192,3 @@ extension ControlPlaneSettings {
         guard isAddress else { throw .badSettings("expected IP in URL for binding (\(url)): \(flag)") }
     }
 }
-
-extension Duration {
-    var milliseconds: Int64 { nanoseconds / 1_000_000 }
-}

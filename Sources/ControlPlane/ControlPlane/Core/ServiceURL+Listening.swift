@@ -1,3 +1,4 @@
+import ApusPrimitives
 import Foundation
 import NIOCore
 
@@ -18,7 +19,7 @@ extension ServiceURL {
     func listeningAuthority(beside others: [ServiceURL] = []) -> String {
         if isUnix { return authority }
         let host = listeningHost(beside: others)
-        return host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
+        return HostPort(host: host, port: port).description
     }
 
     /// `::` where sockets of IPv6 take connections of IPv4 too.

@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 /// Where a member listens or is found, as etcd writes it: `http://host:port`, `https://host:port`, `unix://path`,
 /// `unixs://path`.
 public struct ServiceURL: Hashable, Sendable, CustomStringConvertible {
@@ -23,7 +25,7 @@ public struct ServiceURL: Hashable, Sendable, CustomStringConvertible {
 
     /// `host:port`, an IPv6 address in brackets.
     public var authority: String {
-        isUnix ? host : host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
+        isUnix ? host : HostPort(host: host, port: port).description
     }
 
     /// - Throws: `ControlPlaneError` `.badSettings` with etcd's words for what is no such URL.

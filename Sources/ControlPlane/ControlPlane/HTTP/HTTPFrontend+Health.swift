@@ -1,5 +1,6 @@
 import ApusEtcdAPI
 import ApusNode
+import ApusObservability
 import ApusPrimitives
 import ApusRaft
 import NIOCore
@@ -19,7 +20,7 @@ extension HTTPFrontend {
         counts.withLock { counts in
             if reason == nil { counts.healthy += 1 } else { counts.unhealthy += 1 }
         }
-        let text = "{\"health\":\"\(reason == nil)\",\"reason\":\(JSONString.quoted(reason ?? ""))}"
+        let text = "{\"health\":\"\(reason == nil)\",\"reason\":\(JSONText.quoted(reason ?? ""))}"
         if reason != nil { return .text(.serviceUnavailable, text + "\n") }
         return HTTPResponse(.ok, type: "text/plain; charset=utf-8", ByteBuffer(string: text))
     }

@@ -1,4 +1,5 @@
 import ApusHTTP
+import ApusText
 import Foundation
 import NIOCore
 import NIOHTTP1
@@ -42,7 +43,7 @@ struct HTTPRequest: Sendable {
     func queryValues(_ name: String) -> [String] {
         query.split(separator: "&").compactMap { pair in
             let sides = pair.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map {
-                $0.replacing("+", with: " ").removingPercentEncoding
+                URLCoding.decodeField(Array($0.utf8))
             }
             guard sides[0] == name else { return nil }
             return sides.count > 1 ? sides[1] : ""

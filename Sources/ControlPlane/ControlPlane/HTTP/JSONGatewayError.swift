@@ -1,4 +1,5 @@
 import ApusGRPC
+import ApusObservability
 import NIOCore
 import NIOHTTP1
 import SwiftProtobuf
@@ -38,7 +39,7 @@ struct JSONGatewayError {
     }
 
     var response: HTTPResponse {
-        let text = JSONString.quoted(message)
+        let text = JSONText.quoted(message)
         return HTTPResponse(
             status, type: "application/json",
             ByteBuffer(string: "{\"error\":\(text),\"code\":\(code.rawValue),\"message\":\(text)}"))
@@ -46,28 +47,7 @@ struct JSONGatewayError {
 
     /// Within a stream that has begun.
     var line: String {
-        "{\"error\":{\"grpc_code\":\(code.rawValue),\"http_code\":\(status.code),\"message\":\(JSONString.quoted(message))"
-            + ",\"http_status\":\(JSONString.quoted(status.reasonPhrase))}}\n"
-    }
-}
-
-/// Text as a JSON string.
-enum JSONString {
-    static func quoted(_ text: String) -> String {
-        var quoted = "\""
-        for scalar in text.unicodeScalars {
-            switch scalar {
-            case "\"": quoted += "\\\""
-            case "\\": quoted += "\\\\"
-            case "\n": quoted += "\\n"
-            case "\r": quoted += "\\r"
-            case "\t": quoted += "\\t"
-            case _ where scalar.value < 0x20:
-                let hex = String(scalar.value, radix: 16)
-                quoted += "\\u00\(hex.count < 2 ? "0" : "")\(hex)"
-            default: quoted.unicodeScalars.append(scalar)
-            }
-        }
-        return quoted + "\""
+        "{\"error\":{\"grpc_code\":\(code.rawValue),\"http_code\":\(status.code),\"message\":\(JSONText.quoted(message))"
+            + ",\"http_status\":\(JSONText.quoted(status.reasonPhrase))}}\n"
     }
 }

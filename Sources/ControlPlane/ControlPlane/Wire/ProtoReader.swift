@@ -23,15 +23,8 @@ struct ProtoReader {
     }
 
     mutating func varint() throws(Unclear) -> UInt64 {
-        var value: UInt64 = 0
-        for shift in stride(from: UInt64(0), to: 70, by: 7) {
-            guard position < bytes.count else { throw Unclear() }
-            let byte = bytes[position]
-            position += 1
-            value |= UInt64(byte & 0x7F) << shift
-            if byte & 0x80 == 0 { return value }
-        }
-        throw Unclear()
+        guard let value = Varint.read(bytes, at: &position) else { throw Unclear() }
+        return value
     }
 
     mutating func number(_ wireType: UInt64) throws(Unclear) -> Int64 {

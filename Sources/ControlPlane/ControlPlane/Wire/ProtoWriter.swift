@@ -44,12 +44,7 @@ struct ProtoWriter {
     }
 
     mutating func varint(_ value: UInt64) {
-        var rest = value
-        while rest >= 0x80 {
-            byte(UInt8(truncatingIfNeeded: rest) | 0x80)
-            rest >>= 7
-        }
-        byte(UInt8(truncatingIfNeeded: rest))
+        Varint.write(value) { byte($0) }
     }
 
     /// Nothing for 0, as in proto3.

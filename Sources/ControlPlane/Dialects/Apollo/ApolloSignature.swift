@@ -1,4 +1,4 @@
-import ApusRPC
+import ApusJSON
 import Crypto
 import Foundation
 import HTTPTypes

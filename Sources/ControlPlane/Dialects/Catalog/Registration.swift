@@ -1,7 +1,8 @@
 import ApusCoordination
+import ApusJSON
 import ApusKV
 import ApusPrimitives
-import ApusRPC
+import ApusRuntime
 import ApusText
 import Foundation
 
@@ -41,7 +42,7 @@ struct Registration: Hashable, Sendable {
     }
 
     /// In milliseconds since 1970.
-    static var now: Int64 { Int64(Date().timeIntervalSince1970 * 1000) }
+    static var now: Int64 { WallClock.system.milliseconds }
 
     var key: InstanceKey { InstanceKey(service: instance.service, id: instance.id) }
 

@@ -2,6 +2,7 @@ import ApusChannels
 import ApusCoordination
 import ApusKV
 import ApusPrimitives
+import ApusRuntime
 import Logging
 import ServiceLifecycle
 
@@ -12,7 +13,7 @@ extension ServiceCatalog: Service {
 
     func run() async throws {
         let follower = PrefixFollower(store: store, prefix: InstanceKey.commonPrefix, time: .continuous)
-        try await ending {
+        try await runUntilShutdown {
             try await withThrowingDiscardingTaskGroup { group in
                 group.addTask { try await follower.run { self.receive($0) } }
                 group.addTask { try await self.keepUp() }

@@ -1,7 +1,7 @@
 import ApusCoordination
+import ApusJSON
 import ApusKV
 import ApusPrimitives
-import ApusRPC
 
 /// All of these throw `Problem` 400 for an invalid registration, and the store's errors.
 extension ServiceCatalog {

@@ -1,8 +1,8 @@
 import ApusChannels
 import ApusCoordination
+import ApusJSON
 import ApusKV
 import ApusPrimitives
-import ApusRPC
 import Logging
 
 /// The registry as the dialects use it. Reads come from a local copy, which shows this server's own writes and outlasts

@@ -1,5 +1,6 @@
 import ApusCoordination
-import ApusRPC
+import ApusJSON
+import ApusPrimitives
 import Crypto
 import Foundation
 
@@ -37,6 +38,6 @@ extension ConfigItem {
 extension String {
     /// Identifies this text, in 32 hexadecimal digits.
     var fingerprint: String {
-        SHA256.hash(data: Data(utf8)).prefix(16).map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+        SHA256.hash(data: Data(utf8)).prefix(16).hexDigits
     }
 }

@@ -1,6 +1,6 @@
 import ApusConfig
 import ApusHosting
-import ApusRPC
+import ApusJSON
 import Hummingbird
 
 /// Answers a refusal of the config center as a `Problem`.

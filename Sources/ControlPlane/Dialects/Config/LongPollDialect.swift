@@ -1,7 +1,7 @@
 import ApusConfig
 import ApusCoordination
 import ApusHosting
-import ApusRPC
+import ApusJSON
 import HTTPTypes
 import Hummingbird
 

@@ -1,5 +1,5 @@
 import ApusHosting
-import ApusRPC
+import ApusJSON
 import ApusText
 import Hummingbird
 import NIOCore

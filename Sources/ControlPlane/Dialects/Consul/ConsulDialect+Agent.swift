@@ -1,5 +1,5 @@
 import ApusCoordination
-import ApusRPC
+import ApusJSON
 import HTTPTypes
 import Hummingbird
 import Logging

@@ -1,6 +1,6 @@
 import ApusCoordination
+import ApusJSON
 import ApusKV
-import ApusRPC
 import HTTPTypes
 import Hummingbird
 

@@ -1,7 +1,7 @@
 import ApusCoordination
+import ApusJSON
 import ApusKV
 import ApusPrimitives
-import ApusRPC
 import Foundation
 import HTTPTypes
 import Hummingbird

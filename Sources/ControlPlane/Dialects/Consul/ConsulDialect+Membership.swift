@@ -1,5 +1,5 @@
 import ApusHosting
-import ApusRPC
+import ApusJSON
 import Hummingbird
 
 /// What clients ask to see whether Consul is there.

@@ -1,4 +1,4 @@
-import ApusRPC
+import ApusJSON
 import Foundation
 
 /// An expression of the `filter` parameter, such as `"blue" in Service.Tags and Service.Port != 80`.

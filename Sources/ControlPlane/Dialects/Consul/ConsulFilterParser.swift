@@ -1,4 +1,4 @@
-import ApusRPC
+import ApusJSON
 
 /// Reads a `ConsulFilter` by recursive descent: `not` binds tighter than `and`, and that tighter than `or`.
 struct ConsulFilterParser {

@@ -1,6 +1,6 @@
 import ApusCoordination
+import ApusJSON
 import ApusKV
-import ApusRPC
 
 /// The agent's node, or an external one from `/v1/catalog/register`. It is stored as an instance without a port, so
 /// that its checks run like any other.

@@ -1,6 +1,6 @@
+import ApusJSON
 import ApusKV
 import ApusPrimitives
-import ApusRPC
 import Foundation
 
 /// One step of a transaction on Consul's keys. A plain write is a transaction of one.

@@ -1,6 +1,6 @@
 import ApusCoordination
 import ApusHosting
-import ApusRPC
+import ApusJSON
 import HTTPTypes
 import Hummingbird
 

@@ -1,6 +1,6 @@
 import ApusCoordination
+import ApusJSON
 import ApusKV
-import ApusRPC
 
 /// An instance of any dialect, as Consul shows it.
 struct ConsulService: Sendable {

@@ -1,7 +1,7 @@
 import ApusCoordination
+import ApusJSON
 import ApusKV
 import ApusPrimitives
-import ApusRPC
 import Foundation
 
 /// The owner of locks on Consul's keys.

@@ -2,6 +2,7 @@ import ApusCoordination
 import ApusKV
 import ApusPrimitives
 import ApusResilience
+import ApusRuntime
 import Logging
 import ServiceLifecycle
 
@@ -40,7 +41,7 @@ final class ConsulSessionReaper: Service {
 
     func run() async throws {
         let follower = PrefixFollower(store: sessions.store, prefix: ConsulKeys.sessionPrefix, time: .continuous)
-        try await ending { [self] in
+        try await runUntilShutdown { [self] in
             try await withThrowingDiscardingTaskGroup { group in
                 group.addTask { try await follower.run { self.receive($0) } }
                 while true {

@@ -1,7 +1,7 @@
 import ApusCoordination
+import ApusJSON
 import ApusKV
 import ApusPrimitives
-import ApusRPC
 
 /// Creates, renews and ends sessions in the store.
 struct ConsulSessions: Sendable {

@@ -1,7 +1,7 @@
 import ApusCoordination
 import ApusGRPC
+import ApusJSON
 import ApusKV
-import ApusRPC
 import Foundation
 
 extension HealthCheck {

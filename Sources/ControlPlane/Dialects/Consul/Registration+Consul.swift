@@ -1,5 +1,5 @@
 import ApusCoordination
-import ApusRPC
+import ApusJSON
 import Foundation
 
 extension Registration {

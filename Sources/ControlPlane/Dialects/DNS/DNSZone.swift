@@ -121,7 +121,7 @@ final class DNSZone: DNSResponder {
     }
 
     private static func address(_ host: String) -> [UInt8]? {
-        ClientAddress.bytes(of: host == "localhost" ? "127.0.0.1" : host)
+        IPAddress.bytes(of: host == "localhost" ? "127.0.0.1" : host)
     }
 
     private static func hex(_ address: [UInt8]) -> String { ByteBuffer(bytes: address).hexDump(format: .compact) }

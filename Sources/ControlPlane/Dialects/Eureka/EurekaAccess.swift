@@ -1,5 +1,5 @@
 import ApusHosting
-import ApusRPC
+import ApusJSON
 import Hummingbird
 
 /// Asks for the registry's token as the password, which Eureka's clients take from the server's URL.

@@ -1,7 +1,8 @@
 import ApusCoordination
 import ApusHosting
+import ApusJSON
 import ApusKV
-import ApusRPC
+import ApusPrimitives
 
 /// An instance of any dialect, as Eureka shows it.
 struct EurekaInstance: Sendable {
@@ -40,7 +41,7 @@ struct EurekaInstance: Sendable {
 
     private var translated: JSONValue {
         let instance = registration.instance
-        let host = instance.host.contains(":") ? "[\(instance.host)]" : instance.host
+        let host = HostPort.bracketed(instance.host)
         return [
             "hostName": .string(instance.host), "ipAddr": .string(instance.host), "overriddenStatus": "UNKNOWN",
             "port": Self.port(instance.port, isEnabled: true), "securePort": Self.port(443, isEnabled: false),

@@ -1,5 +1,5 @@
 import ApusCoordination
-import ApusRPC
+import ApusJSON
 
 enum EurekaStatus: String, CaseIterable, Sendable {
     case up = "UP"

@@ -1,4 +1,4 @@
-import ApusRPC
+import ApusJSON
 import ApusText
 
 /// Reads XML into the form that `EurekaXMLWriter` writes from. It refuses document types, and with them all entities

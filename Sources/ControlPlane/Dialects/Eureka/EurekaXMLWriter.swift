@@ -1,4 +1,4 @@
-import ApusRPC
+import ApusJSON
 
 /// Writes Eureka's JSON as its XML: `@name` is an attribute, `$` the text, and an array repeats its element.
 struct EurekaXMLWriter {

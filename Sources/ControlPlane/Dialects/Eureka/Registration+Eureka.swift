@@ -1,5 +1,5 @@
 import ApusCoordination
-import ApusRPC
+import ApusJSON
 
 extension Registration {
     private static let eurekaTexts = [

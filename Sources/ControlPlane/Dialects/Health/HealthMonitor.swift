@@ -1,6 +1,7 @@
 import ApusCoordination
 import ApusPrimitives
 import ApusResilience
+import ApusRuntime
 import Logging
 import Metrics
 import ServiceLifecycle
@@ -23,7 +24,7 @@ final class HealthMonitor: Service {
     }
 
     func run() async throws {
-        try await ending { [self] in
+        try await runUntilShutdown { [self] in
             try await withThrowingDiscardingTaskGroup { group in
                 while true {
                     try await context.time.sleep(for: Self.interval)

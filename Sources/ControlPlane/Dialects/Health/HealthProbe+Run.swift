@@ -1,5 +1,6 @@
 import ApusCoordination
 import ApusGRPC
+import ApusNet
 import ApusPrimitives
 import AsyncHTTPClient
 import Foundation
@@ -47,7 +48,7 @@ extension HealthProbe {
             return Outcome(status: .passing, output: "TCP connection accepted")
         case .grpc(let address, let service, let usesTLS):
             var settings = GRPCClientSettings()
-            if usesTLS { settings.tls = Self.tls(verifies: verifiesCertificate) }
+            if usesTLS { settings.tls = ClientTLS.standard(verifies: verifiesCertificate) }
             // On the wire, these wrappers equal the health protocol's messages, in which 1 is SERVING.
             let reply: Google_Protobuf_Int32Value = try await GRPCClient.with(address, settings: settings) {
                 try await $0.unary("grpc.health.v1.Health/Check", Google_Protobuf_StringValue(service))
@@ -70,20 +71,13 @@ extension HealthProbe {
         }
     }
 
-    private static func tls(verifies: Bool) -> TLSConfiguration {
-        var tls = TLSConfiguration.makeClientConfiguration()
-        if !verifies { tls.certificateVerification = .none }
-        return tls
-    }
-
     private static func httpClient(verifies: Bool) -> HTTPClient {
-        var configuration = HTTPClient.Configuration()
-        configuration.tlsConfiguration = tls(verifies: verifies)
-        configuration.redirectConfiguration = .follow(max: maximumRedirects, allowCycles: false)
-        configuration.httpVersion = .http1Only
-        configuration.tracing.tracer = nil
-        configuration.connectionPool.retryConnectionEstablishment = false
-        configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = HealthJudge.maximumProbes
-        return HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
+        .make {
+            $0.tlsConfiguration = ClientTLS.standard(verifies: verifies)
+            $0.redirectConfiguration = .follow(max: maximumRedirects, allowCycles: false)
+            $0.httpVersion = .http1Only
+            $0.tracing.tracer = nil
+            $0.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = HealthJudge.maximumProbes
+        }
     }
 }

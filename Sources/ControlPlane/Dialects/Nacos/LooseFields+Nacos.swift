@@ -1,4 +1,4 @@
-import ApusRPC
+import ApusJSON
 
 /// The parameters of a Nacos request arrive typed over gRPC, and as text over HTTP.
 extension LooseFields {

@@ -1,6 +1,6 @@
 import ApusConfig
 import ApusCoordination
-import ApusRPC
+import ApusJSON
 
 /// A file of the config center as a Nacos client spells it.
 struct NacosConfigKey: Hashable, Sendable {

@@ -1,7 +1,7 @@
 import ApusConfig
 import ApusCoordination
+import ApusJSON
 import ApusPrimitives
-import ApusRPC
 
 extension NacosConnection {
     /// The error code that clients take for "no content".

@@ -1,5 +1,5 @@
+import ApusJSON
 import ApusPrimitives
-import ApusRPC
 
 extension NacosConnection {
     func changeEphemeral(_ fields: LooseFields) async throws -> [String: JSONValue] {

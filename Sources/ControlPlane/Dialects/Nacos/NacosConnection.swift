@@ -1,7 +1,7 @@
 import ApusConfig
 import ApusCoordination
+import ApusJSON
 import ApusPrimitives
-import ApusRPC
 import Foundation
 
 /// What one gRPC client has registered and watches. Its calls change that, and its stream carries the pushes.

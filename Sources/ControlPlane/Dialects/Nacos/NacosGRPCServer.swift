@@ -3,8 +3,8 @@ import ApusConfig
 import ApusCoordination
 import ApusGRPC
 import ApusHosting
+import ApusJSON
 import ApusPrimitives
-import ApusRPC
 import Logging
 import NIOCore
 import ServiceLifecycle

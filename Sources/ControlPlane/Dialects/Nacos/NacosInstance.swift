@@ -1,5 +1,5 @@
 import ApusCoordination
-import ApusRPC
+import ApusJSON
 
 /// An instance as Nacos describes it, and its translation to and from the registry.
 struct NacosInstance: Hashable, Sendable {

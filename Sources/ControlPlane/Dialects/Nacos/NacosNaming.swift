@@ -1,5 +1,6 @@
+import ApusJSON
 import ApusPrimitives
-import ApusRPC
+import ApusRuntime
 import Foundation
 
 /// The registry in Nacos's terms, for both of its transports.
@@ -57,7 +58,7 @@ final class NacosNaming: Sendable {
         let service = selection.service
         // Clients drop a list unless its stamp is larger than the last, so a newer list must have a larger one.
         let (stamp, registrations) = lastStamp.withLock { stamp in
-            stamp = max(stamp + 1, Int64(Date().timeIntervalSince1970 * 1000))
+            stamp = max(stamp + 1, WallClock.system.milliseconds)
             return (stamp, catalog.registrations(of: service.inRegistry))
         }
         let clusters = Set(selection.clusters.commaSeparated)

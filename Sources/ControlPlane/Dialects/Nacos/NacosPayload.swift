@@ -1,4 +1,4 @@
-import ApusRPC
+import ApusJSON
 import ApusText
 import Foundation
 import SwiftProtobuf

@@ -1,6 +1,6 @@
 import ApusConfig
 import ApusHosting
-import ApusRPC
+import ApusJSON
 import HTTPTypes
 import Hummingbird
 

@@ -1,4 +1,4 @@
-import ApusRPC
+import ApusJSON
 import Foundation
 
 /// A service as Nacos names it.

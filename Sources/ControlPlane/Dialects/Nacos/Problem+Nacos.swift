@@ -1,6 +1,6 @@
 import ApusConfig
 import ApusCoordination
-import ApusRPC
+import ApusJSON
 
 extension Problem {
     /// With a status that Nacos clients know; nil for an unexpected error.

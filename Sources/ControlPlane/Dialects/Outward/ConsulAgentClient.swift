@@ -1,5 +1,5 @@
 import ApusCoordination
-import ApusRPC
+import ApusJSON
 import NIOHTTP1
 
 /// Registers with a Consul agent, under a TTL check.

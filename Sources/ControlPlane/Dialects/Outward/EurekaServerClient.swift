@@ -1,7 +1,8 @@
 import ApusCoordination
 import ApusHosting
+import ApusJSON
 import ApusPrimitives
-import ApusRPC
+import ApusRuntime
 import Foundation
 import NIOHTTP1
 
@@ -16,7 +17,7 @@ final class EurekaServerClient: RegistryClient {
     }
 
     func register(_ instance: ServiceInstance, heartbeat: Duration) async throws {
-        let home = "http://\(instance.host.contains(":") ? "[\(instance.host)]" : instance.host):\(instance.port)/"
+        let home = "http://\(HostPort.bracketed(instance.host)):\(instance.port)/"
         let info: JSONValue = [
             "instanceId": .string(instance.id), "app": .string(instance.service.uppercased()),
             "vipAddress": .string(instance.service), "hostName": .string(instance.host),
@@ -31,7 +32,7 @@ final class EurekaServerClient: RegistryClient {
                 "durationInSecs": .int((heartbeat * 3).components.seconds),
             ],
             // Of two registrations, Eureka keeps the one that is later by this.
-            "lastDirtyTimestamp": .string(String(Int64(Date().timeIntervalSince1970 * 1_000))),
+            "lastDirtyTimestamp": .string(String(WallClock.system.milliseconds)),
         ]
         try await send(.POST, ["apps", instance.service.uppercased()], body: ["instance": info])
     }

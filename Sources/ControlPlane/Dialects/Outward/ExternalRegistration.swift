@@ -2,6 +2,7 @@ import ApusCoordination
 public import ApusHosting
 import ApusObservability
 public import ApusResilience
+import ApusRuntime
 public import Logging
 public import ServiceLifecycle
 
@@ -49,7 +50,7 @@ public struct ExternalRegistration: Service {
         while !Task.isShuttingDownGracefully {
             // A shutdown lets this finish, or a registration under way could overtake the deregistration.
             accepted = try await report(instance, after: accepted)
-            try await ending { try await time.sleep(for: heartbeat) }
+            try await runUntilShutdown { try await time.sleep(for: heartbeat) }
         }
         do {
             try await client.deregister(instance)

@@ -1,5 +1,6 @@
 import ApusCoordination
-import ApusRPC
+import ApusJSON
+import ApusNet
 import ApusResilience
 import AsyncHTTPClient
 import Foundation
@@ -14,12 +15,7 @@ struct RegistryEndpoint: Sendable {
     private static let unescaped = CharacterSet.alphanumerics.union(CharacterSet(charactersIn: "-._~:"))
 
     /// Lives as long as the process. It follows no redirect, which would hand the token to another server.
-    private static let http = {
-        var configuration = HTTPClient.Configuration()
-        configuration.redirectConfiguration = .disallow
-        configuration.connectionPool.retryConnectionEstablishment = false
-        return HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
-    }()
+    private static let http: HTTPClient = .make()
 
     /// Ends with "/".
     private let base: String

@@ -1,4 +1,4 @@
-import ApusRPC
+import ApusJSON
 import ApusResilience
 
 /// Runs `body` for at most `limit` of real time; nil if it took longer.

@@ -1,4 +1,4 @@
-import ApusRPC
+import ApusJSON
 
 extension JSONValue {
     /// - Throws: `Problem` 400 with line and column.

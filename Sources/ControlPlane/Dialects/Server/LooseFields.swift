@@ -1,4 +1,4 @@
-import ApusRPC
+import ApusJSON
 import ApusText
 
 /// Reads an object as leniently as Consul and Eureka do: names in any case and with or without underscores, numbers and

@@ -1,6 +1,6 @@
-import ApusConfig
 import ApusCoordination
-import ApusRPC
+import ApusDocuments
+import ApusJSON
 import ApusText
 import Crypto
 import Foundation
@@ -32,7 +32,7 @@ public struct RegistryTokens: Sendable {
     /// - Throws: as `init(_:)`, also for a file that cannot be read.
     public init(file: String) throws {
         do {
-            let lines = try LocalFile.text(at: file, format: .text).split(whereSeparator: \.isNewline).map {
+            let lines = try DocumentFile.text(at: file).split(whereSeparator: \.isNewline).map {
                 String($0).trimmed
             }
             try self.init(lines.filter { !$0.isEmpty && !$0.hasPrefix("#") })

@@ -1,5 +1,5 @@
 import ApusHosting
-import ApusRPC
+import ApusJSON
 import ApusText
 import Foundation
 import HTTPTypes
@@ -30,8 +30,7 @@ extension Request {
     }
 
     private static func unescaped(_ bytes: ArraySlice<UInt8>) throws -> String {
-        let spaced = bytes.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }
-        guard let text = String(validating: spaced, as: UTF8.self)?.removingPercentEncoding else {
+        guard let text = URLCoding.decodeField(Array(bytes)) else {
             throw Problem.badRequest("The form is not percent-encoded UTF-8.")
         }
         if CombiningMarks.exceed(in: text) { throw Problem.badRequest("A field has \(CombiningMarks.excess()).") }

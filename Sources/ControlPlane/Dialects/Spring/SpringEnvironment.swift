@@ -1,6 +1,6 @@
 import ApusConfig
 import ApusCoordination
-import ApusRPC
+import ApusJSON
 
 /// The settings that Spring Cloud Config serves for applications, profiles and a label.
 struct SpringEnvironment {

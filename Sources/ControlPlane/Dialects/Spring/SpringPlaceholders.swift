@@ -1,4 +1,4 @@
-import ApusRPC
+import ApusJSON
 import ApusText
 
 /// Replaces `${key}` and `${key:default}` by settings, never by the server's own environment. An unknown key stays as it

@@ -1,9 +1,10 @@
 public import ApusCoordination
+import ApusDocuments
 import ApusText
 
 extension ConfigFormat {
     /// The longest file, in bytes of UTF-8.
-    public static let maximumBytes = 256 * 1024
+    public static let maximumBytes = DocumentFile.maxBytes
 
     /// The values of a file, in its order.
     ///
@@ -41,7 +42,7 @@ extension ConfigFormat {
         guard text.utf8.count <= Self.maximumBytes else {
             throw .invalid("the file has \(text.utf8.count) bytes, the limit is \(Self.maximumBytes)")
         }
-        try ConfigNode.checkMarks(in: text)
+        try ConfigRefusal.checkMarks(in: text)
         let text = text.withoutByteOrderMark
         guard self == .text || !text.hasPrefix("```") else {
             throw .invalid("remove the Markdown fence (```) around the file", line: 1)
@@ -59,9 +60,11 @@ extension ConfigFormat {
         switch self {
         case .text: []
         case .properties: try Self.bounded(PropertiesFile(text).documents()).map(\.items)
-        case .json: [try JSONDocument.read(text).flattened()]
+        case .json: [try ConfigRefusal.rethrowing(JSONDocument.read, text).flattened()]
         case .yaml:
-            try Self.bounded(YAMLDocuments.read(text)).map { node throws(ConfigRefusal) in try node.flattened() }
+            try Self.bounded(ConfigRefusal.rethrowing(YAMLDocuments.read, text)).map { node throws(ConfigRefusal) in
+                try node.flattened()
+            }
         }
     }
 

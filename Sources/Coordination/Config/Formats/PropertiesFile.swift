@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusDocuments
 import ApusText
 import Foundation
 
@@ -97,8 +98,8 @@ struct PropertiesFile {
             throw .invalid(
                 #"\u needs the four hexadecimal digits of a character; write a backslash as \\"#, line: line, key: key)
         }
-        try ConfigNode.checkMarks(in: key, line: line)
-        try ConfigNode.checkMarks(in: value, line: line)
+        try ConfigRefusal.checkMarks(in: key, line: line)
+        try ConfigRefusal.checkMarks(in: value, line: line)
         return ConfigItem(key: key, value: value)
     }
 
@@ -125,13 +126,5 @@ struct PropertiesFile {
 
     private static func isBlank(_ scalar: Unicode.Scalar) -> Bool {
         scalar == " " || scalar == "\t" || scalar == "\u{C}"
-    }
-}
-
-extension String {
-    /// Without their ends, which are LF, CRLF or CR.
-    var lines: [Substring] {
-        let parts = split(omittingEmptySubsequences: false) { $0 == "\n" || $0 == "\r\n" || $0 == "\r" }
-        return parts.last == "" ? parts.dropLast() : parts
     }
 }

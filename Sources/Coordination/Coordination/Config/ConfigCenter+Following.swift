@@ -1,5 +1,6 @@
 import ApusChannels
 import ApusPrimitives
+import ApusRuntime
 import Logging
 
 extension ConfigCenter {
@@ -36,7 +37,7 @@ extension ConfigCenter {
 
     /// Follows the store until graceful shutdown or cancellation.
     public func run() async throws {
-        try await ending {
+        try await runUntilShutdown {
             try await withThrowingDiscardingTaskGroup { group in
                 group.addTask { try await self.mirror.run() }
                 group.addTask { await self.keepSnapshot() }

@@ -1,5 +1,6 @@
 public import ApusKV
 public import ApusPrimitives
+import ApusRuntime
 import Foundation
 
 /// One version of a namespace's settings: the changes since the previous one.
@@ -156,7 +157,7 @@ extension ConfigCenter {
             let head = try await head()
             var request = TxnRequest(compares: [.unchanged(headKey, since: head.revision)])
             var version = ConfigVersion(
-                version: head.version + 1, changes: [], unixMilliseconds: Int64(Date().timeIntervalSince1970 * 1_000),
+                version: head.version + 1, changes: [], unixMilliseconds: WallClock.system.milliseconds,
                 note: note)
             var revision = Revision.zero
             let wanted = try changes(head.version)

@@ -2,6 +2,7 @@ import ApusChannels
 package import ApusKV
 package import ApusPrimitives
 package import ApusResilience
+import ApusRuntime
 package import Logging
 
 /// A copy in memory of the published settings: of one application, or of all.
@@ -63,7 +64,7 @@ package final class ConfigMirror: Sendable {
             if contents.freshness != .neverSynced { ready.send() }
             return tried.send()
         }
-        try await ending {
+        try await runUntilShutdown {
             try await withThrowingDiscardingTaskGroup { group in
                 group.addTask { try await follower.run { self.receive($0) } }
                 group.addTask {

@@ -31,7 +31,7 @@ extension SettingValue {
         case .int(let value): String(value)
         case .double(let value): String(value)
         case .bool(let value): String(value)
-        case .duration(let value): value.settingText
+        case .duration(let value): GoDuration.text(value)
         case .list(let values): values.joined(separator: ",")
         }
     }
@@ -54,7 +54,7 @@ extension SettingValue {
             default: return nil
             }
         case .duration:
-            guard let value = Duration(settingText: word) else { return nil }
+            guard let value = GoDuration.parse(word) else { return nil }
             self = .duration(value)
         case .list:
             let elements = text.split(separator: ",", omittingEmptySubsequences: false).map(\.trimmed)

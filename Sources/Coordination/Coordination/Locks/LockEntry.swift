@@ -1,5 +1,6 @@
 import ApusKV
 import ApusPrimitives
+import ApusRuntime
 import Foundation
 
 /// A claim as it is stored. The revision that created its key is its place in the queue, and its fencing token.
@@ -9,7 +10,7 @@ struct LockEntry: Sendable {
         var holder: String
         var isReader = false
         var announcement: String?
-        var requestedAtMilliseconds = Int64(Date().timeIntervalSince1970 * 1_000)
+        var requestedAtMilliseconds = WallClock.system.milliseconds
         /// Which permit of a semaphore it has, or which place in a complete round of a barrier; nil while it waits.
         var slot: Int?
 

@@ -1,4 +1,5 @@
 import ApusGRPC
+import ApusNet
 public import NIOCore
 public import NIOSSL
 
@@ -45,7 +46,7 @@ public struct EtcdClientSettings: Sendable {
 
     func connection(usesTLS: Bool) -> GRPCClientSettings {
         var settings = GRPCClientSettings()
-        settings.tls = usesTLS ? tls ?? .makeClientConfiguration() : nil
+        settings.tls = usesTLS ? tls ?? ClientTLS.standard() : nil
         settings.authority = serverName
         settings.eventLoopGroup = eventLoopGroup
         settings.maxReceiveBytes = maxReceiveBytes

@@ -1,5 +1,6 @@
 import ApusGRPC
 import ApusPrimitives
+import ApusResilience
 
 /// The attempts of one call so far, and whether another one follows. Pure but for the jitter.
 struct Trial {
@@ -68,8 +69,8 @@ struct Trial {
     }
 
     private mutating func wait(until limit: MonotonicTime, at now: MonotonicTime) -> Decision {
-        let wait = min(Self.firstWait * (1 << min(waits, 5)), Self.longestWait) * Double.random(in: 0.7...1.3)
         waits += 1
+        let wait = Backoff(from: Self.firstWait, to: Self.longestWait).delay(afterFailures: waits, jitter: 0.7...1.3)
         return now + wait < limit ? .after(wait) : .giveUp
     }
 

@@ -2,6 +2,7 @@ import ApusChannels
 import ApusCoordination
 import ApusPrimitives
 import ApusResilience
+import ApusRuntime
 import Logging
 import Metrics
 import Synchronization
@@ -23,7 +24,7 @@ extension Cache {
             isRunning.store(false, ordering: .relaxed)
             if store == nil { state.withLock { $0.filter.discard() } } else { hear(.lost) }
         }
-        try await ending { [self] in
+        try await runUntilShutdown { [self] in
             try await withThrowingDiscardingTaskGroup { group in
                 if let store { group.addTask { try await store.watch(self.name) { self.hear($0) } } }
                 if let list = origin.allKeys { group.addTask { try await self.keepFilter(of: list) } }

@@ -2,6 +2,7 @@ public import ApusCoordination
 public import ApusKV
 public import ApusPrimitives
 import ApusResilience
+import ApusRuntime
 import Logging
 public import ServiceLifecycle
 
@@ -24,7 +25,7 @@ public final class RevisionInvalidator<Value: Codable & Sendable>: Service, Send
 
     /// Follows until graceful shutdown or cancellation.
     public func run() async throws {
-        try await ending { [self] in
+        try await runUntilShutdown { [self] in
             let pauses = RetryPolicy(
                 maxAttempts: .max, baseDelay: .milliseconds(50), maxDelay: .seconds(3), jitter: .full)
             var (failures, random) = (0, SystemRandomNumberGenerator())

@@ -1,3 +1,4 @@
+import ApusNet
 import ApusPrimitives
 import ApusResilience
 import NIOCore
@@ -16,16 +17,10 @@ final class CassandraDialer: Sendable {
     init(_ address: CassandraAddress, settings: CassandraSettings, group: any EventLoopGroup) throws(CassandraError) {
         (self.address, self.settings, self.group) = (address, settings, group)
         do {
-            var configuration = TLSConfiguration.makeClientConfiguration()
-            if let path = address.tls["ssl_ca_certs"] {
-                configuration.trustRoots = .certificates(try NIOSSLCertificate.fromPEMFile(path))
-            }
-            if let path = address.tls["ssl_certfile"] {
-                configuration.certificateChain = try NIOSSLCertificate.fromPEMFile(path).map { .certificate($0) }
-                configuration.privateKey = .privateKey(
-                    try NIOSSLPrivateKey(file: address.tls["ssl_keyfile"] ?? path, format: .pem))
-            }
-            tls = address.isSecure ? try NIOSSLContext(configuration: configuration) : nil
+            let files = ClientTLS(
+                authorityFile: address.tls["ssl_ca_certs"], certificateFile: address.tls["ssl_certfile"],
+                keyFile: address.tls["ssl_keyfile"])
+            tls = address.isSecure ? try NIOSSLContext(configuration: files.load()) : nil
         } catch {
             let files = address.tls.filter { $0.key != "ssl_server_name" }.values.sorted()
             throw CassandraError(.invalid, "cannot load \(files.joined(separator: ", ")): \(error)")

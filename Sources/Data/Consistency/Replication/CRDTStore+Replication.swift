@@ -2,6 +2,7 @@ import ApusCRDT
 import ApusPrimitives
 public import ApusRPC
 import ApusResilience
+import ApusRuntime
 import ApusSQL
 import Logging
 public import ServiceLifecycle
@@ -108,7 +109,7 @@ extension CRDTStore: Service {
     @discardableResult public func collect() async throws -> Bool {
         let known = contacts.withLock { contacts in peers.compactMap { contacts[$0.name]?.seen } }
         guard known.count == peers.count else { return false }
-        let horizon = identity.milliseconds() - settings.grace.nanoseconds / 1_000_000
+        let horizon = identity.milliseconds() - settings.grace.milliseconds
         return try await database.transaction { [name, settings] in
             try CRDTTables<Value>(store: name, connection: $0)
                 .collect(unchangedSince: horizon, knownTo: known, limit: settings.pageKeys) == settings.pageKeys
@@ -116,20 +117,12 @@ extension CRDTStore: Service {
     }
 
     private func repeating(_ what: String, every interval: Duration, _ work: () async throws -> Void) async {
-        var (pause, isFailing) = (interval, false)
-        while !Task.isCancelled {
-            do {
-                try await work()
-                if isFailing { logger.notice("\(what) works again", metadata: ["store": "\(name)"]) }
-                (pause, isFailing) = (interval, false)
-            } catch {
-                if Task.isCancelled { return }
-                logger.log(
-                    level: isFailing ? .debug : .warning, "\(what) failed; retrying",
-                    metadata: ["store": "\(name)", "error": "\(error)"])
-                (pause, isFailing) = (max(interval, min(pause * 2, settings.maxInterval)), true)
-            }
-            try? await identity.time.sleep(for: pause * Double.random(in: 0.75...1))
+        var logger = logger
+        logger[metadataKey: "store"] = "\(name)"
+        let backoff = Backoff(from: interval, to: max(interval, settings.maxInterval))
+        let task = PeriodicTask(what, time: identity.time, logger: logger) {
+            backoff.delay(afterFailures: $0 + 1, jitter: 0.75...1)
         }
+        await task.run(work)
     }
 }

@@ -1,6 +1,7 @@
 public import ApusCRDT
 public import ApusPrimitives
 public import ApusResilience
+import ApusRuntime
 public import ApusSQL
 import Foundation
 public import Logging
@@ -72,7 +73,7 @@ public final class CRDTStore<Value: CRDT>: Sendable {
         self.merging = merging ?? { _, value, incoming, _ in value.merge(incoming) }
         self.logger = logger
         identity = WriterIdentity(
-            time: time, milliseconds: milliseconds ?? { Int64(Date.now.timeIntervalSince1970 * 1000) })
+            time: time, milliseconds: milliseconds ?? { WallClock.system.milliseconds })
     }
 
     /// This place has every write that any peer had acknowledged so long ago. Nil until this process has heard from all of them.

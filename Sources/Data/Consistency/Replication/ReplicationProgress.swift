@@ -40,6 +40,6 @@ extension ReplicationProgress.Peer: Codable {
     public func encode(to encoder: any Encoder) throws {
         var container = encoder.container(keyedBy: CodingKeys.self)
         try container.encode(name, forKey: .name)
-        try container.encodeIfPresent(age.map { $0.nanoseconds / 1_000_000 }, forKey: .ageMilliseconds)
+        try container.encodeIfPresent(age.map { $0.milliseconds }, forKey: .ageMilliseconds)
     }
 }

@@ -42,7 +42,7 @@ final class PostgresWorker {
 
     /// Nil when the worker is to end.
     private func nextJob() -> PostgresJob? {
-        let idle = DispatchTimeInterval.milliseconds(Int(pool.target.settings.maxIdle.nanoseconds / 1_000_000))
+        let idle = DispatchTimeInterval.milliseconds(Int(pool.target.settings.maxIdle.milliseconds))
         while mailbox.bell.wait(timeout: .now() + (session?.hasQueued == true ? Self.linger : idle)) == .timedOut {
             if session?.hasQueued == true {
                 do { try session?.roundTrip() } catch { session = nil }

@@ -75,7 +75,7 @@ extension PostgresSession {
     /// In milliseconds, for where the operator has set none: a client that hangs or has left must not keep its locks.
     private func limits(_ settings: PostgresDatabase.Settings) -> KeyValuePairs<String, String> {
         [
-            "lock_timeout": String(max(1, settings.busyTimeout.nanoseconds / 1_000_000)),
+            "lock_timeout": String(max(1, settings.busyTimeout.milliseconds)),
             "idle_in_transaction_session_timeout": "60000", "client_connection_check_interval": "1000",
         ]
     }

@@ -1,3 +1,4 @@
+import ApusNet
 import ApusPrimitives
 import ApusResilience
 import NIOCore
@@ -21,16 +22,10 @@ final class RedisDialer: Sendable {
     init(_ address: RedisAddress, settings: RedisSettings, group: any EventLoopGroup) throws(RedisError) {
         (self.address, self.settings, self.group) = (address, settings, group)
         do {
-            var configuration = TLSConfiguration.makeClientConfiguration()
-            if let path = address.files["ssl_ca_certs"] {
-                configuration.trustRoots = .certificates(try NIOSSLCertificate.fromPEMFile(path))
-            }
-            if let path = address.files["ssl_certfile"] {
-                configuration.certificateChain = try NIOSSLCertificate.fromPEMFile(path).map { .certificate($0) }
-                configuration.privateKey = .privateKey(
-                    try NIOSSLPrivateKey(file: address.files["ssl_keyfile"] ?? path, format: .pem))
-            }
-            tls = address.isSecure ? try NIOSSLContext(configuration: configuration) : nil
+            let files = ClientTLS(
+                authorityFile: address.files["ssl_ca_certs"], certificateFile: address.files["ssl_certfile"],
+                keyFile: address.files["ssl_keyfile"])
+            tls = address.isSecure ? try NIOSSLContext(configuration: files.load()) : nil
         } catch {
             throw RedisError(.invalid, "cannot load \(address.files.values.sorted().joined(separator: ", ")): \(error)")
         }

@@ -43,5 +43,5 @@ extension Optional: RedisArgument where Wrapped: RedisArgument {
 
 extension Duration {
     /// Rounded up, and at least one: Redis refuses an expiry of 0, and blocks for ever for a timeout of 0.
-    var redisMilliseconds: Int64 { (Swift.max(nanoseconds, 1) - 1) / 1_000_000 + 1 }
+    var redisMilliseconds: Int64 { Swift.max(millisecondsRoundedUp, 1) }
 }

@@ -10,7 +10,7 @@ extension RedisStore {
                 StoreScripts.lookUp, keys: keys.entry(claim.key, in: claim.cache),
                 arguments: [
                     claim.token, claim.ttl.redisMilliseconds,
-                    freshness.map { String($0.nanoseconds / 1_000_000) } ?? "",
+                    freshness.map { String($0.milliseconds) } ?? "",
                 ])
             let entry = try reply[1].optional.map {
                 SharedEntry(
@@ -30,7 +30,7 @@ extension RedisStore {
             case .extend: [claim.ttl.redisMilliseconds]
             case .fill(let entry):
                 [
-                    (entry.freshFor + entry.staleFor).redisMilliseconds, entry.staleFor.nanoseconds / 1_000_000,
+                    (entry.freshFor + entry.staleFor).redisMilliseconds, entry.staleFor.milliseconds,
                     entry.version.map(String.init) ?? "", entry.json,
                 ]
             }

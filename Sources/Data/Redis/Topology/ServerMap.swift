@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 /// Which primary has which slots. Without a cluster, one has all.
 struct ServerMap: Sendable {
     /// In the order of their slots.
@@ -58,9 +60,9 @@ struct Redirect {
 
     init?(_ error: RedisError, from node: RedisEndpoint) {
         guard ["MOVED", "ASK"].contains(error.code.rawValue), let place = error.message.split(separator: " ").last,
-            let colon = place.lastIndex(of: ":"), let port = Int(place[place.index(after: colon)...]), port > 0
+            let address = HostPort(String(place), defaultHost: ""), address.port > 0
         else { return nil }
-        target = RedisEndpoint(host: String(place[..<colon]), port: port, namedBy: node)
+        target = RedisEndpoint(host: address.host, port: address.port, namedBy: node)
         isTemporary = error.code.rawValue == "ASK"
     }
 }

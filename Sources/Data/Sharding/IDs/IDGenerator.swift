@@ -3,6 +3,7 @@ public import ApusCoordination
 import ApusKV
 import ApusPrimitives
 public import ApusResilience
+import ApusRuntime
 import Foundation
 
 /// Makes `GlobalID`s that no other generator of the same store makes, each greater than the last.
@@ -42,7 +43,7 @@ public final class IDGenerator: Sendable {
     public init(store: any CoordinationStore, time: TimeSource = .continuous, wallClock: (@Sendable () -> Int64)? = nil)
     {
         (self.store, self.time) = (store, time)
-        self.wallClock = wallClock ?? { Int64(Date().timeIntervalSince1970 * 1000) }
+        self.wallClock = wallClock ?? { WallClock.system.milliseconds }
     }
 
     /// Asks the store about every five seconds. While that is away, the reserved seconds are used up.

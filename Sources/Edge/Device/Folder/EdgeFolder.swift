@@ -1,7 +1,7 @@
 import ApusFleet
 import ApusPrimitives
+import ApusRuntime
 import ApusStorage
-import Dispatch
 
 /// The folder of a device or a node: its queue, and its copy of the settings and models. No task waits in the disk.
 final class EdgeFolder: Sendable {
@@ -16,7 +16,7 @@ final class EdgeFolder: Sendable {
     private let folder: DiskFolder
     /// Taken only on `thread`, so nobody waits for it.
     private let files: Locked<Files?>
-    private let thread = DispatchQueue(label: "apus.edge.disk")
+    private let thread = BlockingQueue("apus.edge.disk")
     private let counts: Locked<(queued: Int, dropped: Int)>
 
     init(_ path: String, settings: UplinkSettings) throws(EdgeError) {
@@ -62,18 +62,15 @@ final class EdgeFolder: Sendable {
     var dropped: Int { counts.withLock { $0.dropped } }
 
     func withQueue<Value: Sendable>(_ body: @escaping @Sendable (DiskQueue) throws -> Value) async throws -> Value {
-        try await withCheckedThrowingContinuation { continuation in
-            thread.async { [self] in
-                let result = files.withLock { files in
-                    Result {
-                        guard let queue = files?.queue else { throw EdgeError(.storage, "\(folder.path) is closed") }
-                        defer { counts.withLock { $0 = (queue.count, queue.dropped) } }
-                        return try body(queue)
-                    }
+        try await thread.perform { [self] in
+            files.withLock { files in
+                Result {
+                    guard let queue = files?.queue else { throw EdgeError(.storage, "\(folder.path) is closed") }
+                    defer { counts.withLock { $0 = (queue.count, queue.dropped) } }
+                    return try body(queue)
                 }
-                continuation.resume(with: result)
             }
-        }
+        }.get()
     }
 
     /// Nil if there is none or it is damaged: the next tier has it all.
@@ -92,11 +89,6 @@ final class EdgeFolder: Sendable {
     }
 
     func close() async {
-        await withCheckedContinuation { continuation in
-            thread.async { [files] in
-                files.withLock { $0 = nil }
-                continuation.resume()
-            }
-        }
+        await thread.perform { [files] in files.withLock { $0 = nil } }
     }
 }

@@ -1,4 +1,5 @@
 package import ApusFleet
+import ApusPrimitives
 
 /// `host:port` or `[::1]:port`.
 package struct EdgeAddress: Sendable, CustomStringConvertible {
@@ -7,15 +8,12 @@ package struct EdgeAddress: Sendable, CustomStringConvertible {
     package let description: String
 
     package init(_ text: String) throws(EdgeError) {
-        let colon = text.lastIndex(of: ":") ?? text.startIndex
-        let name = text[..<colon]
-        let isBracketed = name.hasPrefix("[") && name.hasSuffix("]")
-        let host = isBracketed ? name.dropFirst().dropLast() : name
-        let signs = isBracketed ? ":." : "-._"
-        guard let port = UInt16(text[colon...].dropFirst()), !host.isEmpty,
-            host.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || signs.contains($0)) })
-        else { throw EdgeError(.invalid, "'\(text)' is not host:port, such as 10.0.0.5:7600") }
-        (self.host, self.port, description) = (String(host), Int(port), text)
+        guard let address = HostPort(text), HostPort.isHost(address.host) else {
+            throw EdgeError(.invalid, "'\(text)' is not host:port, such as 10.0.0.5:7600")
+        }
+        host = address.host
+        port = address.port
+        description = text
     }
 
     package static func list(_ texts: [String]) throws(EdgeError) -> [EdgeAddress] {

@@ -31,8 +31,7 @@ package final class EdgeUplink: Sendable {
     let folder: EdgeFolder
     let state: Locked<State>
     /// Wakes the uploads.
-    // Not of Void, whose `receive` crashes the optimizer of Swift 6.3.
-    let bell = Channel<Bool>(capacity: 1)
+    let bell = Channel<Void>(capacity: 1)
     /// The first attempt to connect has ended, one way or the other.
     let hasTried = Signal<Void>()
     package let cache: TierCache
@@ -96,7 +95,7 @@ package final class EdgeUplink: Sendable {
             throw error
         }
         state.withLock { $0.isQueueDiskFull = false }
-        _ = bell.trySend(true)
+        _ = bell.trySend(())
     }
 
     /// Past the queue: returns when the tier above has them.

@@ -4,6 +4,7 @@ import ApusFleet
 import ApusKV
 import ApusPrimitives
 import ApusResilience
+import ApusRuntime
 import Foundation
 import Logging
 
@@ -25,22 +26,21 @@ extension EdgeCenter {
 
     /// Counts its nodes into the store and judges the trial by the counts of all centers, until it is cancelled.
     func watchOverFleet() async throws {
-        var (watch, isFailing) = (Watch(lastEvent: ledger.state.history.last), false)
-        while true {
-            do {
-                try await ledger.refresh()
-                try await publishCensus(&watch)
-                try await judgeTrial(&watch)
-                isFailing = false
-            } catch {
-                try Task.checkCancellation()
-                if !exchange(&isFailing, with: true) { logger.warning("the store does not answer: \(error)") }
-            }
-            if let event = ledger.state.history.last, exchange(&watch.lastEvent, with: event) != event {
-                logger.notice("\(event)")
-            }
-            try await TimeSource.continuous.sleep(for: settings.censusInterval)
+        var watch = Watch(lastEvent: ledger.state.history.last)
+        let task = PeriodicTask("counting the fleet in the store", logger: logger) { [settings] _ in
+            settings.censusInterval
         }
+        await task.run {
+            defer {
+                if let event = ledger.state.history.last, exchange(&watch.lastEvent, with: event) != event {
+                    logger.notice("\(event)")
+                }
+            }
+            try await ledger.refresh()
+            try await publishCensus(&watch)
+            try await judgeTrial(&watch)
+        }
+        throw CancellationError()
     }
 
     /// The sum over all centers, and their number.

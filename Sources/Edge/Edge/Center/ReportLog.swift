@@ -38,8 +38,7 @@ final class ReportLog: Sendable {
     private let prefix: String
     private let maxBytes: Int
     private let waiting = Locked<(uploads: [Upload], bytes: Int, isClosed: Bool)>(([], 0, false))
-    // Not of Void, whose `receive` crashes the optimizer of Swift 6.3.
-    private let bell = Channel<Bool>(capacity: 1)
+    private let bell = Channel<Void>(capacity: 1)
 
     init(store: any CoordinationStore, prefix: String, maxBytes: Int) {
         (self.store, self.prefix, self.maxBytes) = (store, prefix + "reports/", maxBytes)
@@ -65,7 +64,7 @@ final class ReportLog: Sendable {
             waiting.uploads.append(upload)
             waiting.bytes += bytes
         }
-        _ = bell.trySend(true)
+        _ = bell.trySend(())
         try await upload.stored.value
     }
 

@@ -1,3 +1,5 @@
+import ApusResilience
+
 /// The waits between attempts to connect (gRPC's `connection-backoff.md`). Pure.
 public struct ConnectionBackoff: Hashable, Sendable {
     /// The wait after the first failure.
@@ -22,12 +24,7 @@ public struct ConnectionBackoff: Hashable, Sendable {
 
     /// - Parameter failures: attempts that failed in a row, this one included; at least 1.
     package func delay(afterFailures failures: Int, using random: inout some RandomNumberGenerator) -> Duration {
-        var delay = min(initial, maximum)
-        var left = failures - 1
-        while left > 0, delay < maximum {
-            delay = min(delay * multiplier, maximum)
-            left -= 1
-        }
+        let delay = Backoff(from: initial, to: maximum, multiplier: multiplier).delay(afterFailures: failures)
         return delay * Double.random(in: (1 - jitter)...(1 + jitter), using: &random)
     }
 }

@@ -1,10 +1,12 @@
+import ApusPrimitives
+
 /// Where a server listens.
 public enum GRPCEndpoint: Hashable, Sendable, CustomStringConvertible {
     /// A name or an address, and a port from 1 to 65535.
     case host(String, port: Int)
     case unixSocket(path: String)
 
-    /// Reads `host:port`, `[v6]:port` or `unix:path`; nil for anything else.
+    /// Reads `host:port`, `[v6]:port`, `v6:port` or `unix:path`; nil for anything else.
     public init?(_ text: String) {
         if text.hasPrefix("unix:") {
             let path = text.dropFirst(5)
@@ -12,22 +14,13 @@ public enum GRPCEndpoint: Hashable, Sendable, CustomStringConvertible {
             self = .unixSocket(path: path.hasPrefix("//") ? String(path.dropFirst(2)) : String(path))
             return
         }
-        guard let colon = text.lastIndex(of: ":"), let port = UInt16(text[text.index(after: colon)...]), port > 0 else {
-            return nil
-        }
-        var host = text[..<colon]
-        if host.hasPrefix("["), host.hasSuffix("]") {
-            host = host.dropFirst().dropLast()
-        } else if host.contains(":") {
-            return nil
-        }
-        guard !host.isEmpty else { return nil }
-        self = .host(String(host), port: Int(port))
+        guard let address = HostPort(text), address.port > 0 else { return nil }
+        self = .host(address.host, port: address.port)
     }
 
     public var description: String {
         switch self {
-        case .host(let host, let port): host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
+        case .host(let host, let port): HostPort(host: host, port: port).description
         case .unixSocket(let path): "unix:\(path)"
         }
     }

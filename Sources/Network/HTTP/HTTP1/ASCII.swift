@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 /// The character classes of HTTP/1.1 (RFC 9110, RFC 9112), as a few instructions each.
 @usableFromInline
 package enum ASCII {
@@ -48,14 +50,7 @@ package enum ASCII {
         byte &- 0x30 < 10
     }
 
-    package static func hexValue(_ byte: UInt8) -> UInt8? {
-        switch byte {
-        case UInt8(ascii: "0")...UInt8(ascii: "9"): byte - UInt8(ascii: "0")
-        case UInt8(ascii: "a")...UInt8(ascii: "f"): byte - UInt8(ascii: "a") + 10
-        case UInt8(ascii: "A")...UInt8(ascii: "F"): byte - UInt8(ascii: "A") + 10
-        default: nil
-        }
-    }
+    package static func hexValue(_ byte: UInt8) -> UInt8? { byte.hexDigit }
 
     @inlinable @inline(__always)
     package static func lowercase(_ byte: UInt8) -> UInt8 {

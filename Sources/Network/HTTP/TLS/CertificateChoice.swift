@@ -1,3 +1,4 @@
+import ApusNet
 import Logging
 import NIOSSL
 

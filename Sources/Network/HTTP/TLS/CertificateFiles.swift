@@ -1,4 +1,6 @@
+import ApusNet
 import ApusPrimitives
+import ApusStorage
 import Foundation
 package import Logging
 import NIOCore
@@ -24,26 +26,9 @@ package final class CertificateFiles: Sendable {
         }
     }
 
-    /// What tells a file from an earlier one under its name.
-    private struct Stamp: Equatable {
-        var inode: UInt64 = 0
-        var bytes = 0
-        var seconds = 0
-        var nanoseconds = 0
-
-        init(_ path: String) {
-            var status = stat()
-            guard stat(path, &status) == 0 else { return }
-            inode = UInt64(status.st_ino)
-            bytes = Int(status.st_size)
-            seconds = Int(status.st_mtim.tv_sec)
-            nanoseconds = Int(status.st_mtim.tv_nsec)
-        }
-    }
-
     private struct State {
         var pair: Pair
-        var stamps: [Stamp]
+        var stamps: [FileStamp]
     }
 
     let certificate: String
@@ -56,7 +41,7 @@ package final class CertificateFiles: Sendable {
         self.logger = logger
         self.certificate = certificate
         self.key = key
-        let stamps = [Stamp(certificate), Stamp(key)]
+        let stamps = [FileStamp(certificate), FileStamp(key)]
         state = Locked(State(pair: try Self.read(certificate, key), stamps: stamps))
     }
 
@@ -68,13 +53,13 @@ package final class CertificateFiles: Sendable {
 
     /// The pair that was read last, when the files are as they were then.
     private func unchanged() -> Pair? {
-        let stamps = [Stamp(certificate), Stamp(key)]
+        let stamps = [FileStamp(certificate), FileStamp(key)]
         return state.withLock { $0.stamps == stamps ? $0.pair : nil }
     }
 
     /// The newest pair that can be used.
     private func renewed() -> Pair {
-        let stamps = [Stamp(certificate), Stamp(key)]
+        let stamps = [FileStamp(certificate), FileStamp(key)]
         do {
             let pair = try Self.read(certificate, key)
             logger.info("using the renewed certificate", metadata: ["file": "\(certificate)"])

@@ -1,3 +1,4 @@
+import ApusNet
 package import NIOCore
 import NIOSSL
 
@@ -8,10 +9,11 @@ package struct SharedCertificate: Sendable {
 
     /// - Parameter file: a PEM file with the certificate and its key.
     package init(file: String) throws {
-        let certificates = try NIOSSLCertificate.fromPEMFile(file)
+        let pem = try PEMFile(file)
+        let certificates = try pem.certificates()
         var tls = TLSConfiguration.makeServerConfiguration(
             certificateChain: certificates.map { .certificate($0) },
-            privateKey: .privateKey(try NIOSSLPrivateKey(file: file, format: .pem)))
+            privateKey: .privateKey(try pem.privateKey()))
         tls.trustRoots = .certificates(certificates)
         tls.certificateVerification = .noHostnameVerification
         tls.minimumTLSVersion = .tlsv13

@@ -1,3 +1,4 @@
+import ApusText
 import Foundation
 
 extension AuthorizationServer {
@@ -59,7 +60,7 @@ extension AuthorizationServer {
     private static func checkProof(in form: OAuthForm, of code: AuthorizationCode) throws(OAuthError) {
         let verifier = try form.required("code_verifier")
         guard (43...128).contains(verifier.utf8.count),
-            verifier.unicodeScalars.allSatisfy(OAuthForm.unreserved.contains)
+            verifier.unicodeScalars.allSatisfy(URLCoding.unreserved.contains)
         else { throw OAuthError(.invalidGrant, "code_verifier must be 43 to 128 letters, digits and -._~ characters.") }
         guard Secrets.digest(verifier) == code.challenge else {
             throw OAuthError(.invalidGrant, "code_verifier does not match code_challenge.")

@@ -1,3 +1,4 @@
+import ApusText
 import Foundation
 
 /// The rules of an OAuth 2.1 authorization server. Its owner supplies HTTP, the login and the storage.
@@ -69,7 +70,7 @@ public struct AuthorizationServer: Sendable {
         if let basic = basics.first {
             let parts = Data(base64Encoded: basic)?
                 .split(separator: UInt8(ascii: ":"), maxSplits: 1, omittingEmptySubsequences: false)
-                .compactMap { OAuthForm.decode($0) }
+                .compactMap { URLCoding.decodeField(Array($0)) }
             guard let parts, parts.count == 2 else { throw failure }
             guard basics.count == 1, secret == nil, id ?? parts[0] == parts[0] else {
                 throw OAuthError(.invalidRequest, "The client authenticates in more than one way.")

@@ -14,7 +14,9 @@ public struct OAuthForm: Sendable {
         }
         for pair in encoded.split(separator: UInt8(ascii: "&")) {
             let head = pair.prefix { $0 != UInt8(ascii: "=") }
-            guard let name = Self.decode(head), let value = Self.decode(pair.dropFirst(head.count + 1)) else {
+            guard let name = URLCoding.decodeField(Array(head)),
+                let value = URLCoding.decodeField(Array(pair.dropFirst(head.count + 1)))
+            else {
                 throw OAuthError(.invalidRequest, "The parameters are not URL-encoded UTF-8.")
             }
             if CombiningMarks.exceed(in: name) || CombiningMarks.exceed(CombiningMarks.maxRunInValue, in: value) {
@@ -47,17 +49,8 @@ public struct OAuthForm: Sendable {
         return allowed.filter(asked.contains)
     }
 
-    static func decode(_ bytes: some Collection<UInt8>) -> String? {
-        let spaced = bytes.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }
-        return String(validating: spaced, as: UTF8.self)?.removingPercentEncoding
-    }
-
     static func encode(_ pairs: [(name: String, value: String)]) -> String {
-        pairs.map { "\($0.name)=\($0.value.addingPercentEncoding(withAllowedCharacters: unreserved) ?? "")" }
+        pairs.map { "\($0.name)=\(URLCoding.escape($0.value))" }
             .joined(separator: "&")
     }
-
-    /// RFC 3986, 2.3.
-    static let unreserved = CharacterSet(
-        charactersIn: "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~")
 }

@@ -1,3 +1,4 @@
+import ApusRuntime
 import ApusText
 import CryptoExtras
 import Foundation
@@ -10,14 +11,14 @@ public struct PasswordHasher: Sendable {
     /// Hashing waits in at most this many lines; beyond that callers are refused.
     static let maxWaitingPerLane = 16
 
-    private let lanes: WorkLanes
+    private let lanes: BlockingQueue
     private let cost: @Sendable () -> PasswordHash.Cost
 
     /// - Parameter cost: the cost of new hashes; read for each, so that the config center can change it.
     public init(cost: @escaping @Sendable () -> PasswordHash.Cost = { .owasp }) {
         self.cost = cost
         let half = max(1, ProcessInfo.processInfo.activeProcessorCount / 2)
-        lanes = WorkLanes("apus.passwords", count: half, maxWaiting: Self.maxWaitingPerLane)
+        lanes = BlockingQueue("apus.passwords", count: half, maxWaiting: Self.maxWaitingPerLane)
     }
 
     /// - Throws: `Overloaded`, `SecurityError` for a cost out of range, `CancellationError`.
@@ -53,7 +54,7 @@ public struct PasswordHasher: Sendable {
     }
 
     private func onLane<Value: Sendable>(_ body: @escaping @Sendable () throws -> Value) async throws -> Value {
-        do { return try await lanes.run(body) } catch is WorkLanes.Overloaded { throw Overloaded() }
+        do { return try await lanes.run(body) } catch is BlockingQueue.Overloaded { throw Overloaded() }
     }
 
     /// The password is normalised to NFKC first: the same characters typed on two keyboards are the same password.

@@ -1,5 +1,5 @@
-import ApusConfig
-import ApusCoordination
+import ApusDocuments
+import ApusNet
 import ApusResilience
 import AsyncHTTPClient
 import Foundation
@@ -84,7 +84,7 @@ extension PolicyFields {
         try allowOne(of: name, "\(name)_file")
         guard let file = self["\(name)_file"] else { return try self[name]?.string() }
         let path = try file.path()
-        do { return String(try LocalFile.text(at: path, format: .yaml).unicodeScalars[...].trimmed) } catch {
+        do { return String(try DocumentFile.text(at: path).unicodeScalars[...].trimmed) } catch {
             throw file.error("\(path) \(error)")
         }
     }
@@ -93,26 +93,18 @@ extension PolicyFields {
 extension TLSConfiguration {
     /// From a `tls_config`.
     static func client(_ node: PolicyNode?) throws -> TLSConfiguration {
-        var configuration = makeClientConfiguration()
-        guard let node else { return configuration }
+        guard let node else { return ClientTLS.standard() }
         let fields = try PolicyFields(node, allowing: ["ca_file", "cert_file", "key_file", "insecure_skip_verify"])
-        func load<Value>(_ name: String, _ read: (String) throws -> Value) throws -> Value {
-            let path = try fields.require(name).path()
-            do { return try read(path) } catch {
-                throw try fields.require(name).error("\(path) is no readable PEM file")
-            }
+        if fields["key_file"] != nil { _ = try fields.require("cert_file") }
+        let files = try ClientTLS(
+            authorityFile: fields["ca_file"]?.path(), certificateFile: fields["cert_file"]?.path(),
+            keyFile: fields["key_file"]?.path())
+        let verifies = try fields["insecure_skip_verify"]?.bool() != true
+        do {
+            return try files.load(verifies: verifies)
+        } catch {
+            let name = error.file == .authority ? "ca_file" : error.file == .certificate ? "cert_file" : "key_file"
+            throw try fields.require(name).error(error.description)
         }
-        if fields["ca_file"] != nil {
-            configuration.trustRoots = .certificates(try load("ca_file", NIOSSLCertificate.fromPEMFile))
-        }
-        if fields["cert_file"] != nil || fields["key_file"] != nil {
-            configuration.certificateChain = try load("cert_file", NIOSSLCertificate.fromPEMFile).map {
-                .certificate($0)
-            }
-            configuration.privateKey = .privateKey(
-                try load("key_file") { try NIOSSLPrivateKey(file: $0, format: .pem) })
-        }
-        if try fields["insecure_skip_verify"]?.bool() == true { configuration.certificateVerification = .none }
-        return configuration
     }
 }

@@ -1,4 +1,4 @@
-import ApusConfig
+import ApusDocuments
 import ApusPrimitives
 import Foundation
 import NIOSSL
@@ -24,16 +24,10 @@ struct MailReceiver: Sendable {
         let fields = try PolicyFields(
             node, allowing: Integration.commonFields + Self.shared + ["to", "headers", "text"])
         func given(_ name: String) -> PolicyNode? { fields[name] ?? global?["smtp_\(name)"] }
-        let (host, port) = try (given("smarthost") ?? fields.require("smarthost")).value("host:port") {
-            text -> (String, Int)? in
-            guard let colon = text.lastIndex(of: ":"), colon != text.startIndex,
-                let port = UInt16(text[colon...].dropFirst())
-            else { return nil }
-            return (text[..<colon].filter { $0 != "[" && $0 != "]" }, Int(port))
-        }
+        let address = try (given("smarthost") ?? fields.require("smarthost")).value("host:port") { HostPort($0) }
         let password = try fields.secret("auth_password") ?? global?.secret("smtp_auth_password")
         server = SMTPSession.Server(
-            host: host, port: port, hello: try given("hello")?.string().singleLine ?? "localhost",
+            host: address.host, port: address.port, hello: try given("hello")?.string().singleLine ?? "localhost",
             requiresTLS: try given("require_tls")?.bool() ?? true, tls: try .client(given("tls_config")),
             login: try given("auth_username").map { (try $0.string(), password ?? "") })
         from = try (given("from") ?? fields.require("from")).value("one mail address") {

@@ -1,4 +1,5 @@
-import ApusConfig
+import ApusDocuments
+import ApusNet
 import AsyncHTTPClient
 import Foundation
 import NIOCore
@@ -38,8 +39,8 @@ struct WebhookReceiver: Sendable {
         request.headers = ["Content-Type": "application/json", "User-Agent": "Apus"]
         if let authorization { request.headers.add(name: "Authorization", value: authorization) }
         request.body = .bytes(try message.json(maxAlerts: maxAlerts))
-        var configuration = HTTPClient.Configuration(tlsConfiguration: tls, redirectConfiguration: .disallow)
-        configuration.connectionPool.retryConnectionEstablishment = false
+        var configuration = HTTPClient.Configuration.standard
+        configuration.tlsConfiguration = tls
         let status = try await HTTPClient.withHTTPClient(configuration: configuration) {
             try await $0.execute(request, deadline: .distantFuture).status.code
         }

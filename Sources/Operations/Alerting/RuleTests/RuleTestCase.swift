@@ -1,4 +1,4 @@
-import ApusConfig
+import ApusDocuments
 import ApusPromQL
 
 /// One element of `tests`: series, and what is expected of rules and queries on them.

@@ -1,4 +1,4 @@
-import ApusConfig
+import ApusDocuments
 
 /// The platform's own rules. `apus rules show` prints them for a Prometheus.
 enum PlatformRules {

@@ -1,4 +1,4 @@
-import ApusConfig
+import ApusDocuments
 import ApusPromQL
 
 /// Rules that are evaluated one after the other, at the same time. Times are milliseconds.

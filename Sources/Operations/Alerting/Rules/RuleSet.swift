@@ -1,4 +1,4 @@
-package import ApusConfig
+package import ApusDocuments
 import ApusPromQL
 
 /// Recording and alerting rules whose queries and templates were checked.

@@ -1,5 +1,6 @@
 import ApusPatterns
 import ApusPromQL
+import ApusText
 import Foundation
 
 /// A function that a template can call.
@@ -159,11 +160,5 @@ struct TemplateFunction: Sendable {
         return host.contains(":") ? (text, "") : (String(host), port)
     }
 
-    private static func queryEscaped(_ text: String) -> String {
-        text.utf8.map { byte in
-            let character = Character(Unicode.Scalar(byte))
-            let isSafe = byte < 0x80 && (character.isLetter || character.isNumber || "-_.~".contains(character))
-            return isSafe ? String(character) : byte == 0x20 ? "+" : String(format: "%%%02X", byte)
-        }.joined()
-    }
+    private static func queryEscaped(_ text: String) -> String { URLCoding.escape(text).replacing("%20", with: "+") }
 }

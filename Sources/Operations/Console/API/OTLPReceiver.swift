@@ -1,8 +1,8 @@
 import ApusGRPC
 import ApusHosting
+import ApusJSON
 import ApusOTLP
 import ApusObservability
-import ApusRPC
 import ApusTelemetryStore
 import HTTPTypes
 import Hummingbird

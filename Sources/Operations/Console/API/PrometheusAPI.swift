@@ -1,6 +1,6 @@
 import ApusHosting
+import ApusJSON
 import ApusPromQL
-import ApusRPC
 import ApusTelemetryStore
 import Foundation
 import HTTPTypes

@@ -1,5 +1,5 @@
 import ApusHosting
-import ApusRPC
+import ApusJSON
 import ApusText
 import Foundation
 import HTTPTypes
@@ -39,8 +39,9 @@ struct QueryFields: Sendable {
     }
 
     private static func decoded(_ bytes: Substring.UTF8View) throws -> String {
-        let spaced = String(decoding: bytes.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }, as: UTF8.self)
-        guard let text = spaced.removingPercentEncoding else { throw Problem.badRequest("A field is not valid UTF-8.") }
+        guard let text = URLCoding.decodeField(Array(bytes)) else {
+            throw Problem.badRequest("A field is not valid UTF-8.")
+        }
         if CombiningMarks.exceed(in: text) { throw Problem.badRequest("A field has \(CombiningMarks.excess()).") }
         return text
     }

@@ -1,3 +1,4 @@
+import ApusNet
 import ApusObservability
 import ApusResilience
 import ApusTelemetryStore
@@ -63,10 +64,5 @@ struct Scraper: Service {
 
 extension HTTPClient {
     /// Fails at once where nobody listens, and carries no token to where a redirect points.
-    static let console: HTTPClient = {
-        var configuration = HTTPClient.Configuration()
-        configuration.redirectConfiguration = .disallow
-        configuration.connectionPool.retryConnectionEstablishment = false
-        return HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
-    }()
+    static let console: HTTPClient = .make()
 }

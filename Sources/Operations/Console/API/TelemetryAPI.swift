@@ -1,6 +1,6 @@
 import ApusHosting
+import ApusJSON
 import ApusObservability
-import ApusRPC
 import ApusTelemetryStore
 import ApusText
 import Hummingbird

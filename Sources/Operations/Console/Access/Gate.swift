@@ -1,7 +1,7 @@
 import ApusConfig
 import ApusHTTP
 import ApusHosting
-import ApusRPC
+import ApusJSON
 import Crypto
 import Foundation
 import HTTPTypes

@@ -1,4 +1,4 @@
-import ApusRPC
+import ApusJSON
 
 /// Keeps the visitor's token in a cookie. Any console that knows the token accepts it, and revoking it ends the session.
 struct SignIn {

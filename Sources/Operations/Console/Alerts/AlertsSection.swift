@@ -1,6 +1,6 @@
 import ApusAlerting
+import ApusJSON
 import ApusPromQL
-import ApusRPC
 import ApusTelemetryStore
 import Foundation
 

@@ -1,6 +1,6 @@
 import ApusAlerting
+import ApusJSON
 import ApusPromQL
-import ApusRPC
 import Foundation
 
 /// The list of silences, and the forms that add and end one.

@@ -1,7 +1,7 @@
 import ApusConfig
 package import ApusCoordination
+import ApusJSON
 import ApusPrimitives
-import ApusRPC
 package import Logging
 
 /// A change that is the last word on its subject.

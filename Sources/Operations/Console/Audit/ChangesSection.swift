@@ -1,4 +1,4 @@
-import ApusRPC
+import ApusJSON
 import Foundation
 
 /// What was done by whom.

@@ -1,6 +1,6 @@
 import ApusConfig
 import ApusCoordination
-import ApusRPC
+import ApusJSON
 
 /// A request about one file of the config center, which need not exist.
 struct FileVisit {

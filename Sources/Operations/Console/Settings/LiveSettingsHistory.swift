@@ -1,8 +1,8 @@
 import ApusConfig
 import ApusCoordination
+import ApusJSON
 import ApusKV
 import ApusPrimitives
-import ApusRPC
 import Foundation
 import Logging
 

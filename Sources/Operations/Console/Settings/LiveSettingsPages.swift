@@ -1,7 +1,7 @@
 import ApusConfig
 import ApusCoordination
+import ApusJSON
 import ApusKV
-import ApusRPC
 
 /// The settings that the console's own process declares, with their defaults and checks.
 struct LiveSettingsPages {

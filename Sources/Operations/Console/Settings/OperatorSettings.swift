@@ -1,7 +1,7 @@
 public import ApusCoordination
+public import ApusJSON
 import ApusKV
 import ApusPrimitives
-public import ApusRPC
 
 /// The live settings of a program's services, for an operator to see and to change. Each change records its author.
 public final class OperatorSettings: Sendable {

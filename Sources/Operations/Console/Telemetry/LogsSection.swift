@@ -1,5 +1,5 @@
+import ApusJSON
 import ApusObservability
-import ApusRPC
 import ApusTelemetryStore
 import Foundation
 import Logging

@@ -1,5 +1,5 @@
+import ApusJSON
 import ApusPromQL
-import ApusRPC
 import ApusTelemetryStore
 import Foundation
 

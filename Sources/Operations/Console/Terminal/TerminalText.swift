@@ -1,3 +1,4 @@
+import ApusText
 import Foundation
 
 /// How a command prints.
@@ -11,14 +12,7 @@ enum TerminalText {
     ///
     /// - Parameter textColumns: so many stand to the left; the rest are figures.
     static func table(_ rows: [[String]], textColumns: Int) -> [String] {
-        let rows = rows.map { $0.map { $0.visible.shortened(to: 60) } }
-        let widths = (rows.first ?? []).indices.map { column in rows.map { $0[column].count }.max() ?? 0 }
-        return rows.map { row in
-            row.enumerated().map { column, cell in
-                let padding = String(repeating: " ", count: widths[column] - cell.count)
-                return column >= textColumns ? padding + cell : column == row.count - 1 ? cell : cell + padding
-            }.joined(separator: "  ")
-        }
+        TextTable.lines(rows.map { $0.map { $0.visible.shortened(to: 60) } }, textColumns: textColumns)
     }
 
     /// One row of RFC 4180. A spreadsheet would run a cell that begins like a formula, so it gets an apostrophe.

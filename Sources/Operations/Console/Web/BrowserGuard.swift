@@ -1,6 +1,6 @@
 import ApusHTTP
 import ApusHosting
-import ApusRPC
+import ApusJSON
 import HTTPTypes
 import Hummingbird
 import NIOCore

@@ -1,8 +1,8 @@
 import ApusAlerting
 import ApusConfig
 import ApusCoordination
+import ApusJSON
 import ApusPromQL
-import ApusRPC
 
 /// What a handler shows; the console puts the frame around it.
 public struct ConsolePage: Sendable {

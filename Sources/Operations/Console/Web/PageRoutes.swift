@@ -1,7 +1,7 @@
 import ApusCoordination
 import ApusHosting
+import ApusJSON
 import ApusPrimitives
-import ApusRPC
 import ApusResilience
 import HTTPTypes
 import Hummingbird

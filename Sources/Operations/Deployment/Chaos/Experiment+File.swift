@@ -1,4 +1,4 @@
-import ApusConfig
+import ApusDocuments
 import ApusText
 public import Foundation
 

@@ -1,3 +1,4 @@
+import ApusStorage
 import Foundation
 import NIOCore
 import NIOPosix
@@ -9,7 +10,7 @@ struct ControlServer: Sendable {
     private static let requestLimit = Duration.seconds(10)
 
     private let supervisor: LocalSupervisor
-    private let lock: Int32
+    private let lock: DiskFile
     private let listener: any Channel
     private let connections: AsyncStream<ControlConnection>
 
@@ -29,25 +30,25 @@ struct ControlServer: Sendable {
                 }
                 .withBoundSocket(try await Self.bind(in: supervisor.folder)).get()
         } catch {
-            Foundation.close(lock)
+            lock.unlock()
             throw DeploymentError(
                 .failed, "cannot use the folder \(supervisor.folder): \(describe(connectionError: error))")
         }
         (self.supervisor, self.lock, self.connections) = (supervisor, lock, connections)
     }
 
-    private static func lock(_ folder: String) throws(DeploymentError) -> Int32 {
+    private static func lock(_ folder: String) throws(DeploymentError) -> DiskFile {
         // If this fails, so does the next, with a better reason.
         try? FileManager.default.createDirectory(
             atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
-        let descriptor = open(folder + "/supervisor.lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw .system("cannot use the folder \(folder)") }
-        guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else {
-            Foundation.close(descriptor)
-            throw DeploymentError(
-                .failed, "another supervisor is using the folder \(folder); stop it, or choose another folder")
+        do {
+            let file = try DiskFile(folder + "/supervisor.lock", .readWrite)
+            if try file.lock() { return file }
+        } catch {
+            throw DeploymentError(.failed, "cannot use the folder \(folder): \(error.reason)")
         }
-        return descriptor
+        throw DeploymentError(
+            .failed, "another supervisor is using the folder \(folder); stop it, or choose another folder")
     }
 
     private static func bind(in folder: String) async throws -> Int32 {
@@ -75,7 +76,7 @@ struct ControlServer: Sendable {
     func close() {
         unlink(ControlConnection.path(in: supervisor.folder))
         listener.close(promise: nil)
-        Foundation.close(lock)
+        lock.unlock()
     }
 
     private func serve(_ connection: ControlConnection) async {

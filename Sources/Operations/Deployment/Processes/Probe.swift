@@ -1,3 +1,5 @@
+import ApusNet
+import ApusText
 package import AsyncHTTPClient
 import Foundation
 import NIOCore
@@ -48,8 +50,7 @@ public enum Probe: Hashable, Sendable {
             }
             return end.status == 0 ? nil : "the command \(end)"
         case .promQL(let query, let url, let above, let below, let allowsEmpty):
-            let unreserved = CharacterSet(charactersIn: "-._~").union(.alphanumerics)
-            let escaped = query.addingPercentEncoding(withAllowedCharacters: unreserved) ?? ""
+            let escaped = URLCoding.escape(query)
             let answer = try await Self.get(url + (url.contains("?") ? "&" : "?") + "query=" + escaped)
             let values = try QueryAnswer.values(in: Data(answer.body.readableBytesView), status: answer.status)
             guard !values.isEmpty else { return allowsEmpty ? nil : "the query has no result" }
@@ -76,15 +77,12 @@ public enum Probe: Hashable, Sendable {
 
 extension HTTPClient {
     /// Follows no redirect, and reports a refused connection at once.
-    package static let direct: HTTPClient = {
-        var configuration = Configuration(redirectConfiguration: .disallow)
-        configuration.connectionPool.retryConnectionEstablishment = false
+    package static let direct: HTTPClient = .make {
         // Or a probe in every second would fill the samples of traces.
-        configuration.tracing.tracer = nil
+        $0.tracing.tracer = nil
         // No probe waits for another.
-        configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = 64
-        return HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
-    }()
+        $0.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = 64
+    }
 }
 
 /// NIO's errors list every address that was tried, and the function that failed.

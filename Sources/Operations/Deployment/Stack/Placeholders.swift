@@ -1,4 +1,4 @@
-import ApusConfig
+import ApusDocuments
 import Foundation
 
 /// Fills in the `${name}`s of a file. `$${` stands for `${`.

@@ -1,4 +1,4 @@
-import ApusConfig
+import ApusDocuments
 public import Foundation
 
 /// The YAML file of `apus up`: services and how to run them. docs/guides/operations/deployment.md describes it.

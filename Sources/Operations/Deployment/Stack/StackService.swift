@@ -1,4 +1,4 @@
-import ApusConfig
+import ApusDocuments
 import Foundation
 
 /// The parts of a service in a stack file that differ from one instance to the next.

@@ -1,4 +1,5 @@
 import ApusPrimitives
+import ApusResilience
 import Foundation
 
 /// Decides which processes of a supervisor start and end. It does no I/O: `step` says what to do.
@@ -37,7 +38,8 @@ struct SupervisorMachine {
         var view: DeployedInstance
         var phase = Phase.waiting(until: nil)
         var ending: Ending?
-        var pause = Duration.zero
+        /// The consecutive ends that nobody asked for.
+        var failures: Int = 0
         var failedProbes = 0
 
         var hasProcess: Bool { if case .waiting = phase { false } else { true } }
@@ -149,12 +151,13 @@ struct SupervisorMachine {
         change(id) { instance in
             guard instance.hasProcess else { return }
             let isUnasked = instance.ending == nil
-            if case .running(let since) = instance.phase, now - since >= backoff.calm { instance.pause = .zero }
+            if case .running(let since) = instance.phase, now - since >= backoff.calm { instance.failures = 0 }
             if isUnasked {
-                instance.pause = min(max(instance.pause * 2, backoff.first), backoff.longest)
+                instance.failures += 1
                 (instance.view.restarts, instance.view.lastEnd) = (instance.view.restarts + 1, how)
             }
-            (instance.phase, instance.ending) = (.waiting(until: isUnasked ? now + instance.pause : nil), nil)
+            let pause = Backoff(from: backoff.first, to: backoff.longest).delay(afterFailures: instance.failures)
+            (instance.phase, instance.ending) = (.waiting(until: isUnasked ? now + pause : nil), nil)
             (instance.view.state, instance.view.process, instance.view.started) = (.waiting, nil, nil)
         }
     }

@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 extension HealingMachine {
     /// A cause with a lower score is named, but not acted on.
     private static let likely = 0.7
@@ -31,7 +33,7 @@ extension HealingMachine {
             for playbook in candidates(for: cause) {
                 guard let remedy = remedy(playbook, for: cause, diagnosis, view) else { continue }
                 // It keeps its turn while it waits, or the order of the playbooks would mean nothing.
-                guard now - since >= playbook.after.wholeMilliseconds, view.changesAsOf >= since,
+                guard now - since >= playbook.after.milliseconds, view.changesAsOf >= since,
                     diagnosis.isFresh(cause, in: playbook.signals)
                 else { return nil }
                 record(diagnosis, at: now)
@@ -86,7 +88,7 @@ extension HealingMachine {
             else { throw .init(reason: "\(remedy.service) is scaled up already") }
             return remedy
         } catch {
-            if view.time - (suspected[cause.description] ?? view.time) >= playbook.after.wholeMilliseconds {
+            if view.time - (suspected[cause.description] ?? view.time) >= playbook.after.milliseconds {
                 ledger.open?.noteOnce(.held, "\(playbook.name) is not run: \(error.reason)", at: view.time)
             }
             return nil
@@ -110,16 +112,16 @@ extension HealingMachine {
         case .ask where incident.question?.isApproved != true:
             return nil
         case .ask, .act:
-            let within = playbook.within.wholeMilliseconds
+            let within = playbook.within.milliseconds
             let attempt = HealingLedger.Attempt(
                 id: ledger.nextID(), incident: incident.number, playbook: playbook.name, remedy: remedy, began: now,
                 within: within,
-                wellFor: playbook.wellFor.wholeMilliseconds, keep: playbook.keep?.wholeMilliseconds,
+                wellFor: playbook.wellFor.milliseconds, keep: playbook.keep?.milliseconds,
                 needsCalls: view.hasCalls(of: remedy.service), hadErrors: hadErrors,
                 phase: .checking(until: now + within))
             ledger.attempts.append(attempt)
             ledger.uses.append(
-                .init(playbook: playbook.name, target: remedy.target, until: now + playbook.period.wholeMilliseconds))
+                .init(playbook: playbook.name, target: remedy.target, until: now + playbook.period.milliseconds))
             ledger.open?.question = nil
             ledger.open?.tried.append([playbook.name, remedy.target])
             ledger.note(.acted, words, of: attempt, at: now)

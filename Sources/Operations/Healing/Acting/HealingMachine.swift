@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 /// Decides, look by look, what to tell, to do and to undo.
 ///
 /// The shell's part: after `step`, store `ledger` with a compare-and-swap, and only if that succeeds carry out the order and
@@ -151,7 +153,7 @@ public struct HealingMachine: Sendable {
         ledger.uses = ledger.uses.map { use in
             guard let period = playbooks.first(where: { $0.name == use.playbook })?.period else { return use }
             return .init(
-                playbook: use.playbook, target: use.target, until: min(use.until, now + period.wholeMilliseconds))
+                playbook: use.playbook, target: use.target, until: min(use.until, now + period.milliseconds))
         }
     }
 

@@ -87,7 +87,3 @@ public struct Playbook: Hashable, Sendable {
             && (services.isEmpty || services.contains(cause.service))
     }
 }
-
-extension Duration {
-    var wholeMilliseconds: Int64 { Int64(self / .milliseconds(1)) }
-}

@@ -1,5 +1,6 @@
 public import ApusObservability
 import ApusPrimitives
+import ApusRuntime
 
 extension TelemetryStore {
     /// The spans and log lines of a trace; nil if there are none.

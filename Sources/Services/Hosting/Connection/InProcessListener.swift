@@ -1,3 +1,4 @@
+import ApusHTTP
 import ApusPrimitives
 import ApusRPC
 import Logging

@@ -1,5 +1,5 @@
+import ApusJSON
 import ApusPrimitives
-import ApusRPC
 import ApusText
 
 /// A message of OTLP in either encoding. A field is asked for by its number and its name in JSON; an absent one is nil or empty.

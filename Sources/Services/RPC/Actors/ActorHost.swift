@@ -176,7 +176,7 @@ public final class ActorHost: Service {
     private func reply(throwing error: any Error, of address: ActorAddress) throws -> ActorCall.Reply {
         let name = String(reflecting: type(of: error))
         if let problem = error as? Problem {
-            return ActorCall.Reply(value: try ExactJSON.encode(WholeProblem(problem)), errorType: name)
+            return ActorCall.Reply(value: try ExactJSON.encode(WholeProblem(problem)), errorType: WholeProblem.typeName)
         }
         if system.errors[name] != nil, let known = error as? any Encodable {
             return ActorCall.Reply(value: try ExactJSON.encode(known), errorType: name)

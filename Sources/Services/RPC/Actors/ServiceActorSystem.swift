@@ -63,7 +63,7 @@ public final class ServiceActorSystem: DistributedActorSystem {
         let routing = ClientCall.Routing(key: address.routingKey, isForOwner: true)
         let reply = try await client.callByFrames(ActorCall.method, call, of: address.service, routing)
         guard let name = reply.errorType else { return reply.value }
-        if name == String(reflecting: Problem.self) { throw try answer(WholeProblem.self, reply.value).restored }
+        if name == WholeProblem.typeName { throw try answer(WholeProblem.self, reply.value).restored }
         guard let type = errors[name] else {
             throw Problem(status: 500, detail: "\(address) threw a \(name), which the caller does not list.")
         }

@@ -1,3 +1,4 @@
+import ApusHTTP
 import ApusPatterns
 
 /// The paths that a gateway hides or guards from one request, which it lists in a header.
@@ -5,37 +6,7 @@ import ApusPatterns
 /// Only the host knows which REST path belongs to a method, so it applies them to calls by other protocols. A call must
 /// pass every value of the header: a value that the client adds can only restrict it further.
 package struct GatewayRules: Sendable {
-    /// Matches decoded paths. The first matching rule decides, and a path without one is allowed.
-    package struct Rule: Sendable {
-        package enum Kind: String, Sendable { case exact, prefix, segments, regex }
-
-        package var isAllowed: Bool
-        package var kind: Kind
-        package var path: [UInt8]
-        /// Empty for all methods.
-        package var methods: [String]
-
-        package init(isAllowed: Bool, kind: Kind, path: [UInt8], methods: [String] = []) {
-            (self.isAllowed, self.kind, self.path, self.methods) = (isAllowed, kind, path, methods)
-        }
-
-        /// The form in the header, such as `deny:segments:GET+POST:/admin`.
-        package var text: String {
-            let escaped = path.map { byte in
-                (0x21...0x7E).contains(byte) && !"%,".utf8.contains(byte)
-                    ? String(Unicode.Scalar(byte)) : (byte < 16 ? "%0" : "%") + String(byte, radix: 16)
-            }
-            return "\(isAllowed ? "allow" : "deny"):\(kind):\(methods.joined(separator: "+")):\(escaped.joined())"
-        }
-    }
-
-    package static let headerName = "apus-gateway-rules"
-    /// The first word of a value, for a route that names a path and for one that takes every path.
-    package static let (named, catchAll) = ("named", "catch-all")
-    /// A longer header, or one with more regular expressions, denies every call.
-    package static let (maxBytes, maxRegexes) = (4096, 16)
-    /// The value that denies every call.
-    package static let denyAll = "\(catchAll) deny:prefix::"
+    private typealias Rule = GatewayRulesHeader.Rule
 
     /// The rules of the current call.
     @TaskLocal static var current: GatewayRules?
@@ -47,10 +18,12 @@ package struct GatewayRules: Sendable {
     /// Returns nil for a request that did not come through a gateway.
     package init?(_ values: [String]) {
         guard !values.isEmpty else { return nil }
-        let isShort = values.reduce(0) { $0 + $1.utf8.count } <= Self.maxBytes
-        let words = (isShort ? values : [Self.denyAll]).flatMap { $0.utf8.split(separator: UInt8(ascii: ",")) }
-            .map { $0.split(separator: UInt8(ascii: " ")).map(Substring.init) }
-        isCatchAll = words.contains { $0.first != Self.named[...] }
+        let isShort = values.reduce(0) { $0 + $1.utf8.count } <= GatewayRulesHeader.maxBytes
+        let words = (isShort ? values : [GatewayRulesHeader.denyAll]).flatMap {
+            $0.utf8.split(separator: UInt8(ascii: ","))
+        }
+        .map { $0.split(separator: UInt8(ascii: " ")).map(Substring.init) }
+        isCatchAll = words.contains { $0.first != GatewayRulesHeader.named[...] }
         var regexes = 0
         lists = words.map { list in
             list.dropFirst().map { word in
@@ -65,7 +38,7 @@ package struct GatewayRules: Sendable {
                     methods: parts[2].split(separator: "+").map(String.init))
                 guard kind == .regex else { return (rule, nil) }
                 regexes += 1
-                guard regexes <= Self.maxRegexes,
+                guard regexes <= GatewayRulesHeader.maxRegexes,
                     let regex = try? LinearRegex(String(decoding: rule.path, as: UTF8.self))
                 else { return unreadable }
                 return (rule, regex)

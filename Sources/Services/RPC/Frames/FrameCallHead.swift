@@ -16,7 +16,7 @@ struct FrameCallHead: Equatable, Sendable {
     init(_ method: String, on time: TimeSource) {
         self.method = method
         timeoutMilliseconds =
-            Deadline.current.map { max(1, UInt32(clamping: $0.remaining(at: time.now()).nanoseconds / 1_000_000)) } ?? 0
+            Deadline.current.map { max(1, UInt32(clamping: $0.remaining(at: time.now()).milliseconds)) } ?? 0
         priority = .current
         trace = TraceContext.outgoing
     }

@@ -1,4 +1,5 @@
 import ApusHTTP
+import ApusNet
 public import Logging
 public import NIOCore
 public import NIOPosix
@@ -32,7 +33,7 @@ public struct FrameServer: Sendable {
         host: String = "127.0.0.1", port: Int, group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
         listening: @Sendable (SocketAddress) -> Void = { _ in }
     ) async throws {
-        try await WireListener(maxConnections: settings.maxConnections, logger: logger, serve: serve)
+        try await Listener(maxConnections: settings.maxConnections, logger: logger, serve: serve)
             .run(host: host, port: port, group: group, listening: listening)
     }
 }

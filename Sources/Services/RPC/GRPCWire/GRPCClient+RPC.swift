@@ -70,7 +70,7 @@ extension GRPCClient {
 
     private static func problem(_ error: any Error) -> any Error {
         guard let error = error as? GRPCError else { return error }
-        return error.code == .cancelled && Task.isCancelled ? CancellationError() : Problem(error).received
+        return error.code == .cancelled && Task.isCancelled ? CancellationError() : error.receivedProblem
     }
 }
 

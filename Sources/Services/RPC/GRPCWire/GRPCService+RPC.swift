@@ -63,6 +63,6 @@ extension GRPCService {
 extension GatewayRules {
     package init?(_ head: GRPCRequestHead) {
         guard head.text("apus-gateway-rules") != nil else { return nil }
-        self.init(head.metadata.texts(named: Self.headerName))
+        self.init(head.metadata.texts(named: GatewayRulesHeader.name))
     }
 }

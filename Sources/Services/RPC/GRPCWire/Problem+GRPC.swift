@@ -28,6 +28,9 @@ extension GRPCError {
         for (name, value) in problem.headers.sorted(by: { $0.key < $1.key }) { metadata.add(value, for: name) }
     }
 
+    /// The problem that a caller throws for this status.
+    package var receivedProblem: Problem { Problem(self).received }
+
     /// What a handler of an RPC service has thrown.
     init(handler error: any Error) {
         switch error {
@@ -40,7 +43,7 @@ extension GRPCError {
 
 extension Problem {
     /// The problem that the server has sent, or what its status says.
-    package init(_ error: GRPCError) {
+    init(_ error: GRPCError) {
         let sent = error.details.first { $0.typeURL.hasSuffix("/\(HTTPBody.type)") }.flatMap { detail in
             let body = try? HTTPBody.coding.get().decode(HTTPBody.self, from: ByteBuffer(bytes: detail.value))
             guard let body, body.contentType == Problem.contentType else { return Problem?.none }

@@ -7,7 +7,7 @@ struct NetRPCJSONPayload: RPCPayload {
 
     func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
         do {
-            return try JSONReader.decode(type, fromGo: Array(json.bytes))
+            return try JSONCoding.decode(type, fromGo: Array(json.bytes), zeros: GobReader.self)
         } catch let error as DecodingError {
             throw Problem(error)
         }
@@ -17,7 +17,7 @@ struct NetRPCJSONPayload: RPCPayload {
 
     /// Names stay as they are in Swift, since Go finds its fields in upper and lower case.
     static func encode(_ value: some Encodable) throws -> ByteBuffer {
-        if let text = JSONWriter.encode(value, dates: dates) { return ByteBuffer(bytes: text) }
+        if let text = JSONCoding.encodeIfUsual(value, dates: dates) { return ByteBuffer(bytes: text) }
         let encoder = JSONCoding.encoder()
         encoder.dateEncodingStrategy = .custom { try $0.formatted(dates).encode(to: $1) }
         return ByteBuffer(bytes: try encoder.encode(value))
@@ -26,3 +26,5 @@ struct NetRPCJSONPayload: RPCPayload {
     /// Go's times have fractions of a second.
     private static let dates = Date.ISO8601FormatStyle(includingFractionalSeconds: true)
 }
+
+extension GobReader: ZeroValues {}

@@ -1,3 +1,4 @@
+import ApusNet
 public import Logging
 public import NIOCore
 public import NIOPosix
@@ -34,7 +35,7 @@ public struct NetRPCServer: Sendable {
         host: String = "127.0.0.1", port: Int, group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
         listening: @Sendable (SocketAddress) -> Void = { _ in }
     ) async throws {
-        try await WireListener(maxConnections: settings.maxConnections, logger: logger, serve: serve)
+        try await Listener(maxConnections: settings.maxConnections, logger: logger, serve: serve)
             .run(host: host, port: port, group: group, listening: listening)
     }
 }

@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 /// What a message has of a field: zeros when it is missing.
 struct ProtobufSlot {
     /// The number, or where the bytes begin.
@@ -120,16 +122,9 @@ struct ProtobufScanner {
     }
 
     private mutating func longVarint() -> UInt64? {
-        var value: UInt64 = 0
-        var shift: UInt64 = 0
-        while at < end, shift < 70 {
-            let byte = at.load(as: UInt8.self)
-            at += 1
-            value |= UInt64(byte & 0x7F) << shift
-            if byte < 0x80 { return value }
-            shift += 7
-        }
-        return nil
+        var count = 0
+        defer { at += count }
+        return Varint.read(UnsafeRawBufferPointer(start: at, count: end - at), at: &count)
     }
 
     /// For what is known to have eight more bytes.

@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 /// The bytes of a message while it is written.
 final class ProtobufWriter {
     private struct Memory {
@@ -53,12 +55,7 @@ final class ProtobufWriter {
     @inline(__always)
     func varint(_ value: UInt64) {
         reserve(10)
-        var value = value
-        while value >= 0x80 {
-            append(UInt8(truncatingIfNeeded: value) | 0x80)
-            value >>= 7
-        }
-        append(UInt8(truncatingIfNeeded: value))
+        Varint.write(value) { append($0) }
     }
 
     @inline(__always)

@@ -1,3 +1,4 @@
+import ApusText
 import Foundation
 package import NIOCore
 
@@ -124,8 +125,7 @@ package struct RESTMethod: Sendable {
     private static func pairs(_ query: String) -> [(name: String, value: String)] {
         query.split(separator: "&").map { pair in
             let parts = pair.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map {
-                let text = $0.replacingOccurrences(of: "+", with: " ")
-                return text.removingPercentEncoding ?? text
+                URLCoding.decodeField(Array($0.utf8)) ?? $0.replacingOccurrences(of: "+", with: " ")
             }
             return (parts[0], parts.count > 1 ? parts[1] : "")
         }

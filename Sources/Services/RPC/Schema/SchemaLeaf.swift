@@ -6,6 +6,15 @@ protocol SchemaLeaf: Decodable {
     static var empty: Self { get }
 }
 
+extension TypeSchema {
+    /// Returns nil for a type that is not a leaf.
+    static func leaf(_ type: any Any.Type) -> (schema: TypeSchema, empty: any Decodable)? {
+        // With a conformance in this module, the API check would report the members of `JSONValue` as removed.
+        if type == JSONValue.self { return (.json, JSONValue.null) }
+        return (type as? any SchemaLeaf.Type).map { ($0.leafSchema, $0.empty) }
+    }
+}
+
 extension SchemaLeaf where Self: FixedWidthInteger {
     static var leafSchema: TypeSchema { .integer(bits: bitWidth, isSigned: isSigned) }
     static var empty: Self { 0 }
@@ -65,11 +74,6 @@ extension UUID: SchemaLeaf {
 extension Decimal: SchemaLeaf {
     static var leafSchema: TypeSchema { .decimal }
     static var empty: Decimal { 0 }
-}
-
-extension JSONValue: SchemaLeaf {
-    static var leafSchema: TypeSchema { .json }
-    static var empty: JSONValue { .null }
 }
 
 /// A type whose schema is that of its elements, which need no value.

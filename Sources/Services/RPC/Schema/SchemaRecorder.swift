@@ -37,7 +37,7 @@ final class SchemaRecorder {
         _ type: any Decodable.Type, within around: [ObjectIdentifier], needsValue: Bool = true
     ) throws(TypeSchema.Unknown) -> (TypeSchema, (any Decodable)?) {
         if type is AnyClass { hasMetClass?.withLock { $0 = true } }
-        if let type = type as? any SchemaLeaf.Type { return (type.leafSchema, type.empty) }
+        if let leaf = TypeSchema.leaf(type) { return (leaf.schema, leaf.empty) }
         if let type = type as? any SchemaContainer.Type { return (try type.schema(within: around), type.empty) }
         if let type = type as? any RawRepresentable.Type, let learned = try enumeration(type, around) { return learned }
         if around.contains(ObjectIdentifier(type)), !needsValue { return (.reference(name(of: type)), nil) }
@@ -66,14 +66,14 @@ final class SchemaRecorder {
     private static func enumeration<Value: RawRepresentable>(
         _ type: Value.Type, _ around: [ObjectIdentifier]
     ) throws(TypeSchema.Unknown) -> (TypeSchema, (any Decodable)?)? {
-        guard let rawType = Value.RawValue.self as? any SchemaLeaf.Type else { return nil }
+        guard let rawType = TypeSchema.leaf(Value.RawValue.self) else { return nil }
         let cases = (type as? any CaseIterable.Type).map { allCases(of: $0) } ?? []
         let first = cases.first as? Value ?? (rawType.empty as? Value.RawValue).flatMap(Value.init(rawValue:))
         guard let value = first ?? firstCase(of: type) else { return nil }
         let values = cases.compactMap { $0 as? Value }
         // A structure around a raw value is that value.
         let isEnumeration = Mirror(reflecting: value).displayStyle == .enum
-        let schema = rawType.leafSchema
+        let schema = rawType.schema
         let enumeration = TypeSchema.Enumeration(
             name: name(of: type), rawValue: schema, cases: values.map { "\($0.rawValue)" },
             names: values.map { "\($0)" })

@@ -1,11 +1,11 @@
+import ApusNet
 import AsyncHTTPClient
 import NIOCore
 
 extension HTTPClient.Configuration {
     /// For the calls of a `ServiceClient`.
     static var betweenServices: Self {
-        var configuration = HTTPClient.Configuration()
-        configuration.redirectConfiguration = .disallow
+        var configuration = standard
         configuration.httpVersion = .http1Only
         // Each attempt has a span already.
         configuration.tracing.tracer = nil
@@ -14,8 +14,6 @@ extension HTTPClient.Configuration {
         configuration.connectionPool.idleTimeout = .seconds(20)
         // More than the standard bulkhead lets through: calls wait there, where it is counted, and not here.
         configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = 512
-        // Another instance is the better next try.
-        configuration.connectionPool.retryConnectionEstablishment = false
         return configuration
     }
 }

@@ -1,4 +1,5 @@
 import ApusHTTP
+import ApusNet
 import ApusPrimitives
 import AsyncHTTPClient
 
@@ -23,10 +24,10 @@ final class MeshHTTPClients: Sendable {
                 throw WireFailure.notSent(
                     "One client calls at most \(Self.maxIdentities) identities.", policy: "connections")
             }
-            var configuration = HTTPClient.Configuration.betweenServices
-            // Its own TLS can check a host's name only. This is the one hook between connecting and the first request.
-            configuration.http1_1ConnectionDebugInitializer = { mesh.secure($0) }
-            let client = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
+            let client = HTTPClient.make(from: .betweenServices) { configuration in
+                // Its own TLS can check a host's name only. This is the one hook between connecting and the first request.
+                configuration.http1_1ConnectionDebugInitializer = { mesh.secure($0) }
+            }
             clients[mesh.identity] = client
             return client
         }

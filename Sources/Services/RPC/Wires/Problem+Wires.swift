@@ -7,23 +7,31 @@ extension Problem {
         switch error {
         case let problem as Problem: self = problem
         case let failure as WireFailure: self = failure.problem
-        case let error as GRPCError: self = Problem(error).received
+        case let error as GRPCError: self = error.receivedProblem
         case let error as ResilienceError where error.code == .deadlineExceeded:
             self = .timeout("The deadline passed before there was a response.")
         default: return nil
         }
     }
 
-    /// As its caller throws it: a handler that passes it on must not claim that its own call was not begun.
-    package var received: Problem {
-        var problem = self
-        if problem.headers.removeValue(forKey: ServiceResponse.unprocessedHeader) != nil { problem.isBeforeWork = true }
+    /// 502 for an answer that does not fit its type.
+    static func undecodable(_ reason: any Error) -> Problem {
+        .badGateway("The response of another service could not be decoded: \(reason).")
+    }
+
+    /// 503 for a call that this client did not send.
+    static func notSent(_ detail: String, policy: String, retryAfter: Duration?) -> Problem {
+        var problem = Problem.unavailable(detail, policy: policy, retryAfter: retryAfter)
+        problem.isBeforeWork = true
         return problem
     }
 }
 
 /// A problem with its headers, which its own JSON leaves out.
 struct WholeProblem: Codable {
+    /// Names a problem in the reply of an actor. Released peers compare it, so it does not follow the module of the type.
+    static let typeName: String = "ApusRPC.Problem"
+
     private let problem: Problem
     private let headers: [String: String]
 

@@ -1,4 +1,4 @@
-import ApusConfig
+import ApusDocuments
 import ApusPatterns
 import ApusText
 
@@ -96,7 +96,7 @@ extension DNSContent {
         }
         if let time = fields?["ttl"] {
             steered.timeToLive = try time.value("whole seconds up to a day, like 5 or 30s") { text in
-                let time = Int(text).map(Duration.seconds) ?? GoDuration.parse(text.filter { $0 != " " })
+                let time = Int(text).map(Duration.seconds) ?? GoDuration.parse(text)
                 guard let (seconds, rest) = time?.components, rest == 0, seconds <= maximumSeconds else { return nil }
                 return UInt32(exactly: seconds)
             }

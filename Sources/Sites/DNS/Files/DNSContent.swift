@@ -1,4 +1,5 @@
-import ApusConfig
+import ApusDocuments
+import ApusPrimitives
 package import ApusSiteHealth
 
 /// All that the command line and the files say, checked.

@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 /// What `apus dns` is told on its command line. Zones and names add to those of the file; the rest replaces its values.
 package struct DNSOptions: Sendable {
     /// The path of `dns.yaml`.
@@ -27,21 +29,17 @@ package struct DNSEndpoint: Hashable, Sendable, CustomStringConvertible {
     var port = 53
 
     var isIPv6: Bool { host.contains(":") }
-    package var description: String { isIPv6 ? "[\(host)]:\(port)" : "\(host):\(port)" }
+    package var description: String { HostPort(host: host, port: port).description }
 }
 
 extension DNSEndpoint {
     /// Without a port it is 53; without a host it is the loopback.
     init?(_ text: String) {
-        var (host, port): (Substring, Substring) = (text[...], "53")
-        if UInt16(text) != nil {
-            (host, port) = ("127.0.0.1", host)
-        } else if ClientAddress(text) == nil, !text.hasSuffix("]"), let colon = text.lastIndex(of: ":") {
-            (host, port) = (text[..<colon], text[colon...].dropFirst())
-        }
-        if host.hasPrefix("["), host.hasSuffix("]") { host = host.dropFirst().dropLast() }
-        if host == "localhost" { host = "127.0.0.1" }
-        guard ClientAddress(String(host)) != nil, let port = UInt16(port) else { return nil }
-        self.init(host: String(host), port: Int(port))
+        // The port is optional, so `::1:53` is an address without one.
+        let whole = IPAddress(text) == nil ? text : HostPort.bracketed(text)
+        guard let address = HostPort(whole, defaultHost: "localhost", defaultPort: 53) else { return nil }
+        self.init(host: address.host == "localhost" ? "127.0.0.1" : address.host, port: address.port)
+        // To other servers, `:53` means all interfaces.
+        guard IPAddress(host) != nil, !whole.hasPrefix(":") || isIPv6 else { return nil }
     }
 }

@@ -1,3 +1,4 @@
+import ApusPrimitives
 package import NIOCore
 
 /// What a `DNSServer` serves. It is called on the threads that read the sockets, and must not wait.

@@ -1,4 +1,5 @@
 package import ApusChannels
+import ApusNet
 import ApusPrimitives
 import Foundation
 import NIOCore
@@ -54,9 +55,7 @@ package final class DNSServer: Service {
     }
 
     private func listen(attempts: Int) async throws -> (any NIOCore.Channel, DatagramListener) {
-        var bootstrap = ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-            .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
-            .childChannelInitializer { channel in channel.eventLoop.makeCompletedFuture { try self.accept(channel) } }
+        var bootstrap = Listener.bootstrap { try self.accept($0) }
         if isIPv6Only {
             bootstrap = bootstrap.serverChannelOption(
                 ChannelOptions.Types.SocketOption(level: .ipv6, name: .ipv6_v6only), value: 1)

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import NIOCore
 
 /// Messages with their length in front (RFC 7766). It answers no further while the client does not read.

@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 /// Where clients are, by their address. Of several networks that contain one, the smallest counts.
 struct NetworkTable: Sendable {
     /// Clients that are sent to the same sites.
@@ -87,11 +89,7 @@ struct NetworkTable: Sendable {
 extension NetworkTable.Network {
     /// A single address is a network too. Nil if bits are set after the prefix, which is usually a slip.
     init?(_ text: String) {
-        let parts = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
-        let width: UInt8 = text.contains(":") ? 128 : 32
-        guard let address = ClientAddress(String(parts[0])), let length = parts.count == 2 ? UInt8(parts[1]) : width,
-            length <= width, address.bits.trailingZeroBitCount >= width - length
-        else { return nil }
-        self.init(first: address.bits, bits: 128 - Int(width - length))
+        guard !text.contains("%"), let block = AddressBlock(text), block.isAligned else { return nil }
+        self.init(first: block.address.bits, bits: 128 - block.hostBits)
     }
 }

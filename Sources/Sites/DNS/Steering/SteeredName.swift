@@ -1,3 +1,4 @@
+import ApusPrimitives
 import Foundation
 
 /// A name whose addresses are those of a site that is chosen for each query.
@@ -44,7 +45,7 @@ package struct SteeredSite: Sendable {
     /// - Parameter addresses: IP addresses; anything else is left out.
     package init(name: String, addresses: [String], location: Location? = nil, weight: Int = 100) {
         var seen = Set<[UInt8]>()
-        self.addresses = addresses.compactMap(ClientAddress.bytes).filter { seen.insert($0).inserted }
+        self.addresses = addresses.compactMap(IPAddress.bytes).filter { seen.insert($0).inserted }
         (self.name, self.location, self.weight) = (name, location, weight)
     }
 

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import NIOCore
 
 /// The network of the client on whose behalf a resolver asks (RFC 7871, 6).

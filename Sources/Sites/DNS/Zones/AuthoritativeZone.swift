@@ -1,4 +1,4 @@
-import ApusConfig
+import ApusDocuments
 
 /// The names of one zone, with everything that a response needs of them worked out beforehand.
 struct AuthoritativeZone: Sendable {

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import ApusSiteHealth
 
 /// What the server answers, given its files and one view of the sites (RFC 1034, 4.3.2).

@@ -1,5 +1,6 @@
-import ApusConfig
+import ApusDocuments
 import ApusPatterns
+import ApusPrimitives
 
 /// Takes the words of one entry of a zone file, from the left.
 struct ZoneEntryReader {
@@ -115,11 +116,11 @@ struct ZoneEntryReader {
             return Array(try name(what).wire)
         case .ipv4:
             return try value(what, "an IPv4 address") {
-                ClientAddress.bytes(of: $0).flatMap { $0.count == 4 ? $0 : nil }
+                IPAddress.bytes(of: $0).flatMap { $0.count == 4 ? $0 : nil }
             }
         case .ipv6:
             return try value(what, "an IPv6 address") {
-                ClientAddress.bytes(of: $0).flatMap { $0.count == 16 ? $0 : nil }
+                IPAddress.bytes(of: $0).flatMap { $0.count == 16 ? $0 : nil }
             }
         case .period: return try seconds(what).networkBytes
         case .number(let bytes):

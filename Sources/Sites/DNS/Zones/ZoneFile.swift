@@ -1,4 +1,4 @@
-import ApusConfig
+import ApusDocuments
 
 /// Reads the records of a master file (RFC 1035, 5; `$TTL` of RFC 2308).
 struct ZoneFile {

@@ -1,4 +1,4 @@
-import ApusConfig
+import ApusDocuments
 
 /// Splits a zone file into entries of words (RFC 1035, 5.1).
 struct ZoneLexer {

@@ -1,3 +1,4 @@
+import ApusNet
 import ApusPrimitives
 import ApusResilience
 import ApusText
@@ -16,17 +17,12 @@ struct GatewayFailure: Error {
 /// One URL of a site.
 struct SiteGateway: Sendable {
     /// One for the process, so that no `SiteClient` needs a shutdown.
-    private static let http: HTTPClient = {
-        var configuration = HTTPClient.Configuration()
-        configuration.redirectConfiguration = .disallow
-        configuration.timeout.connect = .seconds(2)
+    private static let http: HTTPClient = .make {
+        $0.timeout.connect = .seconds(2)
         // Shorter than what servers allow, or a request would be sent into a connection that is just being closed.
-        configuration.connectionPool.idleTimeout = .seconds(20)
-        configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = 512
-        // Another gateway is the better next try.
-        configuration.connectionPool.retryConnectionEstablishment = false
-        return HTTPClient(eventLoopGroup: MultiThreadedEventLoopGroup.singleton, configuration: configuration)
-    }()
+        $0.connectionPool.idleTimeout = .seconds(20)
+        $0.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = 512
+    }
 
     let url: String
     let site: String?

@@ -1,3 +1,4 @@
+import ApusNet
 import ApusPSK
 import ApusPrimitives
 import ApusRPC
@@ -36,22 +37,12 @@ struct LinkListener: Sendable {
         let server: any Channel
         do {
             let tls = try PreSharedKeyTLS.server(hint: door.site) { [key] _ in key.tlsKey }
-            server = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-                .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
-                .serverChannelOption(.backlog, value: Self.backlog)
-                .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
-                .childChannelInitializer { channel in
-                    channel.eventLoop.makeCompletedFuture { try admit(channel, tls, among: open) }
-                }
+            server = try await Listener.bootstrap(backlog: Self.backlog) { try admit($0, tls, among: open) }
                 .bind(host: address.host, port: address.port).get()
         } catch {
             throw SiteError(.cannotListen, "the site \(door.site) cannot listen on \(address): \(error)")
         }
-        await withTaskCancellationHandler {
-            try? await server.closeFuture.get()
-        } onCancel: {
-            server.close(promise: nil)
-        }
+        await Listener.acceptUntilCancelled(server)
         let channels = open.withLock { exchange(&$0, with: nil) }?.connections ?? []
         for channel in channels { channel.disconnectLink() }
         for channel in channels { try? await channel.closeFuture.get() }

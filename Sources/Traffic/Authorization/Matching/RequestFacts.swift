@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 /// A request once its path is normalized and its token verified.
 package struct RequestFacts: Sendable {
     package let request: MeshRequest
@@ -30,7 +32,7 @@ package struct RequestFacts: Sendable {
             hops.count >= trustedProxies
         else { return request.sourceAddress }
         let hop = hops[hops.count - trustedProxies].filter { !$0.isWhitespace }
-        return AddressBlock.address(String(hop)) == nil ? request.sourceAddress : String(hop)
+        return IPAddress(droppingZone: String(hop)) == nil ? request.sourceAddress : String(hop)
     }
 
     /// Calls `body` with a part of `[spiffe://]DOMAIN/ns/NAMESPACE/sa/ACCOUNT`; false if there is none.

@@ -1,4 +1,5 @@
 import ApusPatterns
+import ApusPrimitives
 
 /// One field of a rule: it holds when any of its values matches, or, in its `not…` form, when none does.
 package struct RuleCondition: Hashable, Sendable {
@@ -59,9 +60,9 @@ package struct RuleCondition: Hashable, Sendable {
         if matches(host, ignoringCase: true) { return true }
         guard !inFavour else { return false }
         // Servers ignore the port and a trailing dot when they choose a virtual host.
-        let colon = host.hasSuffix("]") ? host.endIndex : host.lastIndex(of: ":") ?? host.endIndex
-        let name = String(host[..<colon].dropLast(host[..<colon].hasSuffix(".") ? 1 : 0))
-        return matches(name, ignoringCase: true) || matches(name + host[colon...], ignoringCase: true)
+        let whole = HostPort.split(host[...]).host
+        let name = String(whole.dropLast(whole.hasSuffix(".") ? 1 : 0))
+        return matches(name, ignoringCase: true) || matches(name + host[whole.endIndex...], ignoringCase: true)
     }
 
     private func matchesMethod(of http: MeshRequest.HTTP, inFavour: Bool) -> Bool {
@@ -83,7 +84,7 @@ package struct RuleCondition: Hashable, Sendable {
     }
 
     private func matches(address: String) -> Bool {
-        guard let address = AddressBlock.address(address) else { return false }
+        guard let address = IPAddress(droppingZone: address) else { return false }
         return values.contains { if case .block(let block) = $0 { block.contains(address) } else { false } }
     }
 

@@ -1,4 +1,5 @@
 import ApusPatterns
+import ApusPrimitives
 
 /// Why a value cannot stand in a policy.
 package struct PatternFlaw: Error {

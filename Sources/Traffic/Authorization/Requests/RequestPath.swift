@@ -74,5 +74,4 @@ extension UInt8 {
     static var percent: UInt8 { UInt8(ascii: "%") }
 
     var lowercased: UInt8 { self &- 0x41 < 26 ? self | 0x20 : self }
-    var hexDigit: UInt8? { self &- 0x30 < 10 ? self &- 0x30 : lowercased &- 0x61 < 6 ? lowercased &- 0x57 : nil }
 }

@@ -1,4 +1,5 @@
-import ApusRPC
+import ApusJSON
+import ApusPrimitives
 
 /// Enforces an `AccessPolicy`.
 ///
@@ -41,8 +42,7 @@ struct AccessFilter: RequestFilter, Sendable {
         }
     }
 
-    private func admit(_ request: Request, _ client: IPNetwork.Address?, _ found: Result<Visitor?, Problem>) -> Verdict
-    {
+    private func admit(_ request: Request, _ client: IPAddress?, _ found: Result<Visitor?, Problem>) -> Verdict {
         do throws(Problem) {
             let visitor = try found.get()
             if let visitor { try credentials?.authorize(visitor, for: request) }
@@ -53,7 +53,7 @@ struct AccessFilter: RequestFilter, Sendable {
         }
     }
 
-    private func count(_ limits: [Limit], _ request: Request, _ client: IPNetwork.Address?, _ visitor: Visitor?)
+    private func count(_ limits: [Limit], _ request: Request, _ client: IPAddress?, _ visitor: Visitor?)
         throws(Problem)
     {
         for (limit, counter) in limits {

@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 /// Which addresses may enter.
 public struct AddressRules: Hashable, Sendable {
     /// Nil allows all; an empty list, none.
@@ -10,8 +12,8 @@ public struct AddressRules: Hashable, Sendable {
     public init() {}
 
     /// The nearest hop that is not a trusted proxy; a client can forge all before it. Nil if it is not an address.
-    func client(of request: Request) -> IPNetwork.Address? {
-        var client = IPNetwork.Address(request.peer.address)
+    func client(of request: Request) -> IPAddress? {
+        var client = IPAddress(request.peer.address)
         guard !trustedProxies.isEmpty else { return client }
         // In bytes, so that a forged character cannot merge with the comma behind it.
         var hops = request.receivedHeaders("x-forwarded-for").flatMap { $0.utf8.split { ", \t".utf8.contains($0) } }
@@ -21,14 +23,14 @@ public struct AddressRules: Hashable, Sendable {
         return client
     }
 
-    func admits(_ client: IPNetwork.Address?) -> Bool {
+    func admits(_ client: IPAddress?) -> Bool {
         guard let client else { return allow == nil && deny.isEmpty }
         return !deny.contains { $0.contains(client) } && allow?.contains { $0.contains(client) } != false
     }
 
     /// Some proxies add the port.
-    private static func address(ofHop text: String) -> IPNetwork.Address? {
+    private static func address(ofHop text: String) -> IPAddress? {
         let host = text.hasPrefix("[") ? text.dropFirst().prefix { $0 != "]" } : text.prefix { $0 != ":" }
-        return IPNetwork.Address(text) ?? IPNetwork.Address(String(host))
+        return IPAddress(text) ?? IPAddress(String(host))
     }
 }

@@ -1,4 +1,4 @@
-import ApusRPC
+import ApusJSON
 import ApusSecurity
 
 /// Finds out who calls, and refuses in the terms of RFC 6750, 3.

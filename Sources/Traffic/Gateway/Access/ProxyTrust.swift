@@ -1,4 +1,5 @@
 import ApusHTTP
+import ApusPrimitives
 import NIOCore
 
 /// Decides which peers may send the headers in which a proxy describes its client.
@@ -20,7 +21,7 @@ struct ProxyTrust {
     func trusts(_ peer: Peer, on access: AccessPolicy? = nil) -> Bool {
         if peer.mutual?.identity != nil { return true }
         guard isEnabled, !proxies.isEmpty else { return isEnabled }
-        guard let address = IPNetwork.Address(peer.address) else { return false }
+        guard let address = IPAddress(peer.address) else { return false }
         let own = access?.addresses.trustedProxies ?? []
         return (own.isEmpty ? proxies : own).contains { $0.contains(address) }
     }

@@ -1,6 +1,6 @@
 import ApusCoordination
+import ApusJSON
 import ApusPrimitives
-import ApusRPC
 import ApusResilience
 import Logging
 import ServiceLifecycle

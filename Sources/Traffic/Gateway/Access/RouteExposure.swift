@@ -1,21 +1,20 @@
 import ApusCoordination
 import ApusHTTP
 import ApusPatterns
-import ApusRPC
 import ApusTraffic
 import NIOCore
 
 /// Tells an Apus host which of its paths are hidden or guarded from the requests of one rule; see `GatewayRules`.
 final class RouteExposure {
     private struct Entry {
-        let rule: GatewayRules.Rule
+        let rule: GatewayRulesHeader.Rule
         let (allowed, denied): (String, String)
         /// The guard that the request must pass; nil if the rule's own decision holds for every request.
         let check: RouteGuard?
         /// The conditions on headers, the query and the like, under which the entry applies.
         let conditions: RequestMatch?
 
-        init(_ rule: GatewayRules.Rule, check: RouteGuard? = nil, conditions: RequestMatch? = nil) {
+        init(_ rule: GatewayRulesHeader.Rule, check: RouteGuard? = nil, conditions: RequestMatch? = nil) {
             var copy = rule
             copy.isAllowed = true
             allowed = copy.text
@@ -40,8 +39,8 @@ final class RouteExposure {
         own = table.guards[rule.route]
         isCatchAll = target?.isSpecific != true
         /// A path without a rewrite of its own also reaches the service through this rule's.
-        func spellings(_ path: TextMatch) -> [GatewayRules.Rule] {
-            var spellings = [GatewayRules.Rule(path)]
+        func spellings(_ path: TextMatch) -> [GatewayRulesHeader.Rule] {
+            var spellings = [GatewayRulesHeader.Rule(path)]
             if traffic.pathRewrite != nil, let target, path.bytes.count > rule.match.path.bytes.count,
                 path.bytes.starts(with: rule.match.path.bytes)
             {
@@ -65,7 +64,7 @@ final class RouteExposure {
             conditions.conditions = other.match.conditions.filter { $0.subject != .method && $0.subject != .path }
             let methods = other.match.possibleMethods
             if isOpen, other.match.conditions.contains(where: { $0.subject == .path }) { continue }
-            for var entry in isRewritten ? [GatewayRules.Rule(path)] : spellings(path) where methods != [] {
+            for var entry in isRewritten ? [GatewayRulesHeader.Rule(path)] : spellings(path) where methods != [] {
                 (entry.isAllowed, entry.methods) = (isOpen, methods ?? [])
                 let made = Entry(
                     entry, check: isOpen ? nil : table.guards[other.route],
@@ -77,10 +76,10 @@ final class RouteExposure {
         while entries.last?.rule.isAllowed == true { entries.removeLast() }
         let longest = value(entries.map(\.allowed))
         isTooLong =
-            longest.utf8.count > GatewayRules.maxBytes
-            || entries.count { $0.rule.kind == .regex } > GatewayRules.maxRegexes
+            longest.utf8.count > GatewayRulesHeader.maxBytes
+            || entries.count { $0.rule.kind == .regex } > GatewayRulesHeader.maxRegexes
         if isTooLong {
-            fixed = GatewayRules.denyAll
+            fixed = GatewayRulesHeader.denyAll
         } else if entries.allSatisfy({ $0.check == nil && $0.conditions == nil }) {
             fixed = value(entries.map(\.rule.text))
         }
@@ -101,11 +100,11 @@ final class RouteExposure {
     }
 
     private func value(_ rules: [String]) -> String {
-        ([isCatchAll ? GatewayRules.catchAll : GatewayRules.named] + rules).joined(separator: " ")
+        ([isCatchAll ? GatewayRulesHeader.catchAll : GatewayRulesHeader.named] + rules).joined(separator: " ")
     }
 }
 
-extension GatewayRules.Rule {
+extension GatewayRulesHeader.Rule {
     /// Creates a rule that denies the path.
     fileprivate init(_ path: TextMatch) {
         switch path.kind {

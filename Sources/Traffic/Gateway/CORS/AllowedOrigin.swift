@@ -1,4 +1,5 @@
 import ApusHTTP
+import ApusPrimitives
 
 /// One entry of a CORS policy, in the form in which browsers write origins.
 struct AllowedOrigin: Hashable, Sendable {
@@ -21,7 +22,7 @@ struct AllowedOrigin: Hashable, Sendable {
             throw .cors("origins: '\(text)' has a path; an origin ends with the host or its port")
         }
         let hasStar = parts[1].hasPrefix("*.")
-        let (host, port) = Self.split(hasStar ? parts[1].dropFirst(2) : parts[1])
+        let (host, port) = HostPort.split(hasStar ? parts[1].dropFirst(2) : parts[1])
         guard Self.isHost(host, mayBeAddress: !hasStar) else {
             throw .cors(
                 "origins: '\(text)' has no valid host; * can stand for the first labels, as in "
@@ -55,11 +56,6 @@ struct AllowedOrigin: Hashable, Sendable {
     private static func isScheme(_ text: Substring) -> Bool {
         text.first?.isLetter == true
             && text.utf8.allSatisfy { ASCII.isLetterOrDigit($0) || "+-.".utf8.contains($0) }
-    }
-
-    private static func split(_ authority: Substring) -> (host: Substring, port: Substring?) {
-        guard let colon = authority.lastIndex(of: ":"), authority.last != "]" else { return (authority, nil) }
-        return (authority[..<colon], authority[authority.index(after: colon)...])
     }
 
     private static func isHost(_ text: Substring, mayBeAddress: Bool) -> Bool {

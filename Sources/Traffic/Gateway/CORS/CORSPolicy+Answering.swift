@@ -1,5 +1,5 @@
 import ApusHTTP
-import ApusRPC
+import ApusJSON
 import ApusTraffic
 import NIOCore
 

@@ -1,5 +1,5 @@
 import ApusHTTP
-import ApusRPC
+import ApusJSON
 
 /// Answers from a `ResponseCache`, and has it follow the requests that are forwarded.
 struct CacheFilter: RequestFilter {

@@ -1,6 +1,6 @@
 import ApusHTTP
+import ApusJSON
 import ApusObservability
-import ApusRPC
 import ApusResilience
 
 /// A complete response that the gateway gives itself.

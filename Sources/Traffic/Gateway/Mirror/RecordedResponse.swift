@@ -1,5 +1,5 @@
+import ApusJSON
 import ApusPrimitives
-import ApusRPC
 import ApusTraffic
 
 /// What is kept of a response for a comparison.

@@ -1,4 +1,4 @@
-import ApusRPC
+import ApusJSON
 import ApusTraffic
 import NIOCore
 

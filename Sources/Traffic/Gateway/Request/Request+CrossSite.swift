@@ -1,5 +1,5 @@
 import ApusHTTP
-import ApusRPC
+import ApusJSON
 
 extension Request {
     /// Applies the `CrossSiteGuard`. A forwarded request gets `Via`, so the service behind relies on this check.

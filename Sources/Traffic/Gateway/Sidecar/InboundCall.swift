@@ -1,5 +1,5 @@
 import ApusHTTP
-package import ApusRPC
+package import ApusJSON
 
 /// A request, or a plain TCP connection, that has reached a sidecar.
 package struct InboundCall: Sendable {

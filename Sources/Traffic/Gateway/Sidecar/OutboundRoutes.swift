@@ -1,5 +1,6 @@
 import ApusHTTP
-import ApusRPC
+import ApusJSON
+import ApusPrimitives
 package import ApusTraffic
 import NIOCore
 
@@ -73,10 +74,9 @@ final class OutboundRoutes {
     }
 
     private static func split(_ authority: String) -> (host: String, port: Int)? {
-        let colon = authority.hasSuffix("]") ? nil : authority.lastIndex(of: ":")
-        var host = authority[..<(colon ?? authority.endIndex)]
-        let digits = authority[host.endIndex...].dropFirst()
-        if host.hasPrefix("[") { host = host.dropFirst().dropLast() }
+        let parts = HostPort.split(authority[...])
+        let digits = parts.port ?? ""
+        var host = HostPort.unbracketed(parts.host)
         if host.hasSuffix(".") { host = host.dropLast() }
         guard !host.isEmpty, let port = digits.isEmpty ? 80 : UInt16(digits), port > 0 else { return nil }
         return (host.lowercased(), Int(port))

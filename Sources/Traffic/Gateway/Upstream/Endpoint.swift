@@ -1,5 +1,6 @@
 import ApusCoordination
 import ApusHTTP
+import ApusPrimitives
 import NIOCore
 
 /// One instance of a service as one event loop sees it: where it is, and its idle connections. Stays on its event loop.
@@ -33,7 +34,7 @@ final class Endpoint {
 
     var authority: String {
         // The colons of an IPv6 address would be taken for that before the port.
-        instance.host.contains(":") ? "[\(instance.host)]:\(instance.port)" : "\(instance.host):\(instance.port)"
+        HostPort(host: instance.host, port: instance.port).description
     }
 
     /// Takes over what the directory now says about the same process.

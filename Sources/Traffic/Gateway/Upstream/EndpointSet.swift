@@ -1,7 +1,6 @@
 import ApusCoordination
 import ApusPlacement
 import ApusPrimitives
-import ApusRPC
 import ApusResilience
 import NIOCore
 
@@ -103,7 +102,12 @@ final class EndpointSet {
             guard let index = old.firstIndex(where: { $0.update(instance) }) else { return Endpoint(instance) }
             return old.remove(at: index)
         }
-        table.update(current.map { EndpointTable.Endpoint($0) })
+        table.update(
+            current.map {
+                EndpointTable.Endpoint(
+                    id: $0.id, address: HostPort(host: $0.host, port: $0.port).description, weight: $0.weight,
+                    zone: $0.zone)
+            })
         for endpoint in old { endpoint.remove() }
     }
 }

@@ -1,7 +1,7 @@
 import ApusHTTP
+import ApusJSON
 import ApusPlacement
 import ApusPrimitives
-import ApusRPC
 import ApusResilience
 import ApusTraffic
 import NIOCore

@@ -1,6 +1,6 @@
 import ApusCoordination
+import ApusJSON
 import ApusObservability
-import ApusRPC
 import Logging
 
 extension Exchange {

@@ -1,6 +1,5 @@
 import ApusCoordination
 import ApusHTTP
-import ApusRPC
 import ApusTraffic
 import Logging
 import NIOCore

@@ -1,4 +1,5 @@
 import ApusHTTP
+import ApusNet
 import NIOSSL
 
 @_exported public import struct ApusTraffic.UpstreamTLS
@@ -14,15 +15,11 @@ extension UpstreamTLS {
         guard (certificateFile == nil) == (keyFile == nil) else {
             throw GatewayError.invalid("TLS to a service needs both certificateFile and keyFile, or neither")
         }
-        var tls = TLSConfiguration.makeClientConfiguration()
+        var tls = try ClientTLS(authorityFile: trustRootsFile, certificateFile: certificateFile, keyFile: keyFile)
+            .load()
         tls.minimumTLSVersion = .tlsv12
         if !verifiesName || !subjectAltNames.isEmpty { tls.certificateVerification = .noHostnameVerification }
         if !verifies { tls.certificateVerification = .none }
-        if let trustRootsFile { tls.trustRoots = .certificates(try PEMFile(trustRootsFile).certificates()) }
-        if let certificateFile, let keyFile {
-            tls.certificateChain = try PEMFile(certificateFile).certificates().map { .certificate($0) }
-            tls.privateKey = .privateKey(try PEMFile(keyFile).privateKey())
-        }
         func context(_ name: String) throws -> NIOSSLContext {
             tls.applicationProtocols = [name]
             return try NIOSSLContext(configuration: tls)

@@ -21,7 +21,7 @@ struct ForwardedFacts {
     var identity: String?
     /// Whether the client is a sidecar's own service, of which `X-Forwarded-*` have nothing to tell.
     var isLocal = false
-    /// For the header of `GatewayRules`.
+    /// For the `GatewayRulesHeader`.
     var rules: String?
 }
 

@@ -1,4 +1,4 @@
-import ApusConfig
+import ApusDocuments
 
 /// The namespaces from which routes or listeners may attach.
 struct NamespaceRule {

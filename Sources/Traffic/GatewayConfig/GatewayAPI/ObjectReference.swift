@@ -1,4 +1,4 @@
-import ApusConfig
+import ApusDocuments
 
 /// `group`, `kind`, `namespace` and `name`, as one object refers to another.
 struct ObjectReference {

@@ -1,4 +1,4 @@
-import ApusConfig
+import ApusDocuments
 import ApusTraffic
 
 /// The subsets of a service, and how to call it.

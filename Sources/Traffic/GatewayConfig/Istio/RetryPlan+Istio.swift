@@ -1,4 +1,4 @@
-import ApusConfig
+import ApusDocuments
 import ApusText
 import ApusTraffic
 

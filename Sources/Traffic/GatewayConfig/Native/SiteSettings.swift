@@ -1,7 +1,8 @@
-import ApusConfig
+import ApusDocuments
 import ApusGateway
 import ApusHTTP
 import ApusPlacement
+import ApusPrimitives
 import ApusTraffic
 
 /// The top level of our own format, apart from routes and services.
@@ -52,8 +53,10 @@ struct SiteSettings {
     private static func listener(_ node: PolicyNode, name: String, allowsTLS: Bool = true) throws -> GatewayListener {
         func socket(_ node: PolicyNode) throws -> GatewayListener {
             try node.value("a port like 8080, or an address like 0.0.0.0:8080") { text in
-                guard let address = HostAndPort(text.contains(":") ? text : "127.0.0.1:" + text) else { return nil }
-                return address.port.map { GatewayListener(name: name, host: address.host, port: $0) }
+                guard let address = HostPort(text.contains(":") ? text : "127.0.0.1:" + text),
+                    HostPort.isHost(address.host)
+                else { return nil }
+                return GatewayListener(name: name, host: address.host, port: address.port)
             }
         }
         guard !node.isScalar else { return try socket(node) }

@@ -1,5 +1,6 @@
-import ApusConfig
+import ApusDocuments
 import ApusPlacement
+import ApusPrimitives
 import ApusTraffic
 
 extension UpstreamCluster {
@@ -53,10 +54,13 @@ extension UpstreamCluster {
         try node.value("host:port, or an http, https or h2c URL without a path") { text in
             let parts = text.dropLast(text.hasSuffix("/") ? 1 : 0).split(separator: "://", maxSplits: 1)
             let scheme = parts.count == 2 ? parts[0].lowercased() : "http"
-            guard let standard = defaultPorts[scheme], let address = HostAndPort(String(parts.last ?? "")),
+            guard let standard = defaultPorts[scheme],
+                let address = HostPort(String(parts.last ?? ""), defaultPort: standard), HostPort.isHost(address.host),
                 address.port != 0, Int(address.host) == nil
             else { return nil }
-            return (scheme, Endpoint(host: address.host, port: address.port ?? standard))
+            // In a URL, the last group of an IPv6 address must not pass for a port.
+            if parts.count == 2, !parts[1].hasPrefix(HostPort.bracketed(address.host)) { return nil }
+            return (scheme, Endpoint(host: address.host, port: address.port))
         }
     }
 }

@@ -1,4 +1,5 @@
-import ApusConfig
+import ApusDocuments
+import ApusPrimitives
 
 /// A document with `apiVersion` and `kind`.
 struct KubernetesObject {
@@ -45,7 +46,7 @@ struct KubernetesObject {
         let metadata = try PolicyFields(fields.require("metadata"))
         self.kind = kind
         name = try metadata.require("name").value("ASCII letters, digits, hyphens and dots") {
-            HostAndPort.isHost($0) ? $0.lowercased() : nil
+            HostPort.isHost($0) ? $0.lowercased() : nil
         }
         namespace = try metadata["namespace"]?.hostName() ?? defaultNamespace
         labels = try metadata["labels"]?.labels() ?? [:]

@@ -1,7 +1,8 @@
-import ApusConfig
+import ApusDocuments
 import ApusGateway
 import ApusHTTP
 import ApusPatterns
+import ApusPrimitives
 import ApusTraffic
 import Foundation
 
@@ -22,7 +23,7 @@ extension PolicyNode {
     }
 
     func hostName() throws -> String {
-        try value("a host name without scheme, port or path") { HostAndPort.isHost($0) ? $0.lowercased() : nil }
+        try value("a host name without scheme, port or path") { HostPort.isHost($0) ? $0.lowercased() : nil }
     }
 
     func hostPattern() throws -> HostPattern {
@@ -30,7 +31,10 @@ extension PolicyNode {
     }
 
     func authority() throws -> String {
-        try value("a host with an optional port") { HostAndPort($0) == nil ? nil : $0 }
+        try value("a host with an optional port") { text in
+            guard let host = HostPort(text, defaultPort: 80)?.host, HostPort.isHost(host) else { return nil }
+            return text.hasPrefix(HostPort.bracketed(host)) ? text : nil
+        }
     }
 
     func absolutePath() throws -> String {
@@ -75,8 +79,8 @@ extension PolicyNode {
 
 extension HostPattern {
     init?(validating text: String) {
-        guard text == "*" || HostAndPort.isHost(String(text.trimmingPrefix("*."))) else { return nil }
-        self.init(text.contains(":") ? "[\(text)]" : text)
+        guard text == "*" || HostPort.isHost(String(text.trimmingPrefix("*."))) else { return nil }
+        self.init(HostPort.bracketed(text))
     }
 }
 

@@ -1,4 +1,5 @@
 import ApusGRPC
+import ApusNet
 import ApusSecurity
 import NIOCore
 import NIOPosix
@@ -8,7 +9,7 @@ extension MeshAuthority {
     func networkServer() -> GRPCServer? {
         guard let listen = settings.listen else { return nil }
         // The one maker that asks for no certificate up front: ours changes with the intermediate.
-        var tls = TLSConfiguration.makeClientConfiguration()
+        var tls = ClientTLS.standard()
         (tls.minimumTLSVersion, tls.certificateVerification, tls.trustRoots) = (.tlsv13, .none, .certificates([]))
         tls.sslContextCallback = { _, promise in promise.succeed(self.lastMaterial?.server ?? .noChanges) }
         var server = GRPCServerSettings(host: listen.host, port: listen.port)

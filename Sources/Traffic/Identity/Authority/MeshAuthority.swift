@@ -3,6 +3,7 @@ public import ApusCoordination
 import ApusGRPC
 import ApusPrimitives
 import ApusResilience
+import ApusRuntime
 import ApusSecurity
 import Foundation
 public import Logging
@@ -65,7 +66,7 @@ public final class MeshAuthority: Service {
     public func run() async throws {
         defer { listening.fail(CancellationError()) }
         do {
-            try await ending { try await self.waitForStore() }
+            try await runUntilShutdown { try await self.waitForStore() }
             guard !Task.isShuttingDownGracefully else { return }
             let (network, local) = (networkServer(), try localServer())
             try await withThrowingTaskGroup(of: Void.self) { group in
@@ -87,7 +88,7 @@ public final class MeshAuthority: Service {
                     let address = try? await network?.boundAddress
                     guard network == nil || address != nil else { return }
                     self.listening.send(address?.port)
-                    try await ending { try await self.follow() }
+                    try await runUntilShutdown { try await self.follow() }
                 }
                 for try await _ in group {}
             }

@@ -1,4 +1,5 @@
 import ApusGRPC
+import ApusNet
 import ApusSecurity
 import Foundation
 import NIOCore
@@ -127,8 +128,10 @@ struct AuthorityClient: Sendable {
 
     private func bundle() throws(IdentityError) -> [Data] {
         guard let path = settings.bundleFile else { return [] }
-        let text = try PrivateFile(path).text()
-        guard let roots = try? NIOSSLCertificate.fromPEMBytes(Array(text.utf8)).map({ Data(try $0.toDERBytes()) })
+        guard let data = try PrivateFile(path).read() else {
+            throw IdentityError(.invalid, "there is no file '\(path)'")
+        }
+        guard let roots = try? PEMFile(Array(data), path: path).certificates().map({ Data(try $0.toDERBytes()) })
         else {
             throw IdentityError(.invalid, "'\(path)' has no certificates in PEM: write `apus mesh roots --pem` into it")
         }
@@ -148,7 +151,7 @@ struct AuthorityClient: Sendable {
             AuthorityProtocol.serverName, AuthorityProtocol.maxMessageBytes
         )
         if case .host = endpoint {
-            var tls = TLSConfiguration.makeClientConfiguration()
+            var tls = ClientTLS.standard()
             tls.minimumTLSVersion = .tlsv13
             tls.certificateVerification = roots == nil ? .none : .fullVerification
             tls.trustRoots = .certificates(

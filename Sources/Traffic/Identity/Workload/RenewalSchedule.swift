@@ -36,7 +36,7 @@ struct RenewalSchedule {
 
     mutating func failed(at now: MonotonicTime, using random: inout some RandomNumberGenerator) {
         failures += 1
-        let policy = RetryPolicy(baseDelay: maxBackoff / 32, maxDelay: maxBackoff)
-        due = now + policy.delay(afterAttempt: failures, using: &random) * Double.random(in: 0.5...1, using: &random)
+        let backoff = Backoff(from: maxBackoff / 32, to: maxBackoff)
+        due = now + backoff.delay(afterFailures: failures) * Double.random(in: 0.5...1, using: &random)
     }
 }

@@ -2,6 +2,7 @@ import ApusChannels
 import ApusCoordination
 import ApusPrimitives
 import ApusResilience
+import ApusRuntime
 import ApusSecurity
 import Crypto
 import Foundation
@@ -97,7 +98,7 @@ public final class WorkloadIdentity: Service {
     public func run() async throws {
         defer { first.fail(CancellationError()) }
         do {
-            try await ending { try await self.keepRenewing() }
+            try await runUntilShutdown { try await self.keepRenewing() }
         } catch {
             first.fail(error)
             throw error

@@ -1,4 +1,5 @@
 import ApusAuthorization
+import ApusHTTP
 import ApusPatterns
 import ApusRPC
 
@@ -9,7 +10,7 @@ struct GuardedPath: Sendable {
     /// A path that the pattern matches, and that is unlikely to match a narrower one.
     private let sample: String
     private let path: RequestPath
-    private let rule: GatewayRules.Rule
+    private let rule: GatewayRulesHeader.Rule
 
     /// Returns the patterns of a policy, the longest first.
     static func all(of authorizer: Authorizer) -> [GuardedPath] {
@@ -38,7 +39,7 @@ struct GuardedPath: Sendable {
     /// Returns the rules for the caller of `facts`: the methods that the policy denies here, and then the others.
     ///
     /// - Parameter namesMethod: whether the path of the request names the method, as in gRPC.
-    func rules(for facts: RequestFacts, namesMethod: Bool, by enforcement: Enforcement) -> [GatewayRules.Rule] {
+    func rules(for facts: RequestFacts, namesMethod: Bool, by enforcement: Enforcement) -> [GatewayRulesHeader.Rule] {
         var (denied, allowed) = (rule, rule)
         allowed.isAllowed = true
         denied.methods = Self.methods.filter { method in

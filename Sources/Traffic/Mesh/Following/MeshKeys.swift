@@ -1,5 +1,5 @@
 import ApusAuthorization
-import ApusConfig
+import ApusDocuments
 import ApusKV
 import ApusPrimitives
 

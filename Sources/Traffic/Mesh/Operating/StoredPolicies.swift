@@ -1,6 +1,6 @@
 package import ApusAuthorization
-import ApusConfig
 package import ApusCoordination
+import ApusDocuments
 import ApusKV
 import ApusPrimitives
 

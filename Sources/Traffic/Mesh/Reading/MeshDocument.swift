@@ -1,5 +1,5 @@
 package import ApusAuthorization
-package import ApusConfig
+package import ApusDocuments
 import ApusPatterns
 import ApusPrimitives
 

@@ -1,4 +1,4 @@
-import ApusConfig
+import ApusDocuments
 
 extension PolicyNode {
     /// What follows the colon of its key, in block style.

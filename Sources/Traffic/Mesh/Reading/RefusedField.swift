@@ -1,4 +1,4 @@
-import ApusConfig
+import ApusDocuments
 
 /// What Istio has and this mesh has not. docs/guides/traffic/mesh.md lists the same.
 enum RefusedField: String, CaseIterable {

@@ -1,5 +1,5 @@
 import ApusAuthorization
-import ApusConfig
+import ApusDocuments
 import ApusPatterns
 
 extension SpecReader {

@@ -1,5 +1,5 @@
 import ApusAuthorization
-import ApusConfig
+import ApusDocuments
 
 /// Reads the `spec` of one policy.
 final class SpecReader {

@@ -1,4 +1,5 @@
 package import ApusPlacement
+import ApusPrimitives
 package import ApusResilience
 
 /// Interchangeable endpoints, and how to connect to them. Where a setting is nil, the gateway's applies. Routes with
@@ -17,7 +18,7 @@ package struct UpstreamCluster: Hashable, Sendable {
             self.port = port
         }
 
-        package var address: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+        package var address: String { HostPort(host: host, port: port).description }
     }
 
     package enum Source: Hashable, Sendable {

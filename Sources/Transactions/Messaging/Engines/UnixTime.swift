@@ -12,5 +12,5 @@ extension Date {
 }
 
 extension Duration {
-    package var wholeMilliseconds: Int { Int(Swift.max(0, nanoseconds) / 1_000_000) }
+    package var wholeMilliseconds: Int { Int(Swift.max(0, milliseconds)) }
 }

@@ -1,5 +1,6 @@
 import ApusChannels
 import ApusMessaging
+import ApusNet
 import Logging
 import NIOCore
 import NIOPosix
@@ -14,14 +15,10 @@ struct AMQPDialer: Sendable {
     init(_ address: AMQPAddress, logger: Logger) throws(MessagingError) {
         (self.address, self.logger) = (address, logger)
         do {
-            var settings = TLSConfiguration.makeClientConfiguration()
-            if let path = address.files["cacertfile"] { settings.trustRoots = .file(path) }
-            if let path = address.files["certfile"] {
-                settings.certificateChain = try NIOSSLCertificate.fromPEMFile(path).map { .certificate($0) }
-                settings.privateKey = .privateKey(
-                    try NIOSSLPrivateKey(file: address.files["keyfile"] ?? path, format: .pem))
-            }
-            tls = address.isSecure ? try NIOSSLContext(configuration: settings) : nil
+            let files = ClientTLS(
+                authorityFile: address.files["cacertfile"], certificateFile: address.files["certfile"],
+                keyFile: address.files["keyfile"])
+            tls = address.isSecure ? try NIOSSLContext(configuration: files.load()) : nil
         } catch {
             throw MessagingError(.invalid, "cannot load \(address.files.values.sorted()): \(error)", cause: error)
         }

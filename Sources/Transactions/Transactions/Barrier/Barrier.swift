@@ -32,7 +32,7 @@ public enum Barrier {
     @discardableResult
     public static func forget(olderThan age: Duration, in database: any SQLDatabase) async throws -> Int {
         guard age >= .zero else { throw SQLError(.misuse, "the age of barrier rows to forget is negative: \(age)") }
-        let newest = SagaCoordinator.systemMilliseconds() - age.nanoseconds / 1_000_000
+        let newest = SagaCoordinator.systemMilliseconds() - age.milliseconds
         var total = 0
         while true {
             let count = try await database.transaction { connection in

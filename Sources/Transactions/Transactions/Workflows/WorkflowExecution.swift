@@ -50,15 +50,14 @@ struct WorkflowExecution: Sendable {
     @discardableResult func write(
         _ progress: WorkflowProgress, _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Turn
     ) async throws -> WorkflowRow.Turn {
-        var pause = Self.firstPause
+        var backoff = Backoff(from: Self.firstPause, to: worker.settings.pollInterval)
         while true {
             do {
                 return try await worker.store.write(progress, under: claim, at: worker.clock.now(), change)
             } catch let error as SQLError where Self.passing.contains(error.code) {
                 try Task.checkCancellation()
                 logger.warning("cannot save the workflow; trying again", metadata: ["error": "\(error)"])
-                try await worker.time.sleep(for: pause)
-                pause = min(pause * 2, worker.settings.pollInterval)
+                try await worker.time.sleep(for: backoff.next())
             }
         }
     }

@@ -71,13 +71,12 @@ extension WorkflowWorker {
         if let name = try await status(of: id)?.workflow, name != workflow.name {
             throw WorkflowError(.invalid, "\(id) is a run of \(name), not of \(workflow.name)")
         }
-        var pause = Duration.milliseconds(2)
+        var backoff = Backoff(from: .milliseconds(2), to: settings.pollInterval)
         while true {
             if let result = try await store.database.read({ try self.row(id, $0).result() }) {
                 return try workflow.coding.decode(result.get())
             }
-            try await time.sleep(for: pause)
-            pause = min(pause * 2, settings.pollInterval)
+            try await time.sleep(for: backoff.next())
         }
     }
 

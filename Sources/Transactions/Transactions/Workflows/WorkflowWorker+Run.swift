@@ -89,10 +89,10 @@ extension WorkflowWorker {
         while !Task.isCancelled {
             do {
                 let now = clock.now()
-                let troubles = try await store.countTroubles(dueBefore: now - settings.claimTTL.nanoseconds / 1_000_000)
+                let troubles = try await store.countTroubles(dueBefore: now - settings.claimTTL.milliseconds)
                 Meter(label: "apus_workflow_stuck").set(Double(troubles.stuck))
                 Meter(label: "apus_workflow_overdue").set(Double(troubles.overdue))
-                let limit = now - settings.retention.nanoseconds / 1_000_000
+                let limit = now - settings.retention.milliseconds
                 while try await store.purge(before: limit, limit: Self.purgeBatch) == Self.purgeBatch {}
             } catch {
                 if !Task.isCancelled { logger.warning("workflow housekeeping failed", metadata: ["error": "\(error)"]) }

@@ -15,23 +15,7 @@ import Testing
         let texts = Locked<[String]>([])
 
         var logger: Logger {
-            Logger(label: "test") { _ in Handler(lines: self) }
-        }
-
-        private struct Handler: LogHandler {
-            let lines: Lines
-            var metadata: Logger.Metadata = [:]
-            var logLevel = Logger.Level.info
-
-            subscript(metadataKey key: String) -> Logger.Metadata.Value? {
-                get { metadata[key] }
-                set { metadata[key] = newValue }
-            }
-
-            func log(event: LogEvent) {
-                let more = (event.metadata ?? [:]).sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
-                lines.texts.withLock { $0.append("\(event.level) \(event.message) \(more.joined(separator: " "))") }
-            }
+            Logger(label: "test") { _ in LogRecorder(texts) { "\($0.level) \($0.line)" } }
         }
     }
 

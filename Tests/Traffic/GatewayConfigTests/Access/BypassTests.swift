@@ -1,4 +1,4 @@
-import ApusConfig
+import ApusDocuments
 import ApusGatewayConfig
 import ApusHosting
 import ApusPrimitives

@@ -1,5 +1,5 @@
-import ApusConfig
 import ApusCoordination
+import ApusDocuments
 import ApusGatewayConfig
 import ApusObservability
 import Foundation

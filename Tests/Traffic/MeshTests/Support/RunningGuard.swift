@@ -1,5 +1,5 @@
 import ApusAuthorization
-import ApusConfig
+import ApusDocuments
 import ApusMesh
 import ApusPrimitives
 import ApusResilience
@@ -21,7 +21,7 @@ final class RunningGuard: Sendable {
     ) {
         let policy = PolicyGuard(
             workload: workload, source: source, trustedProxies: trustedProxies, time: time, clock: clock,
-            logger: Logger(label: "test") { [log] _ in LineHandler(lines: log) })
+            logger: Logger(label: "test") { [log] _ in LogRecorder(log) })
         (self.policy, self.folder, task) = (policy, folder, Self.start(policy))
     }
 
@@ -57,22 +57,6 @@ final class RunningGuard: Sendable {
 
     func admission(_ request: MeshRequest) async -> MeshVerdict.Admission? {
         if case .allow(let admission) = await policy.decide(request) { admission } else { nil }
-    }
-
-    private struct LineHandler: LogHandler {
-        let lines: Locked<[String]>
-        var metadata: Logger.Metadata = [:]
-        var logLevel = Logger.Level.info
-
-        subscript(metadataKey key: String) -> Logger.Metadata.Value? {
-            get { metadata[key] }
-            set { metadata[key] = newValue }
-        }
-
-        func log(event: LogEvent) {
-            let fields = (event.metadata ?? [:]).map { " \($0)=\($1)" }.sorted().joined()
-            lines.withLock { $0.append("\(event.message)\(fields)") }
-        }
     }
 }
 

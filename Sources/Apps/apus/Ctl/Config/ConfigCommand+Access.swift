@@ -1,5 +1,6 @@
 import ApusConfig
 import ApusCoordination
+import ApusStorage
 import ArgumentParser
 import Foundation
 
@@ -79,11 +80,10 @@ extension ConfigCommand {
 
         func run() throws {
             let line = ConfigKeyring.newKey() + "\n"
-            let descriptor = open(file, O_WRONLY | O_CREAT | O_EXCL, 0o600)
-            defer { if descriptor >= 0 { close(descriptor) } }
-            guard descriptor >= 0, write(descriptor, line, line.utf8.count) == line.utf8.count, fsync(descriptor) == 0
-            else {
-                throw CtlFailure(.error, "cannot create \(file): \(String(cString: strerror(errno)))")
+            do {
+                try DiskFolder.create(fileAt: file, with: Array(line.utf8))
+            } catch {
+                throw CtlFailure(.error, "cannot \(error)")
             }
         }
     }

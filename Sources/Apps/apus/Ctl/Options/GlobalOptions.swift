@@ -1,5 +1,6 @@
 import ApusEtcd
 import ApusGRPC
+import ApusNet
 import ApusPrimitives
 import ApusText
 import ArgumentParser
@@ -90,22 +91,15 @@ struct GlobalOptions: ParsableArguments {
         for path in [authority, certificate, key].compactMap(\.self) {
             if let refusal = CtlInput.refusal(ofOpening: path) { throw CtlFailure.arguments(refusal) }
         }
-        var tls = TLSConfiguration.makeClientConfiguration()
+        guard (certificate == nil) == (key == nil) else {
+            throw CtlFailure.arguments("--cert and --key must be used together")
+        }
         do {
-            if let authority { tls.trustRoots = .certificates(try NIOSSLCertificate.fromPEMFile(authority)) }
-            if let certificate, let key {
-                tls.certificateChain = try NIOSSLCertificate.fromPEMFile(certificate).map { .certificate($0) }
-                tls.privateKey = .privateKey(try NIOSSLPrivateKey(file: key, format: .pem))
-            } else if certificate != nil || key != nil {
-                throw CtlFailure.arguments("--cert and --key must be used together")
-            }
-        } catch let failure as CtlFailure {
-            throw failure
+            return try ClientTLS(authorityFile: authority, certificateFile: certificate, keyFile: key).load(
+                verifies: !trustsAll)
         } catch {
             throw CtlFailure.arguments("the certificates cannot be read: \(error)")
         }
-        if trustsAll { tls.certificateVerification = .none }
-        return tls
     }
 
     private func credentials() throws -> EtcdClientSettings.User? {

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import Foundation
 
 /// Values as Go's `fmt` prints them.
@@ -86,7 +87,7 @@ enum GoText {
     ]
 
     private static func hexByte(_ byte: UInt8) -> String {
-        "\\x" + (byte < 16 ? "0" : "") + String(byte, radix: 16)
+        "\\x" + [byte].hexDigits
     }
 
     /// The first scalar of UTF-8, and its length.

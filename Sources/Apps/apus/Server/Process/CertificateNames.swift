@@ -1,4 +1,5 @@
 import ApusIdentity
+import ApusPrimitives
 import Foundation
 import NIOSSL
 import SwiftASN1
@@ -34,7 +35,7 @@ struct CertificateNames: Sendable, Equatable {
     }
 
     private static func isFor(_ host: String, _ names: SubjectAlternativeNames) -> Bool {
-        let address = SelfSignedCertificate.address(host)
+        let address = IPAddress.bytes(of: host)
         return names.contains { name in
             switch name {
             case .dnsName(let pattern): address == nil && matches(host, pattern)

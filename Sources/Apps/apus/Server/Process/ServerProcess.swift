@@ -1,6 +1,7 @@
 import ApusControlPlane
 import ApusOTLP
 import ApusObservability
+import ApusPrimitives
 import ApusText
 import Foundation
 import Logging
@@ -96,6 +97,6 @@ private struct Announcer: Service {
         if let path = address.pathname { return "unix://\(path)" }
         // As it was written: sockets for all addresses are those of IPv6.
         let host = listened.host == "0.0.0.0" ? listened.host : address.ipAddress ?? "localhost"
-        return "\(scheme)://\(host.contains(":") ? "[\(host)]" : host):\(address.port ?? 0)"
+        return "\(scheme)://\(HostPort.bracketed(host)):\(address.port ?? 0)"
     }
 }

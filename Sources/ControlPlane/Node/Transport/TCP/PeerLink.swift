@@ -1,5 +1,6 @@
 import ApusPrimitives
 import ApusRaft
+import ApusResilience
 import Logging
 import NIOCore
 import NIOPosix
@@ -225,9 +226,8 @@ final class PeerLink {
 
     /// Doubled with each failure, and up to a quarter longer by chance, so that nodes do not come back all at once.
     private func backoff() -> TimeAmount {
-        let (least, most) = (hub.settings.minimumBackoff.nanoseconds, hub.settings.maximumBackoff.nanoseconds)
-        let wait = failures < 30 ? min(most, least << Int64(failures)) : most
-        return .nanoseconds(wait + Int64.random(in: 0...max(0, wait / 4)))
+        let backoff = Backoff(from: hub.settings.minimumBackoff, to: hub.settings.maximumBackoff)
+        return .nanoseconds(backoff.delay(afterFailures: failures + 1, jitter: 1...1.25).nanoseconds)
     }
 
     func close() {

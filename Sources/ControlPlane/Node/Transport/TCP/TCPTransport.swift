@@ -1,4 +1,5 @@
 import ApusChannels
+import ApusNet
 import ApusPrimitives
 public import ApusRaft
 public import Logging
@@ -67,7 +68,7 @@ public final class TCPTransport: NodeTransport {
             let (host, port) = addresses[0]
             let address =
                 advertised
-                ?? "\(host.contains(":") ? "[\(host)]" : host):\(servers[0].localAddress?.port ?? port)"
+                ?? "\(HostPort.bracketed(host)):\(servers[0].localAddress?.port ?? port)"
             try await eventLoop.submit { hub.value.listening(servers, address: address) }.get()
             self.hub.withLock { $0 = hub }
             bound.send(Member(id, at: address))
@@ -83,15 +84,10 @@ public final class TCPTransport: NodeTransport {
     private func listen(
         on eventLoop: any EventLoop, _ hub: NIOLoopBound<TCPHub>, _ tls: TCPTransportTLS.Contexts?
     ) async throws -> [any NIOCore.Channel] {
-        let bootstrap = ServerBootstrap(group: eventLoop)
-            .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
-            .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
-            .childChannelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    if let tls { try channel.pipeline.syncOperations.addHandler(tls.serverHandler()) }
-                    try channel.pipeline.syncOperations.addHandler(IncomingHandler(hub: hub.value))
-                }
-            }
+        let bootstrap = Listener.bootstrap(group: eventLoop) { channel in
+            if let tls { try channel.pipeline.syncOperations.addHandler(tls.serverHandler()) }
+            try channel.pipeline.syncOperations.addHandler(IncomingHandler(hub: hub.value))
+        }
         var servers: [any NIOCore.Channel] = []
         do {
             for (host, port) in addresses { servers.append(try await bootstrap.bind(host: host, port: port).get()) }
@@ -133,12 +129,10 @@ public final class TCPTransport: NodeTransport {
     }
 
     static func parse(_ address: String) throws -> (host: String, port: Int) {
-        guard let colon = address.lastIndex(of: ":"), let port = Int(address[address.index(after: colon)...]),
-            (0...65_535).contains(port), colon > address.startIndex
-        else { throw NodeError(.invalidRequest, "'\(address)' is not an address of the form host:port") }
-        var host = address[..<colon]
-        if host.hasPrefix("["), host.hasSuffix("]") { host = host.dropFirst().dropLast() }
-        return (String(host), port)
+        guard let parsed = HostPort(address) else {
+            throw NodeError(.invalidRequest, "'\(address)' is not an address of the form host:port")
+        }
+        return (parsed.host, parsed.port)
     }
 }
 

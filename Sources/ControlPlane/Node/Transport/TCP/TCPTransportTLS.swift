@@ -1,3 +1,4 @@
+import ApusNet
 import NIOCore
 public import NIOSSL
 
@@ -19,7 +20,7 @@ public struct TCPTransportTLS: Sendable {
     /// `configuration.certificateVerification` is not `.none`.
     public init(_ configuration: TLSConfiguration) {
         server = configuration
-        client = .makeClientConfiguration()
+        client = ClientTLS.standard()
         client.certificateChain = configuration.certificateChain
         client.privateKey = configuration.privateKey
         client.trustRoots = configuration.trustRoots

@@ -148,7 +148,8 @@ final class WatchMultiplexer: Sendable {
             if failures > 1 {
                 logger.debug("no stream for the watches", metadata: ["error": "\(error)", "attempts": "\(failures)"])
             }
-            try await time.sleep(for: min(.milliseconds(10) * (1 << min(failures, 6)), .milliseconds(500)))
+            let backoff = Backoff(from: .milliseconds(20), to: .milliseconds(500))
+            try await time.sleep(for: backoff.delay(afterFailures: failures, jitter: 0.7...1))
         }
     }
 

@@ -1,0 +1,37 @@
+import Foundation
+
+/// The content of one policy file.
+package struct PolicyText: Hashable, Sendable {
+    private static let maxFiles = 1_000
+
+    package let name: String
+    package let text: String
+
+    /// - Parameter name: appears in errors; relative paths in the text start at its folder.
+    package init(name: String, text: String) {
+        self.name = name
+        self.text = text
+    }
+
+    /// Reads files, and the YAML and JSON files directly in folders.
+    package static func read(_ paths: [String]) throws -> [PolicyText] {
+        try paths.flatMap(files).map { path in
+            do throws(DocumentError) {
+                return PolicyText(name: path, text: try DocumentFile.text(at: path))
+            } catch {
+                throw PolicyError(error.message, file: path, line: error.line)
+            }
+        }
+    }
+
+    private static func files(at path: String) throws -> [String] {
+        guard let all = try? FileManager.default.contentsOfDirectory(atPath: path) else { return [path] }
+        let names = all.filter {
+            !$0.hasPrefix(".") && [".yaml", ".yml", ".json"].contains(where: $0.lowercased().hasSuffix)
+        }
+        guard (1...maxFiles).contains(names.count) else {
+            throw PolicyError("expected 1 to \(maxFiles) .yaml, .yml or .json files, found \(names.count)", file: path)
+        }
+        return names.sorted().map { path + (path.hasSuffix("/") ? "" : "/") + $0 }
+    }
+}

@@ -1,0 +1,202 @@
+import ApusText
+public import Foundation
+
+/// How Apus reads and writes JSON bodies: dates as ISO 8601, and every body is validated before it is decoded.
+public enum JSONCoding {
+    /// Decodes a value from an untrusted body. A byte-order mark before it is skipped.
+    ///
+    /// - Parameters:
+    ///   - strictly: reject unknown members instead of ignoring them.
+    /// - Throws: `Problem`: 400 with line and column for malformed JSON, 422 with the path of the field for a value of
+    ///   the wrong type, a missing or unknown member, or an error of `type`'s own decoding.
+    public static func decode<Value: Decodable>(
+        _ type: Value.Type = Value.self, from bytes: some Collection<UInt8>, strictly: Bool = false
+    ) throws -> Value {
+        if isUTF8(bytes) {
+            try check(bytes)
+            return try decode(type, fromChecked: bytes, strictly: strictly)
+        }
+        return try decode(type, fromChecked: try checked(bytes), strictly: strictly)
+    }
+
+    /// A strict `decode`, several times as fast for what is usual.
+    package static func decodeQuickly<Value: Decodable>(_ type: Value.Type, from bytes: [UInt8]) throws -> Value {
+        try JSONReader.decode(type, from: bytes) ?? decode(type, from: bytes, strictly: true)
+    }
+
+    /// Tries only the fast reader. Returns nil for text that is unusual or invalid.
+    package static func decodeIfUsual<Value: Decodable>(_ type: Value.Type, from bytes: [UInt8]) -> Value? {
+        JSONReader.decode(type, from: bytes)
+    }
+
+    /// - Returns: the text in UTF-8, to be taken apart.
+    /// - Throws: `Problem` 400 as `decode`.
+    package static func checked(_ bytes: some Collection<UInt8>) throws -> [UInt8] {
+        let text = isUTF8(bytes) ? Array(bytes) : try utf8(bytes)
+        try check(text)
+        return text
+    }
+
+    /// JSON begins with two ASCII characters, unless it begins with a string: a mark or a wide encoding shows there.
+    private static func isUTF8(_ bytes: some Collection<UInt8>) -> Bool {
+        !bytes.prefix(2).contains { $0 == 0 || $0 >= 0x80 }
+    }
+
+    private static func utf8(_ bytes: some Collection<UInt8>) throws -> [UInt8] {
+        do {
+            return Array(try TextFile.decode(bytes).utf8)
+        } catch {
+            throw Problem.malformedJSON(
+                "Invalid JSON: \(error).", line: error.line ?? 1, column: 1)
+        }
+    }
+
+    private static func check(_ bytes: some Collection<UInt8>) throws {
+        do {
+            try JSONScanner.check(bytes)
+        } catch {
+            if error.hasTooManyMarks { throw Problem.unprocessable("The body is not valid: \(error).") }
+            throw Problem.malformedJSON(
+                "Invalid JSON: \(error).", line: error.line, column: error.column)
+        }
+    }
+
+    /// - Parameter bytes: what `JSONScanner` has accepted.
+    package static func decode<Value: Decodable>(
+        _ type: Value.Type, fromChecked bytes: some Collection<UInt8>, strictly: Bool
+    ) throws -> Value {
+        do {
+            if type == JSONValue.self || type == [String: JSONValue].self {
+                let value = try tree(JSONReader.Document(Array(bytes)), 0)
+                if let value = value as? Value { return value }
+                if case .object(let members) = value, let members = members as? Value { return members }
+            }
+            let (data, decoder) = (Data(bytes), decoder())
+            if strictly { return try decoder.decode(Strict<Value>.self, from: data).value }
+            do {
+                return try decoder.decode(type, from: data)
+            } catch DecodingError.dataCorrupted(let context) where context.codingPath.isEmpty {
+                // For a number that does not fit its type, JSONDecoder does not say where it is.
+                decoder.userInfo[.ignoresUnknownMembers] = true
+                return try decoder.decode(Strict<Value>.self, from: data).value
+            }
+        } catch let error as DecodingError {
+            throw Problem(error)
+        }
+    }
+
+    /// - Throws: `EncodingError`.
+    public static func encode(_ value: some Encodable) throws -> [UInt8] {
+        Array(try encoder().encode(value))
+    }
+
+    /// The same bytes several times as fast, for types that do not look at their `codingPath`.
+    package static func encodeQuickly(_ value: some Encodable) throws -> [UInt8] {
+        try JSONWriter.encode(value) ?? encode(value)
+    }
+
+    /// Tries only the fast writer. Returns nil for a value that is unusual or invalid.
+    package static func encodeIfUsual(_ value: some Encodable, dates: Date.ISO8601FormatStyle) -> [UInt8]? {
+        JSONWriter.encode(value, dates: dates)
+    }
+
+    /// Dates in ISO 8601.
+    public static func decoder() -> JSONDecoder {
+        let decoder = JSONDecoder()
+        decoder.dateDecodingStrategy = .iso8601
+        return decoder
+    }
+
+    /// Dates in ISO 8601, members sorted by name.
+    public static func encoder() -> JSONEncoder {
+        let encoder = JSONEncoder()
+        encoder.dateEncodingStrategy = .iso8601
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        return encoder
+    }
+
+    /// Builds a value from its tokens. Through `JSONDecoder`, each value tries several types in turn, and each failed
+    /// attempt costs more the deeper the value lies.
+    private static func tree(_ document: JSONReader.Document, _ index: Int) throws -> JSONValue {
+        let token = document.tokens[index]
+        var child = index + 1
+        switch Unicode.Scalar(document.first(index)) {
+        case "n": return .null
+        case "t": return .bool(true)
+        case "f": return .bool(false)
+        case "\"": return .string(document.string(index))
+        case "[":
+            var elements: [JSONValue] = []
+            while child < token.next {
+                elements.append(try tree(document, child))
+                child = document.tokens[child].next
+            }
+            return .array(elements)
+        case "{":
+            var members: [String: JSONValue] = [:]
+            while child < token.next {
+                members[document.string(child)] = try tree(document, child + 1)
+                child = document.tokens[child + 1].next
+            }
+            return .object(members)
+        default:
+            let number = document.text[token.start..<token.end]
+            return try Int64(String(decoding: number, as: UTF8.self)).map(JSONValue.integer)
+                ?? decoder().decode(JSONValue.self, from: Data(number))
+        }
+    }
+}
+
+extension Problem {
+    /// Which field the body is wrong in, and how.
+    public init(_ error: DecodingError) {
+        switch error {
+        case .typeMismatch(let type, let context):
+            let path = Self.path(context.codingPath)
+            self = .unprocessable("\(Self.subject(path)) must be \(Self.name(of: type)).", field: path)
+        case .valueNotFound(let type, let context):
+            let path = Self.path(context.codingPath)
+            self = .unprocessable("\(Self.subject(path)) must be \(Self.name(of: type)), not null.", field: path)
+        case .keyNotFound(let key, let context):
+            let path = Self.path(context.codingPath + [key])
+            self = .unprocessable("\(Self.subject(path)) is missing.", field: path)
+        case .dataCorrupted(let context):
+            let path = Self.path(context.codingPath)
+            self = .unprocessable("\(Self.subject(path)) is not valid: \(context.debugDescription)", field: path)
+        @unknown default:
+            self = .unprocessable("The body cannot be decoded.")
+        }
+    }
+
+    /// `lines[2].quantity`; nil for the body itself.
+    static func path(_ keys: [any CodingKey]) -> String? {
+        var path = ""
+        for key in keys {
+            if let index = key.intValue {
+                path += "[\(index)]"
+            } else {
+                path += path.isEmpty ? key.stringValue : ".\(key.stringValue)"
+            }
+        }
+        return path.isEmpty ? nil : path
+    }
+
+    private static func subject(_ path: String?) -> String {
+        path.map { "\"\($0)\"" } ?? "The body"
+    }
+
+    private static func name(of type: any Any.Type) -> String {
+        switch type {
+        case is String.Type, is Date.Type, is Data.Type: "a string"
+        case is Bool.Type: "true or false"
+        case is any BinaryInteger.Type: "a whole number"
+        case is any BinaryFloatingPoint.Type, is Decimal.Type: "a number"
+        case is any ArrayLike.Type: "an array"
+        default: "an object"
+        }
+    }
+}
+
+private protocol ArrayLike {}
+extension Array: ArrayLike {}
+extension Set: ArrayLike {}

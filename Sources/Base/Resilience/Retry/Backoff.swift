@@ -1,0 +1,48 @@
+import ApusPrimitives
+
+/// Exponential backoff: `initial × multiplier^(failures - 1)`, up to a maximum.
+package struct Backoff: Sendable {
+    private let initial: Duration
+    private let maxDelay: Duration
+    private let multiplier: Double
+    private var failures: Int = 0
+
+    /// - Parameter multiplier: at least 1.
+    package init(from initial: Duration, to maxDelay: Duration, multiplier: Double = 2) {
+        self.initial = initial
+        self.maxDelay = maxDelay
+        self.multiplier = multiplier
+    }
+
+    /// - Parameter failures: the consecutive failures, from 1. No count overflows.
+    package func delay(afterFailures failures: Int) -> Duration {
+        guard initial > .zero else { return .zero }
+        let limit = maxDelay.nanoseconds
+        let delay = Double(initial.nanoseconds) * power(multiplier, max(failures, 1) - 1)
+        return delay < Double(limit) ? .nanoseconds(Int64(delay)) : .nanoseconds(limit)
+    }
+
+    /// Multiplies the delay by a random factor from `jitter`, so that clients that failed together do not retry together.
+    package func delay(afterFailures failures: Int, jitter: ClosedRange<Double>) -> Duration {
+        delay(afterFailures: failures) * Double.random(in: jitter)
+    }
+
+    /// Counts one more failure and returns its delay.
+    package mutating func next() -> Duration {
+        failures += 1
+        return delay(afterFailures: failures)
+    }
+
+    /// By squaring, so that a hopeless retry's millionth wait costs no more than its first.
+    private func power(_ base: Double, _ exponent: Int) -> Double {
+        var result = 1.0
+        var square = base
+        var rest = exponent
+        while rest > 0 {
+            if rest & 1 == 1 { result *= square }
+            square *= square
+            rest >>= 1
+        }
+        return result
+    }
+}

@@ -1,0 +1,75 @@
+import ApusCoordination
+import ApusDocuments
+
+/// An item, and where it is in its file.
+struct LocatedItem {
+    var item: ConfigItem
+    var lines: ClosedRange<Int>
+}
+
+extension ConfigNode {
+    /// The leaves of a document.
+    func flattened() throws(ConfigRefusal) -> [LocatedItem] {
+        if case .scalar(_, let kind) = content, kind != .null {
+            throw .invalid("expected keys with values (key: value), found a single value", line: line)
+        }
+        var items: [LocatedItem] = []
+        try flatten(under: "", into: &items)
+        try items.checkKeys()
+        return items
+    }
+
+    private func flatten(under prefix: String, into items: inout [LocatedItem]) throws(ConfigRefusal) {
+        var lines: [String: Int] = [:]
+        for member in members {
+            guard !member.name.isEmpty else { throw .invalid("the key is empty", line: member.line) }
+            let key = prefix + (prefix.isEmpty || member.name.hasPrefix("[") ? "" : ".") + member.name
+            if let first = lines.updateValue(member.line, forKey: key) {
+                throw .duplicate(key, line: member.line, first: first)
+            }
+            guard member.node.depth == 0 else {
+                try member.node.flatten(under: key, into: &items)
+                continue
+            }
+            var item = ConfigItem(key: key, value: "")
+            if case .scalar(let text, let kind) = member.node.content {
+                (item.value, item.kind) = (text, ConfigItem.Kind(kind))
+            }
+            items.append(LocatedItem(item: item, lines: member.line...member.line))
+        }
+    }
+}
+
+extension ConfigItem.Kind {
+    fileprivate init(_ kind: ConfigNode.Kind) {
+        switch kind {
+        case .string: self = .string
+        case .number: self = .number
+        case .bool: self = .bool
+        case .null: self = .null
+        }
+    }
+}
+
+extension [LocatedItem] {
+    func checkKeys() throws(ConfigRefusal) {
+        var lines: [String: Int] = [:]
+        for located in self {
+            let (key, line) = (located.item.key, located.lines.lowerBound)
+            guard !key.isEmpty else { throw .invalid("the key is empty", line: line) }
+            if let scalar = key.unicodeScalars.first(where: \.isInvisible) {
+                throw .invalid(
+                    "the key has the invisible character \(scalar.escaped(asASCII: true))", line: line,
+                    key: key.debugDescription)
+            }
+            if let first = lines.updateValue(line, forKey: key) { throw .duplicate(key, line: line, first: first) }
+        }
+    }
+}
+
+extension Unicode.Scalar {
+    /// Control characters, and what comes along unseen when text is pasted.
+    var isInvisible: Bool {
+        value < 0x20 || (0x7F...0xA0).contains(value) || [0x200B, 0x2028, 0x2029, 0x3000, 0xFEFF].contains(value)
+    }
+}

@@ -1,0 +1,73 @@
+import ApusPrimitives
+package import Logging
+package import NIOCore
+package import NIOPosix
+
+/// Accepts TCP connections up to a limit. A server with its own admission rules uses only the static functions.
+package struct Listener: Sendable {
+    package typealias Serve = @Sendable (any Channel) throws -> Void
+
+    private let maxConnections: Int
+    private let logger: Logger
+    private let serve: Serve
+
+    package init(maxConnections: Int, logger: Logger, serve: @escaping Serve) {
+        self.maxConnections = maxConnections
+        self.logger = logger
+        self.serve = serve
+    }
+
+    /// Returns a bootstrap with `SO_REUSEADDR` and `TCP_NODELAY`.
+    ///
+    /// - Parameter serve: sets up a connection on its event loop. An error closes that connection.
+    package static func bootstrap(
+        group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton, backlog: Int32 = 1024, serve: @escaping Serve
+    ) -> ServerBootstrap {
+        ServerBootstrap(group: group)
+            .serverChannelOption(.backlog, value: backlog)
+            .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+            .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
+            .childChannelInitializer { channel in channel.eventLoop.makeCompletedFuture { try serve(channel) } }
+    }
+
+    /// Closes the listening socket when the task is cancelled, and returns when it is closed.
+    package static func acceptUntilCancelled(_ server: any Channel) async {
+        await withTaskCancellationHandler {
+            try? await server.closeFuture.get()
+        } onCancel: {
+            server.close(promise: nil)
+        }
+    }
+
+    /// Until the task is cancelled; then it closes all connections.
+    package func run(
+        host: String, port: Int, group: any EventLoopGroup, listening: @Sendable (SocketAddress) -> Void
+    ) async throws {
+        // Nil when no more are admitted.
+        let open = Locked<[ObjectIdentifier: any Channel]?>([:])
+        let server = try await Self.bootstrap(group: group) { try admit($0, open) }
+            .bind(host: host, port: port).get()
+        if let address = server.localAddress { listening(address) }
+        await Self.acceptUntilCancelled(server)
+        let rest = open.withLock { open in
+            defer { open = nil }
+            return open.map { Array($0.values) } ?? []
+        }
+        for channel in rest { try? await channel.close() }
+    }
+
+    private func admit(_ channel: any Channel, _ open: Locked<[ObjectIdentifier: any Channel]?>) throws {
+        let id = ObjectIdentifier(channel)
+        let isAdmitted = open.withLock { open in
+            guard let count = open?.count, count < maxConnections else { return false }
+            open?[id] = channel
+            return true
+        }
+        guard isAdmitted else {
+            logger.warning("too many connections", metadata: ["limit": "\(maxConnections)"])
+            return channel.close(promise: nil)
+        }
+        channel.closeFuture.whenComplete { _ in open.withLock { $0?[id] = nil } }
+        try serve(channel)
+    }
+}

@@ -1,0 +1,58 @@
+import ApusJSON
+import Foundation
+import Testing
+
+/// Bodies as programs really send them, and what is said of those that cannot be read.
+@Suite struct JSONCodingTests {
+    struct Line: Decodable, Equatable {
+        var quantity: Int64
+        var weight: Double?
+    }
+
+    struct Order: Decodable, Equatable {
+        var lines: [Line]
+    }
+
+    private func decode<Value: Decodable>(_ text: String, as type: Value.Type, strictly: Bool) throws -> Value {
+        try JSONCoding.decode(type, from: Array(text.utf8), strictly: strictly)
+    }
+
+    @Test(arguments: [true, false])
+    func `a byte-order mark and a wide encoding are read`(strictly: Bool) throws {
+        let text = #"{"quantity":2}"#
+        #expect(try decode("\u{FEFF}" + text, as: Line.self, strictly: strictly) == Line(quantity: 2))
+        for encoding in [String.Encoding.utf16LittleEndian, .utf16BigEndian, .utf16] {
+            let bytes = Array(try #require(text.data(using: encoding)))
+            #expect(try JSONCoding.decode(Line.self, from: bytes, strictly: strictly) == Line(quantity: 2))
+        }
+        #expect(try decode(#""é""#, as: String.self, strictly: strictly) == "é")
+    }
+
+    @Test(arguments: [true, false])
+    func `a number that does not fit names its field`(strictly: Bool) throws {
+        for (number, detail) in [
+            ("1.5", #""lines[1].quantity" must be a whole number."#),
+            ("99999999999999999999", #""lines[1].quantity" is not valid: the number is out of range."#),
+            (#""2""#, #""lines[1].quantity" must be a whole number."#),
+            ("1,\"weight\":1e999", #""lines[1].weight" is not valid: the number is out of range."#),
+        ] {
+            let problem = try #require(throws: Problem.self) {
+                try decode(
+                    #"{"lines":[{"quantity":1},{"quantity":\#(number)}]}"#, as: Order.self, strictly: strictly)
+            }
+            #expect(problem.status == 422)
+            #expect(problem.detail == detail)
+        }
+        let top = try #require(throws: Problem.self) { try decode("1.5", as: Int.self, strictly: strictly) }
+        #expect(top.detail == "The body must be a whole number.")
+        #expect(try decode(#"{"quantity":2.0}"#, as: Line.self, strictly: strictly) == Line(quantity: 2))
+    }
+
+    @Test func `unknown members do not hide what is wrong`() throws {
+        let problem = try #require(throws: Problem.self) {
+            try decode(
+                #"{"lines":[{"quantity":1,"colour":"red"},{"quantity":1.5}]}"#, as: Order.self, strictly: false)
+        }
+        #expect(problem.extensions["field"] == "lines[1].quantity")
+    }
+}

@@ -1,0 +1,35 @@
+import ApusPrimitives
+import Dispatch
+import TestSupport
+import Testing
+
+@testable import ApusRuntime
+
+@Suite struct BlockingQueueTests {
+    @Test func `refuses when the lines are full, and recovers`() async throws {
+        let lanes = BlockingQueue("test", count: 1, maxWaiting: 2)
+        let gate = DispatchSemaphore(value: 0)
+        async let first: Void = lanes.run { gate.wait() }
+        async let second: Void = lanes.run { gate.wait() }
+        try await eventually { lanes.count == 2 }
+        await #expect(throws: BlockingQueue.Overloaded.self) { try await lanes.run {} }
+        gate.signal()
+        gate.signal()
+        _ = try await (first, second)
+        #expect(try await lanes.run { 3 } == 3)
+        #expect(lanes.count == 0)
+    }
+
+    @Test func `work of a cancelled caller is skipped`() async throws {
+        let lanes = BlockingQueue("test", count: 1, maxWaiting: 2)
+        let gate = DispatchSemaphore(value: 0)
+        let ran = Locked(false)
+        async let blocker: Void = lanes.run { gate.wait() }
+        let task = Task { try await lanes.run { ran.withLock { $0 = true } } }
+        task.cancel()
+        gate.signal()
+        try await blocker
+        await #expect(throws: CancellationError.self) { try await task.value }
+        #expect(!ran.withLock { $0 })
+    }
+}

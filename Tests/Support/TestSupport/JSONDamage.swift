@@ -1,0 +1,26 @@
+public import ApusPrimitives
+
+/// JSON that something has happened to.
+public enum JSONDamage {
+    private static let pieces = [
+        "{", "}", "[", "]", ",", ":", "\"", "\\", "\\u", "null", "-", "1e999", "0.1", "\n", "\u{0}", "é", "\"id\":",
+        "\"2.0\"",
+    ].map { Array($0.utf8) }
+
+    /// - Parameter texts: one of these, changed in one to four places.
+    public static func bytes(_ texts: [String], using random: inout SeededRandom) -> [UInt8] {
+        var bytes = Array(texts.randomElement(using: &random)!.utf8)
+        for _ in 0..<Int.random(in: 1...4, using: &random) {
+            let place = Int.random(in: 0...bytes.count, using: &random)
+            let end = min(bytes.count, place + Int.random(in: 0...8, using: &random))
+            switch Int.random(in: 0..<5, using: &random) {
+            case 0: bytes.removeSubrange(place..<end)
+            case 1: bytes.insert(contentsOf: bytes[place..<end], at: place)
+            case 2: bytes.replaceSubrange(place..<end, with: pieces.randomElement(using: &random)!)
+            case 3: bytes.insert(contentsOf: pieces.randomElement(using: &random)!, at: place)
+            default: if place < bytes.count { bytes[place] = .random(in: 0...255, using: &random) }
+            }
+        }
+        return bytes
+    }
+}
