@@ -4,7 +4,16 @@ extension TidyTests {
     private static let platform = "Sources/Services/RPC/New.swift"
     private static let test = "Tests/Coordination/KVTests/NewTests.swift"
 
-    static let breaches = imports + clocks + concurrency + sizes + text
+    static let breaches = imports + clocks + concurrency + sizes + text + replaced
+
+    private static let replaced = [
+        #"a.lastIndex(of: ":")"#, #"a.lastIndex(of: UInt8(ascii: ":"))"#, #"a.lastIndex { $0 == ":" }"#,
+        "inet_pton(AF_INET, a, &b)", "extension Duration {}", "pause = min(pause * 2, limit)",
+        "TLSConfiguration.makeClientConfiguration()", "NIOSSLCertificate.fromPEMFile(a)", "ServerBootstrap(group: a)",
+        "HTTPClient(configuration: a)", "HTTPClient.shared", "flock(a, LOCK_EX)", "Process()",
+        "DispatchQueue(\n label: a)",
+        "ServiceGroup(gracefulShutdownSignals: [.sigterm])", "Int64(Date().timeIntervalSince1970 * 1000)",
+    ].map { Plant("replaced", platform, $0 + "\n") }
 
     private static let imports = [
         Plant("core-import", core, "import Foundation\n"),
@@ -113,6 +122,9 @@ extension TidyTests {
 
     /// What a careless search would find, and tidy does not.
     static let permitted = [
+        Plant("replaced", platform, "// Process()\nlet a = \"flock(\".lastIndex(of: \"/\")\nlet b = ChildProcess()\n"),
+        Plant("replaced", "Sources/Base/Primitives/HostPort.swift", "a.lastIndex(of: \":\")\n"),
+        Plant("replaced", test, "Process()\n"),
         Plant("core-import", core, "// import Foundation\nlet a = \"import Foundation\"\n"),
         Plant("core-clock", core, "/// Not `Date()`, not ContinuousClock.\nlet text = \"Date()\"\n"),
         Plant(

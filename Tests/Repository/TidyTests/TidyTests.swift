@@ -74,9 +74,29 @@ import Testing
         #expect(said.map(String.init) == breaches.map { "docs/concepts/architecture.md:\($0)" })
     }
 
+    @Test func `a replaced pattern is rejected with the name of its replacement`() throws {
+        let tree = try PlantedTree()
+        try tree.write("ServerBootstrap(group: a)\n", to: "Sources/Services/RPC/Bad.swift")
+        #expect(try tree.tidy().output.hasSuffix("Bad.swift:1: replaced: 'ServerBootstrap(': use Listener (Net)\n"))
+    }
+
+    @Test func `a forbidden dependency is rejected, also through another module`() throws {
+        let tree = try PlantedTree()
+        let manifest = """
+            house.platform("Config", on: ["Coordination"])
+            house.platform("DNS", on: ["Config"])
+            house.platform("Gateway", on: ["RPC"])
+
+            """
+        try tree.write(manifest, to: "Package.swift")
+        let output = try tree.tidy().output
+        #expect(output.contains(":2: dependency: DNS must not depend on Coordination (DNS -> Config -> Coordination)"))
+        #expect(output.contains(":3: dependency: Gateway must not depend on RPC (Gateway -> RPC): JSON has"))
+    }
+
     @Test func everyRuleHasABreachHere() throws {
         let rules = try PlantedTree.tidy("--rules").output.split(separator: "\n").map { $0.prefix { $0 != " " } }
-        #expect(rules.map(String.init) == Set(Self.breaches.map(\.rule)).sorted())
+        #expect(rules.map(String.init) == Set(Self.breaches.map(\.rule) + ["dependency"]).sorted())
     }
 
     @Test func aFolderWithoutAPackageIsRefused() throws {
