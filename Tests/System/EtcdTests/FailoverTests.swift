@@ -111,7 +111,8 @@ import Testing
             defer { frozen.resume() }
             // The member can still respond until the signal has stopped all its threads.
             try await eventually {
-                #expect(try await store.get("a")?.value == "1")
+                let value = try await store.get("a")?.value
+                #expect(value == "1")
                 return store.client.currentEndpoint.description != current
             }
             try await eventually { (try? await store.put("a", "2")) != nil }
