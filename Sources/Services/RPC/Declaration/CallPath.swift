@@ -3,8 +3,15 @@ package struct CallPath: Sendable {
     /// Throws if the rules deny a call with these paths.
     package typealias Check = @Sendable ([CallPath]) async throws -> Void
 
+    /// Optimised code of Swift 6.3 crashes when it binds a task-local value of this function type without a wrapper.
+    private struct Binding: Sendable {
+        let check: Check
+    }
+
+    @TaskLocal private static var binding: Binding?
+
     /// The check of the current call, if it came through a gateway or the mesh.
-    @TaskLocal package static var check: Check?
+    package static var check: Check? { binding?.check }
 
     package let method: String
     /// Percent-encoded.
@@ -14,7 +21,7 @@ package struct CallPath: Sendable {
 
     /// Runs a handler. The calls that it makes within the process are its own, so the caller's rules end here.
     static func unchecked<Value>(_ body: () async throws -> Value) async rethrows -> Value {
-        try await $check.withValue(nil) { try await GatewayRules.$current.withValue(nil) { try await body() } }
+        try await $binding.withValue(nil) { try await GatewayRules.$current.withValue(nil) { try await body() } }
     }
 
     /// Runs `body` with `check` added to the current one.
@@ -25,7 +32,7 @@ package struct CallPath: Sendable {
             try await outer?($0)
             try await check($0)
         }
-        return try await $check.withValue(both) { try await body() }
+        return try await $binding.withValue(Binding(check: both)) { try await body() }
     }
 }
 
