@@ -1,5 +1,6 @@
 public import ApusCoordination
 public import ApusHTTP
+public import ApusRPC
 public import ApusResilience
 public import Logging
 
@@ -12,7 +13,7 @@ public struct HostSettings: Sendable {
     /// TLS for `port`, with HTTP/2 and HTTP/1.1 by ALPN; nil for cleartext, where HTTP/2 needs prior knowledge.
     public var tls: ServerTLS?
     /// A second port, for declared services alone: frames, gRPC, net/rpc, and JSON-RPC over TCP. 0 takes any free port; nil: none.
-    /// Middleware of the routes, such as a check of who calls, does not apply there.
+    /// Middleware of the routes, unlike `authenticate`, does not apply there.
     public var rpcPort: Int?
     /// Whether calls of that port begin on the event loop of their connection. That saves two hops between threads, but a handler that
     /// computes for long holds up other connections.
@@ -36,6 +37,12 @@ public struct HostSettings: Sendable {
     /// Further origins whose pages may send requests, such as `https://app.example`; other cross-site requests get 403.
     /// `*` stands for any text. Origins that the service's own CORS middleware allows need no entry.
     public var allowedOrigins: [String] = []
+    /// Verifies the bearer token of a call, on every protocol; handlers get the result as `Caller.current`. An error
+    /// that it throws is the response, so throw `Problem.unauthorized` for an invalid token.
+    ///
+    /// A call without a bearer token is anonymous, and reaches its handler. A malformed token or two `Authorization`
+    /// headers get 400. Health checks and metrics are exempt. With nil, tokens are ignored.
+    public var authenticate: (@Sendable (_ bearerToken: String) async throws -> Caller)?
 
     /// A longer body is rejected with 413, without reading the rest.
     public var maxBodyBytes = 1024 * 1024

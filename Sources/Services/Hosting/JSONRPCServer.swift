@@ -18,12 +18,12 @@ public struct JSONRPCServer: Service {
     private let connections = OpenConnections()
 
     /// - Parameter settings: `host`, `port`, `maxBodyBytes` (of one text), `maxConnections` (further ones are closed), `requestTimeout` (of each
-    ///   call), `callsOnEventLoop`, `idleTimeout` and `drainTimeout`.
+    ///   call), `authenticate`, `callsOnEventLoop`, `idleTimeout` and `drainTimeout`.
     public init(
         _ services: [RPCService], settings: HostSettings = HostSettings(),
         logger: Logger = Logger(label: "apus.jsonrpc")
     ) {
-        responder = JSONRPCResponder(services)
+        responder = JSONRPCResponder(services.map { $0.authenticating(by: settings.authenticate) })
         self.settings = settings.withinBounds
         self.logger = logger
     }

@@ -11,7 +11,8 @@ public struct ServiceContext: RequestContext, RemoteAddressRequestContext {
     public internal(set) var deadline: Deadline?
     /// The span of this request. Also `TraceContext.current`.
     public internal(set) var trace: TraceContext
-    /// Who is asking; set by a middleware that has checked it.
+    /// The authenticated caller, set by `HostSettings.authenticate` or by a middleware. Declared handlers get a
+    /// middleware's identity as `Caller.current`, unless the host has already authenticated the request.
     public var identity: Identity?
     public let remoteAddress: SocketAddress?
     public let maxUploadSize: Int
@@ -33,6 +34,17 @@ public struct ServiceContext: RequestContext, RemoteAddressRequestContext {
         self.maxUploadSize = maxUploadSize
         self.trace = trace
         self.deadline = deadline
+    }
+
+    /// Runs the declared handlers of this request, with its identity and under the policy of the mesh.
+    @inline(__always)
+    func runningCalls(_ body: () async throws -> Response) async throws -> Response {
+        guard let identity, Caller.current.subject == nil else {
+            return try await CallPath.checking(by: meshCheck, body)
+        }
+        return try await Caller.$current.withValue(Caller(user: identity.subject, claims: identity.attributes)) {
+            try await CallPath.checking(by: meshCheck, body)
+        }
     }
 }
 

@@ -34,7 +34,7 @@ extension ServiceHost {
                 // A route that names the REST path is the operator's decision about it.
                 let rules = GatewayRules(request).flatMap { $0.isCatchAll ? $0 : nil }
                 return try await GatewayRules.applying(rules) {
-                    try await CallPath.checking(by: context.meshCheck) {
+                    try await context.runningCalls {
                         answer(try await method.answer(path: path, query: request.uri.query ?? "", body: body))
                     }
                 }
@@ -45,7 +45,7 @@ extension ServiceHost {
             let body = try await json(of: request, context)
             let logger = context.logger
             return try await GatewayRules.applying(GatewayRules(request)) {
-                try await CallPath.checking(by: context.meshCheck) {
+                try await context.runningCalls {
                     answer(
                         await responder.answer(to: Array(body.readableBytesView)) { error, method in
                             problem(of: error, thrownBy: method, logger)

@@ -16,7 +16,7 @@ extension ServiceHost {
         let requestMetrics = RequestMetrics(origin: origin, registry: metrics)
         func services(by wire: String) -> [RPCService] {
             rpc.map { service in
-                service.withinEach(method: { method in
+                service.authenticating(by: settings.authenticate).withinEach(method: { method in
                     CallResponder(
                         method, wire: wire, settings: live, policy: policy, metrics: requestMetrics, logger: logger)
                 })

@@ -31,6 +31,7 @@ final class ServiceResponder: Sendable {
     let crossSite: CrossSiteGuard
     let time = TimeSource.continuous
     private let hasLongPolls: Bool
+    private let authenticate: Caller.Authenticate?
 
     /// What Hummingbird calls the route of a request that has none.
     private static let unmatched = "NotFound"
@@ -50,6 +51,7 @@ final class ServiceResponder: Sendable {
             hosts: host.settings.allowedHosts + [host.settings.host, host.settings.advertisedHost].compactMap(\.self),
             origins: host.settings.allowedOrigins)
         hasLongPolls = host.settings.hasLongPolls
+        authenticate = host.settings.authenticate
         self.metrics = metrics
     }
 
@@ -110,9 +112,7 @@ final class ServiceResponder: Sendable {
                 }
             }
             let answer: Response
-            if let mesh, let peer = terms.peer,
-                ![.get, .head].contains(request.method) || !Self.unlimitedPaths.contains(request.uri.path)
-            {
+            if let mesh, let peer = terms.peer, !Self.isHealthOrMetrics(request) {
                 var context = context
                 context.meshCheck = { [call = HostMesh.Call(request, from: peer)] in try await mesh.checkPaths(call, $0)
                 }
@@ -169,14 +169,36 @@ final class ServiceResponder: Sendable {
             control.beginHandler(until: deadline)
             defer { control.endHandler() }
             return try await deadline.runInCurrentTask(on: time) {
-                try await router.respond(to: request, context: context)
+                try await routed(request, context)
             }
         }
         return try await deadline.run(on: time) {
             control.beginHandler(until: deadline)
             defer { control.endHandler() }
+            return try await routed(request, context)
+        }
+    }
+
+    @inline(__always)
+    private func routed(_ request: Request, _ context: ServiceContext) async throws -> Response {
+        guard let authenticate, !Self.isHealthOrMetrics(request) else {
             return try await router.respond(to: request, context: context)
         }
+        return try await routed(request, context, authenticatedBy: authenticate)
+    }
+
+    @inline(never)
+    private func routed(
+        _ request: Request, _ context: ServiceContext, authenticatedBy authenticate: Caller.Authenticate
+    ) async throws -> Response {
+        let caller = try await Caller.authenticated(request.headers[values: .authorization], by: authenticate)
+        var context = context
+        context.identity = caller.subject.map { Identity(subject: $0, attributes: caller.claims) }
+        return try await Caller.$current.withValue(caller) { try await router.respond(to: request, context: context) }
+    }
+
+    private static func isHealthOrMetrics(_ request: Request) -> Bool {
+        (request.method == .get || request.method == .head) && unlimitedPaths.contains(request.uri.path)
     }
 
     private func problem(of error: any Error, _ request: Request, _ context: ServiceContext) async -> Problem {

@@ -133,6 +133,9 @@ extension ServiceClient {
         message.method = HTTPMethod(rawValue: request.method)
         for (name, value) in request.headers { message.headers.add(name: name, value: value) }
         if let key = request.idempotencyKey { message.headers.replaceOrAdd(name: "idempotency-key", value: key) }
+        if let token = CallCredentials.outgoingToken, !message.headers.contains(name: BearerToken.fieldName) {
+            message.headers.add(name: BearerToken.fieldName, value: token.field)
+        }
         let now = time.now()
         http.passTraceOn(in: &message)
         var left = Self.longestExchange

@@ -98,7 +98,7 @@ extension ClientCall {
 
 extension ClientCall.Reply {
     @inline(never)
-    fileprivate func decode<Output: Decodable>(from service: String) throws -> Output {
+    func decode<Output: Decodable>(from service: String) throws -> Output {
         switch self {
         case .output(let payload):
             if Output.self == NoContent.self { return unsafeBitCast(NoContent(), to: Output.self) }

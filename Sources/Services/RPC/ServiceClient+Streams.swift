@@ -1,6 +1,7 @@
 import ApusPlacement
 import ApusPrimitives
 import ApusResilience
+import Synchronization
 
 extension ServiceClient {
     /// Calls a declared method with streams: `sending` and `receiving` run side by side, and the call is over when `receiving` returns.
@@ -16,8 +17,22 @@ extension ServiceClient {
         key: String? = nil, sending: @escaping @Sendable (RPCSender<Input>) async throws -> Void,
         receiving: (RPCValues<Output>) async throws -> Result
     ) async throws -> Result {
+        if let token = tokenToForward {
+            // The two closures may use other clients, which must not get the token.
+            let outer = CallCredentials.current
+            return try await CallCredentials.$current.withValue(.outgoing(token)) {
+                try await self.call(method, of: service, by: wire, key: key) { sender in
+                    try await CallCredentials.$current.withValue(outer) { try await sending(sender) }
+                } receiving: { values in
+                    try await CallCredentials.$current.withValue(outer) { try await receiving(values) }
+                }
+            }
+        }
         let call = ClientCall(
             method.signature.name, of: service, isRepeatable: false, routing: ClientCall.Routing(key: key))
+        if !isDirectoryRead.load(ordering: .relaxed) {
+            try await waitForDirectory(toCall: service, timeout: callee(of: call).timeout)
+        }
         var last: Problem?
         while let lease = try pick(for: call) {
             var outcome = EndpointTable.Outcome.ignored

@@ -7,6 +7,7 @@ public import ApusResilience
 public import AsyncHTTPClient
 public import Logging
 import NIOCore
+import Synchronization
 
 /// Calls other services by name.
 ///
@@ -14,6 +15,8 @@ import NIOCore
 /// another instance if that is safe (the method is idempotent, the request has an idempotency key, or the instance has
 /// certainly not started it), within the `ResiliencePolicy` for the service. Failing instances are skipped by means of
 /// a breaker and outlier detection. The caller's deadline and trace are passed on.
+///
+/// A call that is made before the directory has read the registry waits for that, within its deadline.
 public final class ServiceClient: Sendable {
     let directory: ServiceDirectory
     let http: HTTPClient
@@ -24,6 +27,8 @@ public final class ServiceClient: Sendable {
     let policies: Locked<ClientPolicies>
     let connections: WireConnections
     let meshClients = MeshHTTPClients()
+    /// Whether a call has seen that the directory has read the registry; it saves later calls the directory's lock.
+    let isDirectoryRead: Atomic<Bool> = Atomic(false)
 
     /// - Parameter http: nil uses one shared by all clients of the process, with a connect timeout of one second. Your
     ///   own should not follow redirects; it is not used for instances in the mesh.
@@ -71,9 +76,13 @@ public final class ServiceClient: Sendable {
     func run(
         _ call: ClientCall, timeout: Duration? = nil, _ exchange: ClientCall.Exchange
     ) async throws -> ClientCall.Reply {
+        if let token = tokenToForward { return try await run(call, timeout: timeout, with: token, exchange) }
         let start = time.now()
         let callee = callee(of: call)
         do {
+            if !isDirectoryRead.load(ordering: .relaxed) {
+                try await waitForDirectory(toCall: call.service, timeout: timeout ?? callee.timeout)
+            }
             let reply: ClientCall.Reply
             if let timeout = timeout ?? callee.timeout {
                 reply = try await Deadline(after: timeout, from: start).run(on: time, from: start) {
@@ -89,8 +98,22 @@ public final class ServiceClient: Sendable {
         }
     }
 
+    /// The current caller's token, if this client forwards it and the task has no outgoing token yet.
+    var tokenToForward: BearerToken? {
+        settings.forwardsCaller && CallCredentials.outgoingToken == nil ? Caller.current.token : nil
+    }
+
     @inline(never)
-    private func callee(of call: ClientCall) -> Callee {
+    private func run(
+        _ call: ClientCall, timeout: Duration?, with token: BearerToken, _ exchange: ClientCall.Exchange
+    ) async throws -> ClientCall.Reply {
+        try await CallCredentials.$current.withValue(.outgoing(token)) {
+            try await run(call, timeout: timeout, exchange)
+        }
+    }
+
+    @inline(never)
+    func callee(of call: ClientCall) -> Callee {
         policies.withLock { $0.callee(call.service, on: time, logger) }
     }
 
@@ -118,12 +141,5 @@ public final class ServiceClient: Sendable {
     /// "`service` calls".
     public func update(_ policy: ResiliencePolicy.Configuration, of service: String) {
         policies.withLock { $0.dedicate(policy, to: service, on: time, logger) }?.update(policy)
-    }
-
-    func noInstance(of service: String) -> Problem {
-        let why =
-            directory.freshness == .neverSynced ? "the registry has not been read yet" : "none is registered"
-        return .notSent(
-            "No instance of \(service) is known: \(why).", policy: "discovery", retryAfter: .seconds(1))
     }
 }

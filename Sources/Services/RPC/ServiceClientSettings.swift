@@ -18,6 +18,9 @@ public struct ServiceClientSettings: Sendable {
     /// Whether calls by frames go to an instance in this process while it is healthy. It applies only with
     /// `callsInProcess`, with `Balancing.leastRequest`, and while all instances of the service have the same weight.
     public var prefersInProcess = true
+    /// Whether calls made in a handler carry the bearer token of `Caller.current`, which the callee verifies again.
+    /// Every service that this client calls can then act as that caller. `Caller.withToken` takes precedence.
+    public var forwardsCaller: Bool = false
     /// How an instance is chosen for each call.
     public var balancing = Balancing.leastRequest
     /// Where the client runs, so that instances there are preferred; nil: all zones are alike.

@@ -101,7 +101,8 @@ public final class ActorHost: Service {
             throw problem
         }
         do {
-            if isFirst { try await activate(address, kind, signal) }
+            // The actor, and any task that it starts when it is created, serves later callers too.
+            if isFirst { try await Caller.anonymously { try await activate(address, kind, signal) } }
             return ActorCall.Reply(value: try await execute(call, on: try await signal.value))
         } catch let problem as Problem where problem.headers[ServiceResponse.unprocessedHeader] != nil {
             throw problem

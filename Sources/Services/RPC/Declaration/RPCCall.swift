@@ -6,6 +6,8 @@ public struct RPCCall<Input: Sendable>: Sendable {
     public let input: Input
     /// The SPIFFE ID that the caller has proven; nil outside the mesh. See `CallingWorkload.id`.
     public let caller = CallingWorkload.id
+    /// The user or program that made the call. `Caller.current` is anonymous in a batch handler.
+    public let principal: Caller = .current
     /// The priority that the caller sent.
     public let priority = RequestPriority.current
     /// The span of the call; nil if it has none.

@@ -12,6 +12,14 @@ public struct RPCMethod<Input: Codable & Sendable, Output: Codable & Sendable>: 
     public init(_ name: String, _ effect: RPCSignature.Effect = .other, rest: String? = nil) {
         signature = RPCSignature(name, effect, .none, rest: rest)
     }
+
+    /// Returns the percent-encoded path and query, and the JSON body, of a REST call with this input.
+    ///
+    /// - Throws: `Problem` 400 if a member of the path is empty; `EncodingError`.
+    package func exampleRequest(_ input: Input) throws -> (target: String, body: String?) {
+        let request = try RESTCall.request(signature, input)
+        return (request.target, request.body.map { String(decoding: $0, as: UTF8.self) })
+    }
 }
 
 /// A method with a stream on one side or on both.

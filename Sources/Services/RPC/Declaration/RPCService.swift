@@ -6,8 +6,8 @@ import NIOCore
 ///         service.on(Arith.multiply) { $0.a * $0.b }
 ///     }
 ///
-/// A handler throws a `Problem` to answer with an error; each wire has its own form of it. `Deadline.current` and `TraceContext.current`
-/// are those of the call; when the caller gives up, the handler's task is cancelled.
+/// A handler throws a `Problem` to answer with an error; each wire has its own form of it. `Deadline.current`, `TraceContext.current`
+/// and `Caller.current` are those of the call; when the caller gives up, the handler's task is cancelled.
 public struct RPCService: Sendable {
     public let name: String
     /// In the order in which they were added.
@@ -16,6 +16,24 @@ public struct RPCService: Sendable {
     public init(_ name: String, _ build: (inout RPCService) -> Void) {
         self.name = name
         build(&self)
+    }
+
+    /// The signatures of the methods, in the order in which they were added.
+    public var signatures: [RPCSignature] { handlers.map(\.signature) }
+
+    /// Joins the services that have the same name, and keeps the order of services and methods.
+    ///
+    /// - Precondition: no method has two handlers.
+    package static func merged(_ services: [RPCService]) -> [RPCService] {
+        services.reduce(into: []) { merged, service in
+            guard let index = merged.firstIndex(where: { $0.name == service.name }) else {
+                return merged.append(service)
+            }
+            for handler in service.handlers {
+                merged[index].add(
+                    handler.signature, handler.input, handler.output, batchQueue: handler.batchQueue, handler.body)
+            }
+        }
     }
 
     public mutating func on<Input, Output>(

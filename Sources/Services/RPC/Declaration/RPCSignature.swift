@@ -26,6 +26,11 @@ public struct RPCSignature: Hashable, Sendable {
     /// "Arith.Multiply", as net/rpc and JSON-RPC write it.
     public let name: String
 
+    /// The HTTP method of the REST route, in upper case.
+    package var restMethod: String { route.method }
+    /// The path of the REST route as a pattern of Hummingbird, such as "/products/{id}".
+    package var restPath: String { route.path }
+
     /// - Parameter name: service and method, the last dot between them; the service may have a package: "shop.Cart.Add".
     init(_ name: String, _ effect: Effect, _ streaming: Streaming, rest route: String?) {
         let dot = name.lastIndex(of: ".")

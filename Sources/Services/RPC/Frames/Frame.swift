@@ -3,7 +3,8 @@ import NIOCore
 /// The unit of the wire between Apus services; docs/internals/frames.md has the format.
 struct Frame: Equatable, Sendable {
     enum Kind: UInt8, CaseIterable, Sendable {
-        /// The server's first frame: `call` is how many calls may be under way. See `FrameEnvelope` for its payload.
+        /// The server's first frame: `call` is how many calls may be under way. Its payload is the size of the
+        /// longest envelope (4 bytes) and feature bits (1 byte); earlier releases send less.
         case hello = 1
         /// Begins a call: a `FrameCallHead`, then the input.
         case call
@@ -31,6 +32,8 @@ struct Frame: Equatable, Sendable {
     static let preface = Array("\0APUS/1\n".utf8)
     /// Length of the payload (4), kind (1), call (8).
     static let headerBytes = 13
+    /// The feature bit of `hello` that says that the server reads bearer tokens in the heads of calls.
+    static let tokensFeature: UInt8 = 1
 
     let kind: Kind
     /// Chosen by the client: from 1, ascending.

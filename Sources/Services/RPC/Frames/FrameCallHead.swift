@@ -4,13 +4,17 @@ import ApusResilience
 import ApusText
 import NIOCore
 
-/// What a call carries besides its values: method, deadline, priority and trace.
+/// The method, deadline, priority, trace and bearer token of a call.
 struct FrameCallHead: Equatable, Sendable {
+    /// The bit in the priority byte that says that a token follows.
+    private static let tokenFlag: UInt8 = 0x80
+
     let method: String
     /// 0 for none.
     private let timeoutMilliseconds: UInt32
     private let priority: RequestPriority
     private let trace: TraceContext?
+    private var token: BearerToken?
 
     /// Of a call that the current task makes.
     init(_ method: String, on time: TimeSource) {
@@ -19,9 +23,10 @@ struct FrameCallHead: Equatable, Sendable {
             Deadline.current.map { max(1, UInt32(clamping: $0.remaining(at: time.now()).milliseconds)) } ?? 0
         priority = .current
         trace = TraceContext.outgoing
+        token = CallCredentials.outgoingToken
     }
 
-    /// Makes a head without deadline, priority and trace.
+    /// Makes a head without deadline, priority, trace and token.
     init(withoutContext method: String) {
         self.method = method
         timeoutMilliseconds = 0
@@ -33,7 +38,7 @@ struct FrameCallHead: Equatable, Sendable {
         method = try bytes.readFrameText("method")
         let parent = try bytes.readFrameText("traceparent")
         let state = try bytes.readFrameText("tracestate")
-        (timeoutMilliseconds, priority) = try Self.limits(reading: &bytes)
+        (timeoutMilliseconds, priority, token) = try Self.tail(reading: &bytes)
         trace = parent.isEmpty ? nil : TraceContext(traceparent: parent, tracestate: state.isEmpty ? [] : [state])
     }
 
@@ -44,7 +49,7 @@ struct FrameCallHead: Equatable, Sendable {
             throw .truncatedCall(in: "traceparent")
         }
         let state = try bytes.readFrameText("tracestate")
-        (timeoutMilliseconds, priority) = try Self.limits(reading: &bytes)
+        (timeoutMilliseconds, priority, token) = try Self.tail(reading: &bytes)
         guard let traceID = TraceContext.TraceID(high: high, low: low), let spanID = TraceContext.SpanID(span) else {
             trace = nil
             return
@@ -54,11 +59,27 @@ struct FrameCallHead: Equatable, Sendable {
             traceState: state.isEmpty ? nil : TraceState(headers: [state]))
     }
 
-    private static func limits(reading bytes: inout ByteBuffer) throws(Problem) -> (UInt32, RequestPriority) {
+    /// Reads the fields that end both forms of a head.
+    private static func tail(reading bytes: inout ByteBuffer) throws(Problem) -> (UInt32, RequestPriority, BearerToken?)
+    {
         guard let (timeout, level) = bytes.readMultipleIntegers(as: (UInt32, UInt8).self) else {
             throw .truncatedCall(in: "timeout")
         }
-        return (timeout, RequestPriority(rawValue: level) ?? .normal)
+        let priority = RequestPriority(rawValue: level & ~tokenFlag) ?? .normal
+        guard level & tokenFlag != 0 else { return (timeout, priority, nil) }
+        return (timeout, priority, try BearerToken(bytes.readFrameText(BearerToken.fieldName)))
+    }
+
+    private func writeTail(to bytes: inout ByteBuffer) {
+        bytes.writeMultipleIntegers(timeoutMilliseconds, priority.rawValue | (token == nil ? 0 : Self.tokenFlag))
+        if let token { bytes.writeFrameText(token.text) }
+    }
+
+    /// The head for a server of an earlier release, which would read a token as the start of the value.
+    var withoutToken: FrameCallHead {
+        var head = self
+        head.token = nil
+        return head
     }
 
     /// The payload of the frame that begins the call.
@@ -67,7 +88,7 @@ struct FrameCallHead: Equatable, Sendable {
         bytes.writeFrameText(method)
         bytes.writeFrameText(trace?.traceparent ?? "")
         bytes.writeFrameText(trace?.traceState?.description ?? "")
-        bytes.writeMultipleIntegers(timeoutMilliseconds, priority.rawValue)
+        writeTail(to: &bytes)
         bytes.writeImmutableBuffer(value)
         return bytes
     }
@@ -77,14 +98,16 @@ struct FrameCallHead: Equatable, Sendable {
         let flags: UInt8 = (trace?.isSampled == true ? 1 : 0) | (trace?.isRandom == true ? 2 : 0)
         bytes.writeMultipleIntegers(trace?.traceID.high ?? 0, trace?.traceID.low ?? 0, trace?.spanID.value ?? 0, flags)
         bytes.writeFrameText(trace?.traceState?.description ?? "")
-        bytes.writeMultipleIntegers(timeoutMilliseconds, priority.rawValue)
+        writeTail(to: &bytes)
     }
 
     /// Runs the handler of a call that has just arrived, in the caller's context.
     func run(_ body: @Sendable () async throws -> ByteBuffer) async throws -> ByteBuffer {
-        guard trace != nil || priority != .normal else { return try await withinTimeout(body) }
+        guard trace != nil || priority != .normal || token != nil else { return try await withinTimeout(body) }
         return try await TraceContext.$current.withValue(trace?.child()) {
-            try await RequestPriority.$current.withValue(priority) { try await withinTimeout(body) }
+            try await RequestPriority.$current.withValue(priority) {
+                try await CallCredentials.receiving(token.map { [$0.field] } ?? []) { try await withinTimeout(body) }
+            }
         }
     }
 

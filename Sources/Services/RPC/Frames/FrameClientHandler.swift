@@ -62,6 +62,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
     private var credit: UInt64 = 0
     /// The longest envelope that the server accepts; 0 if it accepts none.
     private var maxEnvelopeBytes = 0
+    private var acceptsTokens: Bool = false
     private var greeting: Scheduled<Void>?
 
     init(address: String, settings: FrameSettings, loop: any EventLoop) {
@@ -140,10 +141,12 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
             if let envelope = envelope(beginningWith: call) {
                 Frame(.envelope, number, envelope.payload).write(to: &output)
             } else {
-                Frame(call.kind, number, call.head.encoded(before: call.input)).write(to: &output)
+                Frame(call.kind, number, head(of: call).encoded(before: call.input)).write(to: &output)
             }
         }
     }
+
+    private func head(of call: Call) -> FrameCallHead { acceptsTokens ? call.head : call.head.withoutToken }
 
     /// Numbers a call and counts it against the credit.
     @discardableResult
@@ -162,9 +165,9 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
         guard first.mayShareFrame, maxEnvelopeBytes > 0, running.count < credit, waiting.contains(where: matches)
         else { return nil }
         var envelope = FrameEnvelope(of: first.head.method, limit: maxEnvelopeBytes)
-        guard envelope.add(first.head, first.input) else { return nil }
+        guard envelope.add(head(of: first), first.input) else { return nil }
         for call in waiting where matches(call) {
-            guard running.count < credit, envelope.add(call.head, call.input) else { break }
+            guard running.count < credit, envelope.add(head(of: call), call.input) else { break }
             start(call)
         }
         guard lastCall != first.number else { return nil }
@@ -206,7 +209,9 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
         switch frame.kind {
         case .hello:
             credit = frame.call
-            maxEnvelopeBytes = min(Int(frame.payload.peekInteger(as: UInt32.self) ?? 0), FrameEnvelope.maxBytes)
+            var features = frame.payload
+            maxEnvelopeBytes = min(Int(features.readInteger(as: UInt32.self) ?? 0), FrameEnvelope.maxBytes)
+            acceptsTokens = (features.readInteger(as: UInt8.self) ?? 0) & Frame.tokensFeature != 0
             connected.send()
             greeting?.cancel()
         case .value, .credit:

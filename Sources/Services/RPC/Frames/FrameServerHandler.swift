@@ -55,8 +55,9 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
         self.context = context
         inbox = LoopInbox(context.eventLoop) { [weak self] in self?.takePosts() }
         let maxEnvelopeBytes = UInt32(clamping: min(server.settings.maxMessageBytes, FrameEnvelope.maxBytes))
-        Frame(.hello, UInt64(max(1, server.settings.maxCalls)), ByteBuffer(integer: maxEnvelopeBytes)).write(
-            to: &output)
+        var features = ByteBuffer()
+        features.writeMultipleIntegers(maxEnvelopeBytes, Frame.tokensFeature)
+        Frame(.hello, UInt64(max(1, server.settings.maxCalls)), features).write(to: &output)
         leaveWhenIdle()
     }
 

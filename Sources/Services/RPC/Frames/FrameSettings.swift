@@ -26,7 +26,7 @@ public struct FrameSettings: Sendable {
     package var certificate: SharedCertificate?
     /// Adds a client's handlers between the socket and the frames, such as TLS. It runs on the event loop.
     package var prepareChannel: (@Sendable (any Channel) throws -> Void)?
-    /// Whether calls carry deadline, priority and trace. False for frames that are not authenticated: a client then sends none of
+    /// Whether calls carry deadline, priority, trace and token. False for frames that are not authenticated: a client then sends none of
     /// them, and a server ignores them.
     package var carriesContext = true
 

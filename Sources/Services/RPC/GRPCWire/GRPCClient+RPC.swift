@@ -12,7 +12,8 @@ extension GRPCClient {
     ) async throws -> Output {
         let request = try MessageCoding(Input.self).encode(input)
         let reply = try await Self.problems {
-            try await unary(raw: method.signature.path, request, options: options.repeating(method.signature))
+            try await unary(
+                raw: method.signature.path, request, options: options.repeating(method.signature).withOutgoingToken)
         }
         return try Self.decode(reply)
     }
@@ -27,9 +28,10 @@ extension GRPCClient {
         receiving: (RPCValues<Output>) async throws -> Result
     ) async throws -> Result {
         let input = try MessageCoding(Input.self)
+        let options = options.repeating(method.signature).withOutgoingToken
         let failure = Locked<(any Error)?>(nil)
         do {
-            return try await stream(raw: method.signature.path, options: options.repeating(method.signature)) { call in
+            return try await stream(raw: method.signature.path, options: options) { call in
                 try await withThrowingTaskGroup(of: Void.self) { group in
                     group.addTask {
                         do {
@@ -80,6 +82,14 @@ extension RPCSignature {
 }
 
 extension GRPCCallOptions {
+    /// These options with the token of the current task, unless they have their own credentials.
+    var withOutgoingToken: GRPCCallOptions {
+        guard let token = CallCredentials.outgoingToken, metadata[BearerToken.fieldName] == nil else { return self }
+        var options = self
+        options.metadata.add(token.field, for: BearerToken.fieldName)
+        return options
+    }
+
     /// A call that may act twice is only made again when the server has not seen it.
     fileprivate func repeating(_ signature: RPCSignature) -> GRPCCallOptions {
         var options = self

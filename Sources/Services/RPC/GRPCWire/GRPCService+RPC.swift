@@ -37,9 +37,13 @@ extension GRPCService {
     private static func answering<Value>(
         _ call: GRPCServerCall, _ body: () async throws -> Value
     ) async throws -> Value {
-        try await GatewayRules.applying(GatewayRules(call.head)) {
-            guard call.head.peer.mesh != nil else { return try await prioritized(call, body) }
-            return try await CallingWorkload.$grpcHead.withValue(call.head) { try await prioritized(call, body) }
+        let fields =
+            call.head.text("authorization") == nil ? [] : call.head.metadata.texts(named: BearerToken.fieldName)
+        return try await GatewayRules.applying(GatewayRules(call.head)) {
+            try await CallCredentials.receiving(fields) {
+                guard call.head.peer.mesh != nil else { return try await prioritized(call, body) }
+                return try await CallingWorkload.$grpcHead.withValue(call.head) { try await prioritized(call, body) }
+            }
         }
     }
 

@@ -11,6 +11,8 @@ struct JSONRPCRequest {
     let method: String
     /// An object or an array.
     let params: JSONFragment?
+    /// The member "authorization", an extension that replaces the HTTP header over TCP.
+    private(set) var authorization: [String] = []
 
     init(_ text: JSONFragment) throws(Refusal) {
         var (version, method, params, id): (JSONFragment?, JSONFragment?, JSONFragment?, JSONFragment?)
@@ -20,6 +22,7 @@ struct JSONRPCRequest {
             case "method": method = value
             case "params": params = value
             case "id": id = value
+            case BearerToken.fieldName: if let field = value.string { authorization.append(field) }
             default: break
             }
         }

@@ -83,7 +83,9 @@ package struct JSONRPCResponder: Sendable {
             return request.id.map { ByteBuffer(bytes: JSONRPCError.methodNotFound.answer(to: $0)) }
         }
         do {
-            var result = try await Self.run(method, request.params, within: timeout)
+            var result = try await CallCredentials.receiving(request.authorization) {
+                try await Self.run(method, request.params, within: timeout)
+            }
             guard let id = request.id else { return nil }
             var answer = ByteBuffer()
             answer.reserveCapacity(result.readableBytes + id.bytes.count + 40)

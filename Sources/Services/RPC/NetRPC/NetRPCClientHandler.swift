@@ -7,6 +7,7 @@ final class NetRPCPendingCall: Sendable {
     let method: String
     let input: ByteBuffer
     let deadline: Deadline?
+    let token: BearerToken? = CallCredentials.outgoingToken
     private let state = Locked<(continuation: CheckedContinuation<any RPCPayload, any Error>?, isOver: Bool)>(
         (nil, false))
 
@@ -126,7 +127,7 @@ final class NetRPCClientHandler: ChannelInboundHandler, @unchecked Sendable {
             let detail = "\(calls.count) calls are under way on this connection, \(state.heldBytes) bytes wait."
             call.finish(.failure(Problem.notSent(detail, policy: "concurrency-limit", retryAfter: nil)))
         } else {
-            calls[state.call(call.method, call.input)] = call
+            calls[state.call(call.method, call.input, token: call.token)] = call
             if let deadline = call.deadline { wake(at: deadline.expires) }
         }
     }

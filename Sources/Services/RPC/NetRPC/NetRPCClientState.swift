@@ -25,13 +25,15 @@ struct NetRPCClientState {
     var heldBytes: Int { output.readableBytes }
 
     /// - Parameter input: as the codec's payload encodes it.
-    mutating func call(_ method: String, _ input: ByteBuffer) -> UInt64 {
+    mutating func call(_ method: String, _ input: ByteBuffer, token: BearerToken? = nil) -> UInt64 {
         let sequence = nextSequence
         nextSequence += 1
         if case .json = codec {
-            output.writeImmutableBuffer(NetRPCJSON.request(method, id: sequence, input))
+            output.writeImmutableBuffer(NetRPCJSON.request(method, id: sequence, input, token: token))
         } else {
-            codec.write(NetRPCHeader(method: method, sequence: sequence), input, to: &output)
+            var header = NetRPCHeader(method: method, sequence: sequence)
+            header.authorization = token?.field
+            codec.write(header, input, to: &output)
         }
         return sequence
     }

@@ -6,6 +6,7 @@ struct NetRPCGob {
     private var input: GobInput
     private var output = GobOutput()
     private var hasDefinedHeader = false
+    private var hasDefinedAuthorization: Bool = false
     /// The header whose value has not come.
     private var header: NetRPCHeader?
 
@@ -33,6 +34,10 @@ struct NetRPCGob {
         if !hasDefinedHeader {
             hasDefinedHeader = true
             bytes.writeBytes(NetRPCHeader.definition(isResponse: isServer))
+        }
+        if !isServer, header.authorization != nil, !hasDefinedAuthorization {
+            hasDefinedAuthorization = true
+            bytes.writeBytes(NetRPCHeader.authorizedRequestDefinition)
         }
         let header = header.gob(isResponse: isServer)
         bytes.writeGob(length: header.count)

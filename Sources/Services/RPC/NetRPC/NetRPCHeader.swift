@@ -7,6 +7,8 @@ struct NetRPCHeader: Equatable {
     var sequence: UInt64 = 0
     /// Of a response; empty if the call succeeded.
     var error = ""
+    /// The `Authorization` field of a request, an extension that Go and earlier releases skip.
+    var authorization: String?
 
     /// Numbers of types: of the request, of the response, and the first for what is called.
     static let (requestID, responseID, firstFreeID) = (64, 65, 66)
@@ -15,6 +17,10 @@ struct NetRPCHeader: Equatable {
     private static let requestDefinition = definition(requestID, "Request", [("ServiceMethod", text), number])
     private static let responseDefinition = definition(
         responseID, "Response", [("ServiceMethod", text), number, ("Error", text)])
+    /// The type of a request with a token. A client never sends a response, so that type's number is free.
+    private static let authorizedRequestID: Int = responseID
+    static let authorizedRequestDefinition: [UInt8] = definition(
+        authorizedRequestID, "Request", [("ServiceMethod", text), number, ("Authorization", text)])
     private static let number = ("Seq", TypeSchema.integer(bits: 64, isSigned: false))
 
     private static func definition(_ id: Int, _ name: String, _ fields: [(String, TypeSchema)]) -> [UInt8] {
@@ -30,11 +36,12 @@ struct NetRPCHeader: Equatable {
 
     /// Reads the header that a value is, whatever else its type has.
     init(_ value: GobValue) throws(GobMalformed) {
-        let fields = try value.fields(["serviceMethod", "seq", "error"])
+        let fields = try value.fields(["serviceMethod", "seq", "error", BearerToken.fieldName])
         if case .text(let text)? = fields[0] { method = text }
         if CombiningMarks.exceed(in: method) { throw GobMalformed("a method with \(CombiningMarks.excess())") }
         if case .number(let number)? = fields[1] { sequence = number }
         if case .text(let text)? = fields[2] { error = text }
+        if case .text(let text)? = fields[3] { authorization = text }
     }
 
     init(method: String, sequence: UInt64, error: String = "") {
@@ -45,7 +52,8 @@ struct NetRPCHeader: Equatable {
     func gob(isResponse: Bool) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(method.utf8.count + error.utf8.count + 24)
-        bytes.gob(int: Int64(isResponse ? Self.responseID : Self.requestID))
+        let requestID = authorization == nil ? Self.requestID : Self.authorizedRequestID
+        bytes.gob(int: Int64(isResponse ? Self.responseID : requestID))
         var last: UInt8 = 0
         func field(_ number: UInt8) {
             bytes.append(number - last)
@@ -59,9 +67,9 @@ struct NetRPCHeader: Equatable {
             field(2)
             bytes.gob(uint: sequence)
         }
-        if !error.isEmpty {
+        if let text = isResponse ? error : authorization, !text.isEmpty {
             field(3)
-            bytes.gob(error)
+            bytes.gob(text)
         }
         bytes.append(0)
         return bytes

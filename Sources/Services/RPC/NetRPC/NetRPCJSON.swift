@@ -38,12 +38,14 @@ struct NetRPCJSON {
     static func call(_ text: [UInt8]) -> NetRPCServerState.Call {
         var (id, method, params) = (JSONFragment.null, "", JSONFragment.null)
         var error: NetRPCError?
+        var authorization: [String] = []
         do throws(JSONScanner.Malformed) {
             for (name, value) in try members(text) {
                 switch name {
                 case "id": id = value
                 case "method": method = value.string ?? ""
                 case "params": params = value
+                case BearerToken.fieldName: if let field = value.string { authorization.append(field) }
                 default: break
                 }
             }
@@ -53,7 +55,7 @@ struct NetRPCJSON {
         }
         return .init(
             ticket: .json(id), method: method, payload: NetRPCJSONPayload(json: params.elements.first ?? .null),
-            error: error)
+            error: error, authorization: authorization)
     }
 
     /// - Throws: `Problem` for an object that is no answer.
@@ -76,10 +78,11 @@ struct NetRPCJSON {
         return JSONFragment(accepted: text[...]).members
     }
 
-    static func request(_ method: String, id: UInt64, _ parameter: ByteBuffer) -> ByteBuffer {
+    static func request(_ method: String, id: UInt64, _ parameter: ByteBuffer, token: BearerToken?) -> ByteBuffer {
         var bytes = ByteBuffer(string: "{\"method\":\(JSONFragment(string: method).source),\"params\":[")
         bytes.writeImmutableBuffer(parameter)
-        bytes.writeString("],\"id\":\(id)}\n")
+        let authorization = token.map { ",\"\(BearerToken.fieldName)\":\(JSONFragment(string: $0.field).source)" } ?? ""
+        bytes.writeString("],\"id\":\(id)\(authorization)}\n")
         return bytes
     }
 

@@ -111,7 +111,7 @@ final class NetRPCServerHandler: ChannelDuplexHandler, @unchecked Sendable {
                 result = .success(
                     try await TraceContext.$current.withValue(trace) {
                         try await Deadline.within(timeout) {
-                            try await body(call.payload)
+                            try await CallCredentials.receiving(call.authorization) { try await body(call.payload) }
                         }
                     })
             } catch {

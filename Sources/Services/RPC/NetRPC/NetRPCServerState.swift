@@ -17,6 +17,8 @@ struct NetRPCServerState {
         let payload: any RPCPayload
         /// Of what came in the place of a call.
         var error: NetRPCError?
+        /// The `Authorization` fields of the request.
+        var authorization: [String] = []
     }
 
     let settings: NetRPCSettings
@@ -70,7 +72,9 @@ struct NetRPCServerState {
     private mutating func read() throws -> Call? {
         try codec?.next(
             gob: { header, value in
-                Call(ticket: .gob(header), method: header.method, payload: NetRPCGobPayload(value: value))
+                Call(
+                    ticket: .gob(header), method: header.method, payload: NetRPCGobPayload(value: value),
+                    authorization: header.authorization.map { [$0] } ?? [])
             }, json: NetRPCJSON.call)
     }
 

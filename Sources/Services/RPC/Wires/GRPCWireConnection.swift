@@ -31,7 +31,7 @@ struct GRPCWireConnection: WireConnection {
     }
 
     func call(_ method: RPCSignature, _ input: ByteBuffer) async throws -> any RPCPayload {
-        var options = GRPCCallOptions(retry: GRPCRetryPolicy.none)
+        var options = GRPCCallOptions(retry: GRPCRetryPolicy.none).withOutgoingToken
         let priority = RequestPriority.current
         if priority != .normal { options.metadata.add(priority.headerValue, for: RequestPriority.headerName) }
         do {

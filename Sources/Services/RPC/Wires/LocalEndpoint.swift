@@ -70,21 +70,40 @@ package final class LocalEndpoint: Sendable {
         defer { update { $0.calls -= 1 } }
         guard isOpen else { return nil }
         do {
-            guard let index = indexOfDirect(name, Input.self, output) else { return try await callEncoded(name, input) }
-            let values = LocalValues<Input, Output>(input)
-            _ = try await direct[index].body(values)
-            guard values.hasOutput else { throw Self.skipped }
-            return values
+            if Self.hasCallerOrCredentials() { return try await runIsolated(name, input, returning: output) }
+            return try await run(name, input, returning: output)
         } catch {
             throw Self.problem(of: error)
         }
     }
 
-    /// Calls a method whose values must be copied, by encoding them.
+    @inline(__always)
+    private func run<Input: Encodable, Output>(
+        _ name: String, _ input: Input, returning output: Output.Type
+    ) async throws -> any RPCPayload {
+        guard let index = indexOfDirect(name, Input.self, output) else {
+            return try await methods.callEncoded(name, input)
+        }
+        let values = LocalValues<Input, Output>(input)
+        _ = try await direct[index].body(values)
+        guard values.hasOutput else { throw Self.skipped }
+        return values
+    }
+
+    /// Runs a call so that the callee learns only what a socket would carry: the outgoing token.
     @inline(never)
-    private func callEncoded(_ name: String, _ input: some Encodable) async throws -> (any RPCPayload)? {
-        guard case .unary(let body) = try methods.find(name, withStreams: false).body else { return nil }
-        return FrameValue(bytes: try await body(FrameValue(bytes: try FrameValue.encode(input))))
+    private func runIsolated<Output>(
+        _ name: String, _ input: some Encodable, returning output: Output.Type
+    ) async throws -> any RPCPayload {
+        let fields = CallCredentials.outgoingToken.map { [$0.field] } ?? []
+        return try await Caller.anonymously {
+            try await CallCredentials.receiving(fields) { try await run(name, input, returning: output) }
+        }
+    }
+
+    @inline(never)
+    private static func hasCallerOrCredentials() -> Bool {
+        CallCredentials.current != nil || Caller.current.subject != nil
     }
 
     @inline(never)

@@ -28,6 +28,9 @@ import Testing
             ] {
                 let client = try await NetRPCClient.connect(host: "127.0.0.1", port: port, codec: codec, path: path)
                 #expect(try await client.call(GoSide.multiply, .init(a: 6, b: 7)) == 42)
+                // Go skips the field that carries a token.
+                #expect(
+                    try await Caller.withToken("t") { try await client.call(GoSide.multiply, .init(a: 2, b: 3)) } == 6)
                 #expect(try await client.call(GoSide.divide, .init(a: 17, b: 5)) == .init(quo: 3, rem: 2))
                 #expect(try await client.call(GoSide.echo, .full) == .full)
                 await #expect(throws: Problem(status: 500, detail: "divide by zero")) {

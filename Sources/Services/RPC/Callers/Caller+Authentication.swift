@@ -1,0 +1,35 @@
+import NIOCore
+
+extension Caller {
+    /// Verifies a bearer token and returns its caller.
+    package typealias Authenticate = @Sendable (_ bearerToken: String) async throws -> Caller
+
+    /// Returns the caller for the `Authorization` fields of a call, which is anonymous without a bearer token.
+    ///
+    /// - Throws: `Problem` 400 for several fields or a malformed token, or what `authenticate` throws.
+    package static func authenticated(_ fields: [String], by authenticate: Authenticate) async throws -> Caller {
+        guard let token = try BearerToken(fields: fields) else { return .anonymous }
+        var caller = try await authenticate(token.text)
+        caller.token = caller.subject == nil ? nil : token
+        return caller
+    }
+}
+
+extension RPCService {
+    /// Returns a service that sets `Caller.current` from the token of each call, on protocols other than plain HTTP.
+    package func authenticating(by authenticate: Caller.Authenticate?) -> RPCService {
+        guard let authenticate else { return self }
+        return withinEach(method: { _ in CallAuthenticator(authenticate) })
+    }
+}
+
+private final class CallAuthenticator: MethodMiddleware {
+    private let authenticate: Caller.Authenticate
+
+    init(_ authenticate: @escaping Caller.Authenticate) { self.authenticate = authenticate }
+
+    func run(_ call: @Sendable () async throws -> ByteBuffer) async throws -> ByteBuffer {
+        let caller = try await Caller.authenticated(CallCredentials.incomingFields, by: authenticate)
+        return try await Caller.$current.withValue(caller) { try await call() }
+    }
+}
