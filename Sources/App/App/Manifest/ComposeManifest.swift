@@ -1,0 +1,137 @@
+import ApusPrimitives
+
+/// Generates a Compose file. With separate processes, it includes PostgreSQL, RabbitMQ and etcd.
+struct ComposeManifest {
+    private static let postgresPassword: String = "${POSTGRES_PASSWORD:?set it in .env, using letters and digits}"
+    private static let rabbitPassword: String = "${RABBITMQ_PASSWORD:?set it in .env, using letters and digits}"
+
+    let plan: ManifestPlan
+
+    func file() -> ManifestFile {
+        var services = plan.workloads.map(service)
+        var volumes: [String] = ["data:"]
+        if let proxy = plan.proxy { services.append(service(proxy)) }
+        if plan.settings.processes {
+            services.append(Self.engines)
+            volumes += ["postgres:", "rabbitmq:", "etcd:"]
+        }
+        let text = """
+            name: \(ManifestText.quoted(plan.app.name))
+
+            x-hardened: &hardened
+              read_only: true
+              tmpfs: [/tmp]
+              cap_drop: [ALL]
+              security_opt: ["no-new-privileges:true"]
+              restart: unless-stopped
+              stop_grace_period: \(ManifestPlan.stopSeconds)s
+
+            services:
+              \(ManifestText.lines(services, indent: 2))
+
+            volumes:
+              \(ManifestText.lines(volumes, indent: 2))
+            """
+        return ManifestFile(name: "compose.yaml", text: text)
+    }
+
+    private var ports: String { "ports: [\"\(plan.settings.address):\(ManifestPlan.containerPort)\"]" }
+
+    private func dependencies(_ services: [String]) -> String {
+        ManifestText.lines(["depends_on:"] + services.map { "\($0): {condition: service_healthy}" }, indent: 4)
+    }
+
+    private func service(_ workload: ManifestPlan.Workload) -> String {
+        var variables: [String] = ["APUS_INSTANCE: \(workload.instance)"]
+        if plan.settings.processes {
+            variables += [
+                "APUS_INTERNAL_HOST: \(workload.name)",
+                "APUS_ENDPOINTS: http://etcd:2379",
+                "DATABASE_URL: postgres://app:\(Self.postgresPassword)@postgres/app",
+                "BROKER_URL: amqp://app:\(Self.rabbitPassword)@rabbitmq/app",
+            ]
+        }
+        if !workload.tokenVariables.isEmpty {
+            variables.append("# Set the first three in .env, or APUS_DEV_TOKENS=1 for development.")
+            variables += (workload.tokenVariables + ["APUS_DEV_TOKENS"]).map { "\($0):" }
+        }
+        return """
+            \(ManifestText.quoted(workload.name)):
+              <<: *hardened
+              image: \(ManifestText.quoted(plan.image))
+              command: \(ManifestText.list(workload.arguments))
+              environment:
+                APUS_HOST: 0.0.0.0
+                APUS_PORT: "\(ManifestPlan.containerPort)"
+                APUS_DATA: /data
+                \(ManifestText.lines(variables, indent: 4))
+              volumes: ["data:/data"]
+              healthcheck:
+                # The command is the HEALTHCHECK of the image.
+                interval: 5s
+                start_period: \(ManifestPlan.startSeconds)s
+              \(plan.settings.processes ? dependencies(["postgres", "rabbitmq", "etcd"]) : ports)
+            """
+    }
+
+    private func service(_ proxy: ManifestProxy) -> String {
+        // A container's address changes when it is replaced, so the proxy keeps resolving its name.
+        let configuration = proxy.configuration {
+            "\($0.name):\(ManifestPlan.containerPort) resolvers default resolve-prefer ipv4 init-addr none"
+        }
+        return """
+            \(proxy.name):
+              <<: *hardened
+              image: \(ManifestProxy.image)
+              command: \(ManifestText.list(ManifestProxy.command))
+              environment:
+                \(ManifestProxy.variable): |
+                  \(ManifestText.lines([ManifestText.unexpanded(configuration)], indent: 6))
+              \(ports)
+              \(dependencies(proxy.backends.map(\.name)))
+            """
+    }
+
+    private static let engines: String = """
+        postgres:
+          image: docker.io/library/postgres:15
+          restart: unless-stopped
+          environment:
+            POSTGRES_USER: app
+            POSTGRES_PASSWORD: \(postgresPassword)
+          volumes: ["postgres:/var/lib/postgresql/data"]
+          healthcheck:
+            # This uses TCP, because a temporary server listens on the Unix socket during initialization.
+            test: [CMD, pg_isready, --host=127.0.0.1, --username=app]
+            interval: 2s
+            start_period: 60s
+        rabbitmq:
+          image: docker.io/library/rabbitmq:3.13
+          restart: unless-stopped
+          # RabbitMQ stores its data under the host name.
+          hostname: rabbitmq
+          user: rabbitmq
+          environment:
+            RABBITMQ_DEFAULT_USER: app
+            RABBITMQ_DEFAULT_PASS: \(rabbitPassword)
+            RABBITMQ_DEFAULT_VHOST: app
+          volumes: ["rabbitmq:/var/lib/rabbitmq"]
+          healthcheck:
+            test: [CMD, rabbitmq-diagnostics, --quiet, check_port_listener, "5672"]
+            interval: 10s
+            start_period: 60s
+        etcd:
+          <<: *hardened
+          image: gcr.io/etcd-development/etcd:v3.5.21
+          environment:
+            ETCD_DATA_DIR: /var/lib/etcd
+            ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
+            ETCD_ADVERTISE_CLIENT_URLS: http://etcd:2379
+            ETCD_AUTO_COMPACTION_RETENTION: "1"
+          volumes: ["etcd:/var/lib/etcd"]
+          healthcheck:
+            test: [CMD, etcdctl, endpoint, health]
+            interval: 2s
+            start_period: 60s
+        """
+}

@@ -1,0 +1,26 @@
+import Foundation
+
+/// A generated file.
+struct ManifestFile {
+    let name: String
+    /// The contents, without the final newline.
+    let text: String
+
+    /// Creates the directory if necessary, replaces the file in it, and returns the file's path.
+    func write(into directory: String) throws -> String {
+        let file = URL(filePath: directory).appending(path: name)
+        do {
+            try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+            try Data("\(text)\n".utf8).write(to: file, options: .atomic)
+        } catch {
+            let cause = (error as? CocoaError)?.underlying ?? error
+            throw ManifestError(description: "Cannot write \(file.path): \(cause.localizedDescription)")
+        }
+        return file.path
+    }
+}
+
+/// The reason why a manifest cannot be generated or written.
+struct ManifestError: Error, CustomStringConvertible {
+    let description: String
+}

@@ -1,0 +1,44 @@
+/// The processes of a deployment, which are the same on every platform.
+struct ManifestPlan {
+    /// A process that runs one component or all of them.
+    struct Workload {
+        let name: String
+        let instance: String
+        let arguments: [String]
+        let routes: [AppDescription.Route]
+
+        var needsTokens: Bool { routes.contains(where: \.needsToken) }
+    }
+
+    /// The public HTTP port inside every container.
+    static let containerPort: Int = 8080
+    /// The time between SIGTERM and SIGKILL. A process needs up to 30 seconds to stop.
+    static let stopSeconds: Int = 35
+    /// The time that a process may take to start, including its migrations.
+    static let startSeconds: Int = 300
+
+    let app: AppDescription
+    let settings: ManifestSettings
+
+    var image: String { settings.image ?? app.name }
+
+    var workloads: [Workload] {
+        guard settings.processes else {
+            let routes = app.components.flatMap(\.routes)
+            return [Workload(name: app.name, instance: "\(app.name)-1", arguments: ["run"], routes: routes)]
+        }
+        return app.components.map {
+            Workload(
+                name: "\(app.name)-\($0.name)", instance: "\($0.name)-1", arguments: ["run", $0.name], routes: $0.routes
+            )
+        }
+    }
+
+    /// The proxy in front of the workloads, if they are separate processes and have public routes.
+    var proxy: ManifestProxy? {
+        let backends = workloads.filter { !$0.routes.isEmpty }
+        guard settings.processes, !backends.isEmpty else { return nil }
+        // The name of a component has no hyphen, so this one is free.
+        return ManifestProxy(name: "\(app.name)-http-proxy", backends: backends)
+    }
+}

@@ -1,0 +1,148 @@
+import ArgumentParser
+import TestSupport
+import Testing
+
+@testable import ApusApp
+
+struct AppManifestTests {
+    private static let kubernetesChecks: String = """
+        import kubernetes_validate
+        specs = {(each["kind"], each["metadata"]["name"]): each["spec"] for each in documents}
+        assert len(specs) == len(documents)
+        pods = {name: spec["template"] for (_, name), spec in specs.items() if "template" in spec}
+        env = {name: {each["name"]: each for each in pod["spec"]["containers"][0]["env"]} for name, pod in pods.items()}
+        def selected(labels: dict) -> list[str]:
+            return [name for name, pod in pods.items() if labels.items() <= pod["metadata"]["labels"].items()]
+        for each in documents:
+            kubernetes_validate.validate(each, "1.31", strict=True)
+        services = {name: selected(spec["selector"]) for (kind, name), spec in specs.items() if kind == "Service"}
+        assert selected(specs["NetworkPolicy", "on"]["podSelector"]["matchLabels"]) == services["on"]
+        assert specs["NetworkPolicy", "on"]["ingress"] == [{"ports": [{"port": 8080}]}]
+
+        """
+
+    @Test func `one process on Kubernetes has a volume and a stable name`() async throws {
+        try await GeneratedManifest(["kubernetes", "--image", "example.com/on:1"]).check(
+            Self.kubernetesChecks + """
+                assert services == {"on": ["on"]}
+                assert specs["StatefulSet", "on"]["volumeClaimTemplates"][0]["metadata"]["name"] == "data"
+                assert pods["on"]["spec"]["containers"][0]["image"] == "example.com/on:1"
+                assert env["on"]["APUS_INSTANCE"]["value"] == "on-1" and "APUS_INTERNAL_HOST" not in env["on"]
+                """)
+    }
+
+    @Test func `components on Kubernetes require the engines and admit only peers to private ports`() async throws {
+        try await GeneratedManifest(["kubernetes", "--processes"]).check(
+            Self.kubernetesChecks + """
+                assert services == {"on": ["on-http-proxy"], "on-no": ["on-no"], "on-postgres": ["on-postgres"]}
+                assert [name for name in env if "APUS_JWKS" in env[name]] == ["on-postgres"]
+                assert env["on-no"]["APUS_INTERNAL_HOST"]["valueFrom"]["fieldRef"]["fieldPath"] == "status.podIP"
+                for key in "DATABASE_URL", "BROKER_URL", "APUS_ENDPOINTS":
+                    assert env["on-mailer"][key]["valueFrom"] == {"secretKeyRef": {"name": "on", "key": key}}
+                policy = specs["NetworkPolicy", "on-peers"]
+                assert selected(policy["podSelector"]["matchLabels"]) == list(pods)
+                [[peers]] = [rule["from"] for rule in policy["ingress"] if "ports" not in rule]
+                assert peers["podSelector"]["matchExpressions"][0]["values"] == ["on-no", "on-postgres", "on-mailer"]
+                """)
+    }
+
+    @Test func `one process in Compose publishes its port on the given address`() async throws {
+        try await GeneratedManifest(["compose", "--host", "::1", "--port", "80"]).check(
+            """
+            [service] = documents[0]["services"].values()
+            assert service["ports"] == ["[::1]:80:8080"] and service["read_only"]
+            """)
+    }
+
+    @Test func `components in Compose publish only the proxy`() async throws {
+        try await GeneratedManifest(["compose", "--processes"]).check(
+            """
+            services = documents[0]["services"]
+            assert len(services) == 7
+            assert [name for name in services if "ports" in services[name]] == ["on-http-proxy"]
+            assert services["on-no"]["command"] == ["run", "no"]
+            assert services["on-no"]["environment"]["APUS_INTERNAL_HOST"] == "on-no"
+            assert "$" not in services["on-http-proxy"]["environment"]["PROXY_CONFIG"].replace("$$", "")
+            for service in services.values():
+                assert all("healthcheck" in services[name] for name in service.get("depends_on", []))
+                assert all(mount.split(":")[0] in documents[0]["volumes"] for mount in service.get("volumes", []))
+            """)
+    }
+
+    @Test(arguments: [["--port", "80"], ["--processes"]])
+    func `systemd accepts the units and rates them as hardened`(arguments: [String]) async throws {
+        let directory = try TemporaryDirectory()
+        let program = directory.file("my %n $program")
+        try await ForeignProgram(["cp", "/bin/true", program]).run()
+        let manifest = try GeneratedManifest(["systemd", "--program", program] + arguments)
+        defer { withExtendedLifetime((directory, manifest)) {} }
+        let units = manifest.paths.filter { !$0.hasSuffix(".cfg") }
+        // An invalid line is only a warning, and other installed units may cause warnings too.
+        let warnings = try await ForeignProgram(["systemd-analyze", "verify", "--man=no"] + units).run()
+        #expect(!manifest.files.contains { warnings.contains("/\($0.name)") }, "\(warnings)")
+        let services = units.filter { $0.hasSuffix(".service") }
+        try await ForeignProgram(["systemd-analyze", "security", "--offline=true", "--threshold=30"] + services).run()
+    }
+
+    @Test func `the proxy sends each request to the component with the most specific route`() async throws {
+        let ports = try await freePorts(3)
+        let plan = ManifestPlan(app: GeneratedManifest.sample, settings: try .parse(["compose", "--processes"]))
+        var text = try #require(plan.proxy).configuration(bind: "127.0.0.1:\(ports[0])") {
+            "127.0.0.1:\(ports[$0.name == "on-no" ? 1 : 2])"
+        }
+        // The status identifies the backend.
+        for index in 1...2 {
+            text += "\nfrontend f\(index)\n bind 127.0.0.1:\(ports[index])\n http-request return status 20\(index)"
+        }
+        let directory = try TemporaryDirectory()
+        defer { withExtendedLifetime(directory) {} }
+        let file = try ManifestFile(name: "proxy.cfg", text: text).write(into: directory.path)
+        let proxy = try BackgroundProgram(["/usr/sbin/haproxy", "-db", "-n", "100", "-f", file])
+        func status(_ method: String, _ path: String) async throws -> Int? {
+            let url = "http://127.0.0.1:\(ports[0])\(path)"
+            let curl = ForeignProgram(["curl", "-s", "--noproxy", "*", "-w", "%{http_code}", "-X", method, url])
+            return Int(try await curl.outcome().output)
+        }
+        try await eventually { try await status("GET", "/readyz") == 200 || !proxy.isRunning }
+        let requests: [(method: String, path: String, status: Int)] = [
+            ("GET", "/", 201), ("GET", "/seats/a%2Fb?c=/d", 201), ("PUT", "/seats/1", 202),
+            ("GET", "/seats/free/", 202),
+            ("OPTIONS", "/seats/free", 202), ("GET", "/files/a.png", 202), ("GET", "/files/a-png", 201),
+            ("GET", "/files/a/b.png", 201), ("GET", "/files/a/b/v1", 202), ("GET", "/it's%20$(%C3%bc)%23", 202),
+            ("GET", "/seats/1/2", 404), ("GET", "/metrics", 404),
+        ]
+        for request in requests {
+            #expect(try await status(request.method, request.path) == request.status, "\(request) \(proxy.output)")
+        }
+        try await proxy.end()
+    }
+
+    @Test(arguments: ["kubernetes", "systemd", "compose"], [[], ["--processes"]] as [[String]])
+    func `an application without routes gets no proxy and no token variables`(platform: String, flags: [String]) throws
+    {
+        let app = AppDescription(name: "jobs", components: [GeneratedManifest.component("mailer", [])])
+        let text = try GeneratedManifest([platform] + flags, for: app).files.map(\.text).joined()
+        #expect(!text.contains("APUS_JW") && !text.contains("proxy"))
+        #expect(try GeneratedManifest([platform] + flags).files.contains { $0.text.contains("APUS_JWT_ISSUER") })
+    }
+
+    @Test(arguments: [
+        ["--port", "0"], ["--port", "65536"], ["--host", "a b"], ["--host", "::1%\nUser=root"], ["--image", ""],
+        ["--image", "a\nb"], ["--program", "relative"], ["--program", "/a\r\nUser=root"], ["--program", "/a\"b"],
+        ["--processes"],
+    ])
+    func `an invalid argument is rejected by name`(arguments: [String]) throws {
+        let error = try #require(throws: (any Error).self) { try ManifestSettings.parse(["systemd"] + arguments) }
+        #expect(ManifestSettings.message(for: error).contains(arguments[0]))
+    }
+
+    @Test func `names and ports stay within the limits of the platform`() throws {
+        var app = GeneratedManifest.sample
+        app.name = String(repeating: "a", count: KubernetesManifest.maxNameLength)
+        _ = try GeneratedManifest(["kubernetes"], for: app)
+        app.name += "a"
+        #expect(throws: ManifestError.self) { try GeneratedManifest(["kubernetes"], for: app) }
+        _ = try GeneratedManifest(["systemd", "--processes", "--port", "65532"])
+        #expect(throws: ManifestError.self) { try GeneratedManifest(["systemd", "--processes", "--port", "65533"]) }
+    }
+}
