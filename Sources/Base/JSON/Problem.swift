@@ -24,6 +24,8 @@ public struct Problem: Error, Hashable, Sendable {
     /// Whether the call did not come to the work of the service: its host did not let it in, or this side did not send it.
     /// That says nothing about whether the service works. A `ServiceClient` sets it; it is not sent on.
     public package(set) var isBeforeWork = false
+    /// Set by a client that could not send its call. It is not passed on to other services.
+    package var wasNotSent: Bool = false
 
     public init(
         status: Int, type: String = "about:blank", title: String? = nil, detail: String? = nil,
@@ -100,6 +102,8 @@ public struct Problem: Error, Hashable, Sendable {
         502: "Bad Gateway", 503: "Service Unavailable", 504: "Gateway Timeout", 505: "HTTP Version Not Supported",
     ]
 }
+
+extension Problem: SendingError {}
 
 extension Problem: CustomStringConvertible {
     public var description: String {

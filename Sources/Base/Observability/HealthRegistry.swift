@@ -29,6 +29,10 @@ public final class HealthRegistry: Sendable {
         let body: @Sendable () async -> HealthStatus
         /// Runs that were given up but have not returned.
         var overdue = 0
+        var isDiagnostic: Bool = false
+
+        /// Returns the status of a run that has produced no result.
+        func inconclusive(_ reason: String) -> HealthStatus { isDiagnostic ? .up : .down(reason) }
     }
 
     private struct State {
@@ -53,6 +57,11 @@ public final class HealthRegistry: Sendable {
         state.withLock { $0.checks[name] = Check(name: name, kind: kind, body: check) }
     }
 
+    /// Adds a readiness check that appears in reports only when it returns `down`. A timeout does not count as down.
+    package func registerDiagnostic(_ name: String, check: @escaping @Sendable () async -> HealthStatus) {
+        state.withLock { $0.checks[name] = Check(name: name, kind: .readiness, body: check, isDiagnostic: true) }
+    }
+
     public func unregister(_ name: String) {
         state.withLock { $0.checks[name] = nil }
     }
@@ -73,11 +82,14 @@ public final class HealthRegistry: Sendable {
         if isDraining, kind == .readiness {
             entries.append(HealthReport.Entry(name: "draining", status: .down("the service is stopping"), took: .zero))
         }
-        await withTaskGroup(of: HealthReport.Entry.self) { group in
+        await withTaskGroup(of: HealthReport.Entry?.self) { group in
             for check in checks {
-                group.addTask { await self.run(check) }
+                group.addTask {
+                    let entry = await self.run(check)
+                    return check.isDiagnostic && entry.status.isUp ? nil : entry
+                }
             }
-            for await entry in group { entries.append(entry) }
+            for await case let entry? in group { entries.append(entry) }
         }
         return HealthReport(kind: kind, entries: entries.sorted { $0.name < $1.name })
     }
@@ -86,7 +98,7 @@ public final class HealthRegistry: Sendable {
         let start = time.now()
         guard check.overdue == 0 else {
             return HealthReport.Entry(
-                name: check.name, status: .down("the previous run has not returned yet"), took: .zero)
+                name: check.name, status: check.inconclusive("the previous run has not returned yet"), took: .zero)
         }
         let status = await race(check)
         return HealthReport.Entry(name: check.name, status: status, took: time.now() - start)
@@ -98,7 +110,9 @@ public final class HealthRegistry: Sendable {
         let timer = Task { [time, timeout] in
             guard (try? await time.sleep(for: timeout)) != nil else { return }
             self.note(check.name, overdue: 1)
-            if !answer.settle(.success(.down("no response within \(timeout)"))) { self.note(check.name, overdue: -1) }
+            if !answer.settle(.success(check.inconclusive("no response within \(timeout)"))) {
+                self.note(check.name, overdue: -1)
+            }
         }
         Task {
             let status = await check.body()

@@ -21,6 +21,7 @@ public final class ServiceDirectory: Sendable, Service {
         var isAway = false
     }
 
+    private let monitor: PartMonitor = PartMonitor("ServiceDirectory", mustRun: true)
     private let follower: PrefixFollower
     private let grace: Duration
     private let time: TimeSource
@@ -97,6 +98,7 @@ public final class ServiceDirectory: Sendable, Service {
 
     /// Follows the registry until graceful shutdown or cancellation.
     public func run() async throws {
+        monitor.markStarted()
         try await runUntilShutdown {
             try await withThrowingTaskGroup { group in
                 group.addTask { try await self.follower.run { self.receive($0) } }

@@ -110,6 +110,7 @@ public struct ServiceHost: Service {
         self.router = router.buildResponder()
         table = AllowedMethods(router.routes)
         spelling = TargetSpelling(router.routes)
+        watchOwnParts()
     }
 
     /// `settings` with what the config center has changed.
@@ -121,6 +122,7 @@ public struct ServiceHost: Service {
     /// Adds services that run as long as this one.
     public mutating func add(_ services: any Service...) {
         self.services += services
+        watchOwnParts()
     }
 
     /// The address of the service; waits until it listens.

@@ -31,7 +31,11 @@ extension ServiceClient {
     private func reply(of attempt: Attempt, to call: ClientCall) throws -> ClientCall.Reply {
         switch attempt {
         case .answer(let reply): return reply
-        case .failure(let failure):
+        case .failure(var failure):
+            if failure.isSafe, failure.response == nil {
+                failure = Attempt.Failure(
+                    response: nil, problem: failure.problem.markedAsNotSent, reason: failure.reason, isSafe: true)
+            }
             withTries(of: call) { tries in
                 tries.failure = failure
                 tries.failures += 1

@@ -1,4 +1,9 @@
+import ApusGRPC
 public import ApusResilience
+import AsyncHTTPClient
+import Foundation
+import NIOCore
+import NIOPosix
 
 /// Why a call of a participant did not succeed.
 public struct ParticipantError: Error, Sendable, CustomStringConvertible {
@@ -39,5 +44,17 @@ public struct ParticipantError: Error, Sendable, CustomStringConvertible {
         guard let error = error as? ParticipantError else { return .standard(error) }
         if [.refused, .invalidCall].contains(error.code) { return .stop }
         return error.retryAfter.map { .retryAfter($0) } ?? .retry
+    }
+}
+
+extension ParticipantError: SendingError {
+    package var wasNotSent: Bool {
+        switch cause {
+        case let error as any SendingError: error.wasNotSent
+        case let error as GRPCError: error.code == .unavailable && error.mayRepeat
+        case let error as HTTPClientError: error == .connectTimeout
+        case let error as IOError: error.errnoCode == ECONNREFUSED
+        default: cause is NIOConnectionError
+        }
     }
 }

@@ -88,7 +88,9 @@ public struct SagaStep<State: Codable & Sendable>: Sendable {
     var branch: String?
 
     /// - Parameters:
-    ///   - retry: the number of attempts of the action, and the delays.
+    ///   - retry: the number of attempts of the action (three by default), and the delays. An attempt that a restart
+    ///     interrupts does not count. Neither does one whose call could not be sent (no instance, connection refused, open
+    ///     breaker), until `deadline`, or for 60 s without one, unless `classify` returns `.stop` for it.
     ///   - timeout: for each attempt of the action or the compensation; sets their `Deadline.current`.
     ///   - deadline: no attempt of the action is scheduled later than this after the first; the saga is compensated
     ///     instead. An attempt that was already scheduled still runs, however late, if no coordinator was running. nil:

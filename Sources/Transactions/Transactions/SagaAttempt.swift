@@ -87,7 +87,7 @@ final class SagaAttempt: Sendable {
             try await runMeasured(in: task)
         } failure: { outcome in
             switch outcome {
-            case .failed(let message, _), .unreadable(let message): message
+            case .failed(let message, _), .notSent(let message, _), .unreadable(let message): message
             case .succeeded, .aborted, .waits: nil
             }
         } facts: {
@@ -129,7 +129,7 @@ final class SagaAttempt: Sendable {
             if let signal { return try await SagaAttempt(self, signal: signal).runBody(from: now) }
             let outcome = try await runBody(from: now)
             switch outcome {
-            case .waits, .unreadable, .failed(_, .retry): return outcome
+            case .waits, .unreadable, .failed(_, .retry), .notSent: return outcome
             case .succeeded, .aborted, .failed:
                 let isClosed = try await coordinator.store.close(signal: step, for: context.sagaID)
                 return isClosed ? outcome : .waits(reason: "the signal has just come", pause: .zero)
@@ -154,7 +154,12 @@ final class SagaAttempt: Sendable {
     }
 
     private func failure(_ error: any Error) -> SagaMachine.Outcome {
-        .failed(message: SagaState.message(of: error), decision: error is SagaAbort ? .stop : operation.classify(error))
+        let message = SagaState.message(of: error)
+        let decision = error is SagaAbort ? .stop : operation.classify(error)
+        guard decision != .stop, (error as? any SendingError)?.wasNotSent == true else {
+            return .failed(message: message, decision: decision)
+        }
+        return .notSent(message: message, decision: decision)
     }
 
     @inline(never)
@@ -166,7 +171,11 @@ final class SagaAttempt: Sendable {
     }
 
     private func logFailure(_ outcome: SagaMachine.Outcome) {
-        guard case .failed(let message, _) = outcome else { return }
+        let message: String
+        switch outcome {
+        case .failed(let text, _), .notSent(let text, _): message = text
+        case .succeeded, .aborted, .waits, .unreadable: return
+        }
         coordinator.logger(for: saga).notice(
             "a saga step failed",
             metadata: [

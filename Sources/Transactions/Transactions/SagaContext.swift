@@ -29,7 +29,7 @@ public struct SagaContext: Sendable, Hashable {
     /// `<sagaID>/<step>` for an action or a try, else followed by `/compensate`, `/confirm` or `/cancel`; the same for each
     /// attempt.
     public let idempotencyKey: String
-    /// From 1.
+    /// From 1. It includes attempts that do not count towards `RetryPolicy.maxAttempts`, and so can exceed that.
     public let attempt: Int
     /// Increases each time another coordinator takes the saga over: a service can reject a lower one than it has seen.
     public let fencingToken: Int64

@@ -68,10 +68,7 @@ extension SagaCoordinator {
         _ kind: SagaIntervention.Kind, step: String, of id: String, by person: String, reason: String,
         _ body: @escaping @Sendable (any SQLConnection) throws -> Void
     ) async throws {
-        for (name, text) in [("who intervenes", person), ("the reason", reason)]
-        where text.allSatisfy(\.isWhitespace) || SagaState.message(text) != text {
-            throw SagaError(.invalidArgument, "\(name) must be a text of 1 to \(SagaState.maxMessageLength) characters")
-        }
+        try SagaStepRecord.Intervention.validate(person: person, reason: reason)
         let intervention = SagaStepRecord.Intervention(kind: kind, by: person, reason: reason, at: clock.now())
         let name = try await store.database.transaction { connection in
             var record = try SagaStore.record(id, in: connection)

@@ -1,6 +1,7 @@
 import ApusChannels
 import ApusPrimitives
 import ApusResilience
+import ApusRuntime
 import Logging
 import ServiceLifecycle
 
@@ -12,6 +13,7 @@ extension SagaCoordinator {
     ///
     /// A database that fails is tried again for ever; nothing is thrown for it.
     public func run() async throws {
+        monitor.markStarted()
         await withGracefulShutdownHandler {
             while !isStopping, !Task.isCancelled {
                 do {

@@ -1,7 +1,7 @@
 import ApusChannels
 import ApusPrimitives
 public import ApusResilience
-import ApusRuntime
+package import ApusRuntime
 public import ApusSQL
 import Foundation
 public import Logging
@@ -54,6 +54,7 @@ public final class SagaCoordinator: Service {
     public static let compactMigration: SQLMigration = SagaStore.compactMigration
 
     public let owner: String
+    package let monitor: PartMonitor
     let settings: Settings
     let time: TimeSource
     let clock: SteadyClock
@@ -98,6 +99,9 @@ public final class SagaCoordinator: Service {
         var random = SystemRandomNumberGenerator()
         let run = ULID(unixMilliseconds: UInt64(max(0, wallClock())), using: &random)
         store = SagaStore(database: database, owner: owner, run: run.description, clock: clock)
+        monitor = WorkerEvidence(
+            database: database, table: "apus_sagas", clock: clock, owner: owner, claimTTL: settings.claimTTL
+        ).monitor(named: "SagaCoordinator", migrations: Self.migrations)
         starts = database.batched { [store] rows, connection in
             try store.insert(rows, claimedFor: settings.claimTTL, in: connection)
             return rows.map { _ in }
@@ -112,6 +116,7 @@ public final class SagaCoordinator: Service {
     /// Registers `saga`. Call it before `run`, on every coordinator of the database: a stored saga that is not
     /// registered is shown as `stuck`, and waits for a coordinator that has it.
     public func register<State>(_ saga: Saga<State>) {
+        monitor.requireRun()
         let definition = SagaDefinition(saga)
         definitions.withLock { definitions in
             precondition(definitions[saga.name] == nil, "the saga \(saga.name) is already registered")
@@ -173,9 +178,11 @@ public final class SagaCoordinator: Service {
     ///
     /// - Parameter limit: 1 to 1,000; other values are clamped.
     public func recent(limit: Int) async throws -> [SagaStatus] {
-        try await store.recent(limit: min(max(limit, 1), 1_000), known: Set(names), at: clock.now())
+        try await store.recent(limit: limit, known: Set(names), at: clock.now())
     }
 
     /// Sorted, so that the order cannot differ between runs.
     var names: [String] { definitions.withLock { $0.keys.sorted() } }
 }
+
+extension SagaCoordinator: MonitoredPart {}

@@ -35,6 +35,8 @@ extension SagaMachine {
         case aborted(reason: String, isFinal: Bool? = nil)
         /// It may have taken effect.
         case failed(message: String, decision: RetryDecision)
+        /// A call could not be sent (`SendingError`). Earlier calls of the attempt may have taken effect.
+        case notSent(message: String, decision: RetryDecision)
         /// The step asks to be run again after `pause`.
         case waits(reason: String, pause: Duration)
         /// The stored state does not decode; nothing was tried.

@@ -119,7 +119,9 @@ struct SagaMachine: Sendable {
         let due = dueSteps(at: now)
         for index in due {
             guard let wait = postponed[index], let policy = policy(of: index) else { continue }
-            let spread = Int64.random(in: 0...policy.maxDelay.milliseconds, using: &random)
+            let spread =
+                outageDelay(of: index, at: now, using: &random)?.milliseconds
+                ?? Int64.random(in: 0...policy.maxDelay.milliseconds, using: &random)
             let reason = record.steps[index].error ?? "the retry budget allowed no further attempt"
             schedule(index, for: now + wait.milliseconds + spread, because: reason, at: now)
         }
@@ -190,6 +192,7 @@ struct SagaMachine: Sendable {
 
     private mutating func begin(_ index: Int, isCompensation: Bool, at now: Int64) -> Work {
         var step = record.steps[index]
+        step.failures?.beginRetry(due: record.steps[index].retryAt, at: now)
         step.retryAt = nil
         step.startedAt = step.startedAt ?? now
         step.phase = isCompensation ? .compensating : .running
@@ -235,29 +238,48 @@ struct SagaMachine: Sendable {
         case .failed(let message, let decision):
             record.steps[index].isUncertain = true
             backOff(work, because: message, decision: decision, at: now, using: &random)
+        case .notSent(let message, let decision):
+            record.steps[index].isUncertain = true
+            backOff(work, because: message, decision: decision, wasNotSent: true, at: now, using: &random)
         case .waits(let reason, let pause):
             record.steps[index].isUncertain = true
             if work.isCompensation {
                 record.steps[index].compensationAttempts = 0
             } else {
                 record.steps[index].attempts = 0
+                record.steps[index].failures = nil
             }
             schedule(index, for: now + max(pause, .zero).milliseconds, because: reason, at: now)
         }
     }
 
     private mutating func backOff(
-        _ work: Work, because message: String, decision: RetryDecision, at now: Int64,
+        _ work: Work, because message: String, decision: RetryDecision, wasNotSent: Bool = false, at now: Int64,
         using random: inout some RandomNumberGenerator
     ) {
         guard let policy = policy(of: work.index) else { return }
-        if !record.steps[work.index].mustEnd, decision == .stop || work.attempt >= policy.maxAttempts {
-            return fail(work.index, because: message, at: now)
+        var attempt = work.attempt
+        if !record.steps[work.index].mustEnd {
+            var failures = record.steps[work.index].failures ?? StepFailures()
+            let isCounted = failures.record(
+                wasNotSent: wasNotSent, hasDeadline: deadline(of: work.index) != nil, at: now)
+            record.steps[work.index].failures = failures
+            if !isCounted, let delay = outageDelay(of: work.index, at: now, using: &random) {
+                return schedule(work.index, for: now + delay.milliseconds, because: message, at: now)
+            }
+            attempt = failures.count
+            if decision == .stop || attempt >= policy.maxAttempts { return fail(work.index, because: message, at: now) }
         }
         var asked = Duration.zero
         if case .retryAfter(let duration) = decision { asked = min(duration, policy.maxDelay) }
-        let delay = max(policy.delay(afterAttempt: work.attempt, using: &random), asked)
+        let delay = max(policy.delay(afterAttempt: attempt, using: &random), asked)
         schedule(work.index, for: now + delay.milliseconds, because: message, at: now)
+    }
+
+    private func outageDelay(of index: Int, at now: Int64, using random: inout some RandomNumberGenerator) -> Duration?
+    {
+        guard let failures = record.steps[index].failures, let policy = policy(of: index) else { return nil }
+        return failures.outageDelay(policy: policy, deadline: deadline(of: index), at: now, using: &random)
     }
 
     private mutating func schedule(_ index: Int, for due: Int64, because message: String, at now: Int64) {
@@ -283,11 +305,16 @@ struct SagaMachine: Sendable {
     }
 
     private func isTooLate(_ due: Int64, for index: Int) -> Bool {
+        due > deadline(of: index) ?? .max
+    }
+
+    /// Returns the time after which no attempt of a running action is scheduled.
+    private func deadline(of index: Int) -> Int64? {
         let step = record.steps[index]
         guard step.phase == .running, !step.mustEnd, let start = step.startedAt,
             let deadline = plans[step.name]?.deadline
-        else { return false }
-        return due - start > deadline.milliseconds
+        else { return nil }
+        return start + deadline.milliseconds
     }
 
     private mutating func end(_ phase: SagaPhase, at now: Int64) -> [Action] {

@@ -25,7 +25,7 @@ struct SagaMetrics: Sendable {
                 case .succeeded: "succeeded"
                 case .aborted: "aborted"
                 case .waits: "waits"
-                case .failed, .unreadable: "failed"
+                case .failed, .notSent, .unreadable: "failed"
                 }
             timer(of: operation, result: result).recordNanoseconds(took.nanoseconds)
             guard operation == .compensation || operation == .cancel else { return }

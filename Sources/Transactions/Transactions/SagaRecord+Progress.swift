@@ -41,7 +41,7 @@ extension SagaRecord {
             let names = steps.map(\.name).joined(separator: ", ")
             throw SagaError(.notFound, "the saga \(id) has no step \(name), only \(names)")
         }
-        guard phase != .stuck else { throw SagaError(.wrongPhase, "the saga \(id) is stuck: \(error ?? "unknown")") }
+        try requireNotStuck()
         guard steps[index].mustEnd else {
             throw SagaError(
                 .wrongPhase,
@@ -53,6 +53,37 @@ extension SagaRecord {
         case .retried: steps[index].retryAt = intervention.at
         case .resolved:
             steps[index].end(steps[index].phase == .running ? .succeeded : .compensated, at: intervention.at)
+        }
+    }
+
+    /// Makes the next attempt of every step that is waiting for one due at the time of the intervention.
+    ///
+    /// - Throws: `wrongPhase` if there is no such step.
+    mutating func retryWaitingSteps(_ intervention: SagaStepRecord.Intervention) throws(SagaError) {
+        try requireNotStuck()
+        let waiting = openSteps.filter {
+            steps[$0].retryAt != nil && steps[$0].role != .timer && !steps[$0].awaitsSignal
+        }
+        guard !waiting.isEmpty else {
+            throw SagaError(.wrongPhase, "the saga \(id) is not waiting for a retry: its phase is \(phase.rawValue)")
+        }
+        for index in waiting {
+            steps[index].intervention = intervention
+            steps[index].retryAt = intervention.at
+        }
+    }
+
+    private func requireNotStuck() throws(SagaError) {
+        guard phase != .stuck else { throw SagaError(.wrongPhase, "the saga \(id) is stuck: \(error ?? "unknown")") }
+    }
+}
+
+extension SagaStepRecord.Intervention {
+    /// - Throws: `invalidArgument` for a text that is blank or cannot be stored.
+    static func validate(person: String, reason: String) throws(SagaError) {
+        for (name, text) in [("who intervenes", person), ("the reason", reason)]
+        where text.allSatisfy(\.isWhitespace) || SagaState.message(text) != text {
+            throw SagaError(.invalidArgument, "\(name) must be a text of 1 to \(SagaState.maxMessageLength) characters")
         }
     }
 }
@@ -85,5 +116,6 @@ extension SagaStepRecord {
 
     mutating func end(_ phase: SagaStepPhase, at now: Int64) {
         (self.phase, retryAt, endedAt) = (phase, nil, now)
+        failures = nil
     }
 }

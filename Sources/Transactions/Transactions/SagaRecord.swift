@@ -43,6 +43,8 @@ struct SagaStepRecord: Hashable, Sendable, Codable {
     var overdueAt: Int64?
     /// The last one.
     var intervention: Intervention?
+    /// The failures of the action, until it ends.
+    var failures: StepFailures?
 
     init(name: String, hasCompensation: Bool) {
         self.name = name
@@ -90,6 +92,7 @@ extension [SagaStepRecord] {
             add(#","mustEndSince":"#, step.mustEndSince?.description)
             add(#","overdueAt":"#, step.overdueAt?.description)
             add(#","intervention":"#, try step.intervention.map { SagaStore.text(try SagaState.encode($0)) })
+            add(#","failures":"#, try step.failures.map { SagaStore.text(try SagaState.encode($0)) })
             json += "}"
         }
         return json + "]"

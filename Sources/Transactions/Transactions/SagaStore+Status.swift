@@ -2,15 +2,21 @@ import ApusSQL
 import Foundation
 
 extension SagaStore {
-    func status(of id: String, known: Set<String>, at now: Int64) async throws -> SagaStatus? {
+    func status(of id: String, known: Set<String>?, at now: Int64) async throws -> SagaStatus? {
         try await database.query("SELECT * FROM apus_sagas WHERE id = \(id)").first.map {
             try SagaStatus($0, known: known, at: now)
         }
     }
 
-    func recent(limit: Int, known: Set<String>, at now: Int64) async throws -> [SagaStatus] {
-        try await database.read { connection in
-            try connection.query("SELECT * FROM apus_sagas ORDER BY created_at_ms DESC, id DESC LIMIT \(limit)").map {
+    func recent(limit: Int, unfinishedOnly: Bool = false, known: Set<String>?, at now: Int64) async throws
+        -> [SagaStatus]
+    {
+        let filter = unfinishedOnly ? " WHERE ended_at_ms IS NULL" : ""
+        let limit = min(max(limit, 1), 1_000)
+        return try await database.read { connection in
+            try connection.query(
+                "SELECT * FROM apus_sagas\(raw: filter) ORDER BY created_at_ms DESC, id DESC LIMIT \(limit)"
+            ).map {
                 try SagaStatus($0, known: known, at: now)
             }
         }
@@ -40,11 +46,12 @@ extension SagaStore {
 }
 
 extension SagaStatus {
-    init(_ row: SQLRow, known: Set<String>, at now: Int64) throws {
+    /// - Parameter known: the registered sagas; a due one of another name is shown as stuck. Nil shows the stored phase.
+    init(_ row: SQLRow, known: Set<String>?, at now: Int64) throws {
         let due = try row.decode("due_at_ms", as: Int64.self)
         let stored = SagaPhase(rawValue: try row.decode("phase")) ?? .stuck
         let name = try row.decode("name", as: String.self)
-        let isOrphan = !stored.isFinal && stored != .stuck && due <= now && !known.contains(name)
+        let isOrphan = !stored.isFinal && stored != .stuck && due <= now && known?.contains(name) == false
         id = try row.decode("id")
         self.name = name
         phase = isOrphan ? .stuck : stored

@@ -201,6 +201,7 @@ final class SagaStore: Sendable {
     func takeOver(_ names: [String], at now: Int64) async throws -> (claims: Int, stuck: Int) {
         try await database.transaction { [self] connection in
             try clock.synchronize(in: connection, isNeeded: false)
+            try clock.markAsUsed(in: connection)
             try readFormat(in: connection)
             let claims = try connection.execute(
                 """

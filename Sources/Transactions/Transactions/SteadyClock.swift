@@ -39,6 +39,15 @@ final class SteadyClock: Sendable {
         }
     }
 
+    /// Creates the clock's row, which shows other processes that a coordinator or worker has run on this database.
+    func markAsUsed(in connection: any SQLConnection) throws {
+        try connection.execute("INSERT INTO \(raw: table) (id, time_ms) VALUES (1, 0) ON CONFLICT DO NOTHING")
+    }
+
+    func isMarkedAsUsed(in connection: any SQLConnection) throws -> Bool {
+        try !connection.query("SELECT 1 FROM \(raw: table)").isEmpty
+    }
+
     /// Follows the stored time if that is ahead.
     ///
     /// - Parameter isNeeded: whether something is waiting; only then is a later time worth a write.

@@ -36,7 +36,6 @@ import Testing
             if undo != nil {
                 if case .outcome(.succeeded) = fact { undo?.removeFirst() }
             } else {
-                attempts += 1
                 var failed = false
                 switch fact {
                 case .outcome(.succeeded):
@@ -44,13 +43,14 @@ import Testing
                     attempts = 0
                 case .outcome(.aborted): failed = true
                 case .outcome(.failed(_, let decision)):
+                    attempts += 1
                     uncertain[index] = true
                     failed = decision == .stop || attempts >= steps[index].maxAttempts
                 case .outcome(.waits):
                     uncertain[index] = true
                     attempts = 0
                 case .outcome(.unreadable): break
-                case .begunAndCrashed: uncertain[index] = true
+                case .begunAndCrashed, .outcome(.notSent): uncertain[index] = true
                 }
                 if failed {
                     undo = (0...index).reversed().filter { steps[$0].hasCompensation && ($0 < index || uncertain[$0]) }
@@ -77,7 +77,8 @@ import Testing
                 return (
                     "s\(index)",
                     SagaMachine.Plan(
-                        hasCompensation: step.hasCompensation, retry: retry, compensationRetry: .untilCompensated)
+                        hasCompensation: step.hasCompensation, retry: retry, compensationRetry: .untilCompensated,
+                        deadline: .seconds(1_000_000))
                 )
             })
         let new = SagaRecord(
@@ -173,6 +174,7 @@ import Testing
         case 2: .failed(message: "broken", decision: .stop)
         case 3, 4: .failed(message: "broken", decision: .retry)
         case 5: .waits(reason: "not yet", pause: .seconds(1))
+        case 6: .notSent(message: "no instance", decision: .retry)
         default: .succeeded(state: [UInt8.random(in: 0...255, using: &random)])
         }
     }

@@ -11,8 +11,10 @@ import Testing
         (full.error, full.startedAt, full.endedAt, full.retryAt) = (text, -4, 5, .max)
         (full.role, full.isParallel, full.mustEndSince, full.overdueAt) = (.try, true, 6, 7)
         full.intervention = .init(kind: .resolved, by: text, reason: text, at: 8)
+        full.failures = StepFailures()
+        _ = full.failures?.record(wasNotSent: true, hasDeadline: false, at: 9)
         #expect(
-            Mirror(reflecting: full).children.count == 15, "a new member belongs into json(), compactText(), and here")
+            Mirror(reflecting: full).children.count == 16, "a new member belongs into json(), compactText(), and here")
         for steps in [[], [full, SagaStepRecord(name: "next", hasCompensation: false)]] {
             #expect(try SagaState.decode(Array(steps.json().utf8)) == steps)
         }
@@ -31,11 +33,12 @@ import Testing
             step.isParallel = pick(nil, true)
             (step.attempts, step.compensationAttempts) = (pick(0, 1, 12), pick(0, 300))
             (step.startedAt, step.endedAt, step.mustEndSince) = (time(), time(), time())
-            switch Int.random(in: 0..<20, using: &random) {
+            switch Int.random(in: 0..<25, using: &random) {
             case 0: step.error = "broken"
             case 1: step.retryAt = 1
             case 2: step.overdueAt = 2
             case 3: step.intervention = .init(kind: .retried, by: "Ada", reason: "", at: 3)
+            case 4: step.failures = StepFailures()
             default: break
             }
             return step

@@ -17,6 +17,7 @@ extension ConfigCenter {
         of key: String, _ body: @escaping @Sendable (SettingValue) async -> Void
     ) throws(CoordinationError) {
         guard value(for: key) != nil else { throw .unknownSetting(key, in: namespace) }
+        monitor.requireRun()
         callbacks.withLock { $0.append(Callback(key: key, body: body)) }
         broadcast.notify()
     }
@@ -25,6 +26,7 @@ extension ConfigCenter {
     ///
     /// - Throws: `CancellationError`.
     public func waitUntilReady() async throws {
+        if hasStore, freshness == .neverSynced { monitor.requireRun() }
         try await mirror.waitUntilReady()
     }
 
@@ -37,6 +39,7 @@ extension ConfigCenter {
 
     /// Follows the store until graceful shutdown or cancellation.
     public func run() async throws {
+        monitor.markStarted()
         try await runUntilShutdown {
             try await withThrowingDiscardingTaskGroup { group in
                 group.addTask { try await self.mirror.run() }

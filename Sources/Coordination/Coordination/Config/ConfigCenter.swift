@@ -2,6 +2,7 @@ import ApusChannels
 public import ApusKV
 import ApusPrimitives
 public import ApusResilience
+import ApusRuntime
 public import Logging
 public import ServiceLifecycle
 
@@ -45,6 +46,7 @@ public final class ConfigCenter: Sendable, Service {
     public let scope: ConfigScope
     let givenStore: (any CoordinationStore)?
     let logger: Logger
+    let monitor: PartMonitor = PartMonitor("ConfigCenter", mustRun: false)
     let mirror: ConfigMirror
     let snapshot: SettingsSnapshot?
     let options: ReadMostly<Options>

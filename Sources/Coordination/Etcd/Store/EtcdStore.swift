@@ -3,6 +3,7 @@ import ApusEtcdAPI
 import ApusGRPC
 public import ApusKV
 import ApusPrimitives
+import ApusRuntime
 public import Logging
 public import ServiceLifecycle
 import SwiftProtobuf
@@ -23,6 +24,7 @@ public final class EtcdStore: CoordinationStore, Service {
     public let client: EtcdClient
     let watches: WatchMultiplexer
     private let logger: Logger
+    private let monitor: PartMonitor = PartMonitor("EtcdStore", mustRun: false)
 
     public init(_ client: EtcdClient, logger: Logger = Logger(label: "apus.etcd.store")) {
         self.client = client
@@ -62,6 +64,7 @@ public final class EtcdStore: CoordinationStore, Service {
 
     /// Serves the watches until graceful shutdown or cancellation, and closes the connections. End it after whoever uses it.
     public func run() async throws {
+        monitor.markStarted()
         do {
             try await cancelWhenGracefulShutdown { try await self.watches.run() }
         } catch is CancellationError {}
@@ -118,6 +121,7 @@ public final class EtcdStore: CoordinationStore, Service {
         guard !request.range.isEmpty else {
             throw CoordinationError(.invalidRequest, "a watch on an empty range")
         }
+        monitor.requireRun()
         return try await watches.watch(request)
     }
 

@@ -23,6 +23,13 @@ extension Problem {
     static func notSent(_ detail: String, policy: String, retryAfter: Duration?) -> Problem {
         var problem = Problem.unavailable(detail, policy: policy, retryAfter: retryAfter)
         problem.isBeforeWork = true
+        return problem.markedAsNotSent
+    }
+
+    /// The same problem for a call that never reached an instance. Unlike `isBeforeWork`, it still counts for breakers.
+    var markedAsNotSent: Problem {
+        var problem = self
+        problem.wasNotSent = true
         return problem
     }
 }

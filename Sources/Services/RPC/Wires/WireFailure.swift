@@ -12,7 +12,8 @@ struct WireFailure: Error {
 
     static func unreachable(_ address: String, _ reason: String) -> WireFailure {
         WireFailure(
-            problem: .badGateway("The service could not be reached."), reason: "\(address): \(reason)", isSafe: true,
+            problem: Problem.badGateway("The service could not be reached.").markedAsNotSent,
+            reason: "\(address): \(reason)", isSafe: true,
             outcome: .unreachable)
     }
 

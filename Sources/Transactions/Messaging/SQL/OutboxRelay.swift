@@ -1,3 +1,4 @@
+package import ApusRuntime
 public import ApusSQL
 public import Logging
 public import ServiceLifecycle
@@ -13,6 +14,7 @@ public struct OutboxRelay: Service {
     /// After a batch that one full group refused: the other groups get it again with each try.
     private static let doublingPause = Duration.seconds(30)
 
+    package let monitor: PartMonitor
     private let database: any SQLDatabase
     private let interval: Duration
     private let logger: Logger
@@ -29,6 +31,10 @@ public struct OutboxRelay: Service {
     /// A relay for a broker that has to be found first, or for any other destination.
     public init(from database: any SQLDatabase, interval: Duration, logger: Logger, publish: @escaping Publish) {
         (self.database, self.interval, self.logger, self.publish) = (database, interval, logger, publish)
+        // A program may run its relay only while it is the leader.
+        monitor = PartMonitor("OutboxRelay", mustRun: false) {
+            try await database.missingMigrations(Outbox.migrations, named: "Outbox.migrations")
+        }
     }
 
     /// Logs failures, and goes on.
@@ -47,6 +53,18 @@ public struct OutboxRelay: Service {
                 }
                 if !hasMore { try? await Task.sleep(for: interval) }
             }
+        }
+    }
+
+    /// Relays the messages that are in the outbox, without waiting for more.
+    ///
+    /// - Throws: the error of the database or the destination. Messages that were not published stay in the outbox.
+    package func drain() async throws {
+        var paused: [String: ContinuousClock.Instant] = [:]
+        var hasMore = true
+        while hasMore {
+            hasMore = false
+            try await relay(hasMore: &hasMore, paused: &paused)
         }
     }
 
@@ -99,3 +117,5 @@ public struct OutboxRelay: Service {
         }
     }
 }
+
+extension OutboxRelay: MonitoredPart {}

@@ -1,6 +1,7 @@
 import ApusChannels
 import ApusPrimitives
 import ApusResilience
+import ApusRuntime
 import ApusSQL
 import Logging
 import Metrics
@@ -28,6 +29,8 @@ extension TwoPhaseCoordinator {
     /// - Returns: `status` after that.
     @discardableResult
     public func recover() async -> [TwoPhaseStatus] {
+        // A program may schedule the recovery itself instead of calling `run`.
+        monitor.markStarted()
         await withDiscardingTaskGroup { group in
             for participant in participants { group.addTask { await self.recover(participant) } }
         }

@@ -1,6 +1,7 @@
 import ApusChannels
 import ApusPrimitives
 public import ApusResilience
+package import ApusRuntime
 public import ApusSQL
 public import Logging
 public import ServiceLifecycle
@@ -45,6 +46,7 @@ public final class TwoPhaseCoordinator: Service {
     }
 
     public let owner: String
+    package let monitor: PartMonitor
     let settings: Settings
     let time: TimeSource
     let logger: Logger
@@ -91,11 +93,15 @@ public final class TwoPhaseCoordinator: Service {
             return TwoPhaseParticipant(name: name, database: preparing)
         }
         self.log = TwoPhaseLog(database: log)
+        monitor = PartMonitor("TwoPhaseCoordinator", mustRun: true) {
+            try await log.missingMigrations(TwoPhaseLog.migrations, named: "TwoPhaseCoordinator.migrations")
+        }
         (self.owner, self.settings, self.time, self.logger) = (owner, settings, time, logger)
     }
 
     /// Recovers each database by itself, until a graceful shutdown or until cancelled. Failures are shown by `status`, not thrown.
     public func run() async throws {
+        monitor.markStarted()
         await cancelWhenGracefulShutdown {
             await withDiscardingTaskGroup { group in
                 for participant in self.participants { group.addTask { await self.keepRecovering(participant) } }
@@ -147,3 +153,5 @@ public final class TwoPhaseCoordinator: Service {
         }
     }
 }
+
+extension TwoPhaseCoordinator: MonitoredPart {}

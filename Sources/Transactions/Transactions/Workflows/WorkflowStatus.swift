@@ -29,6 +29,7 @@ public struct WorkflowStatus: Hashable, Sendable, Codable {
         public var attempts = 0
         /// Of a step's last attempt that failed.
         public var error: String?
+        var failures: StepFailures?
     }
 
     public let id: String

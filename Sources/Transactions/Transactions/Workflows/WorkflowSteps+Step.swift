@@ -9,7 +9,8 @@ extension WorkflowSteps {
     ///
     /// - Parameters:
     ///   - name: stored in the history; several steps may have the same.
-    ///   - retry: the number of attempts, and the delays, during which no worker is occupied.
+    ///   - retry: the number of attempts, and the delays, during which no worker is occupied. An interrupted attempt does
+    ///     not count, and for 60 s neither does one whose call could not be sent.
     ///   - timeout: of each attempt; sets its `Deadline.current`.
     /// - Returns: the result as it decodes from its JSON, also the first time.
     /// - Throws: `WorkflowError`: `stepAborted`, `stepFailed`.
@@ -68,8 +69,8 @@ extension WorkflowSteps {
             } catch {
                 if Task.isCancelled { throw interrupt(.abandoned(CancellationError())) }
                 report("failed")
-                if context.attempt < retry.maxAttempts {
-                    try await postpone(after: error, earlier: earlier, retry: retry, in: execution)
+                if let delay = recordFailure(error, earlier: earlier, retry: retry, at: worker.clock.now()) {
+                    try await postpone(by: delay, after: error, in: execution)
                 }
                 return failure(of: name, "failed in attempt \(context.attempt): \(error)")
             }
@@ -91,22 +92,36 @@ extension WorkflowSteps {
         if let due = progress.pending?.until, due > now { try await commit(in: execution) { try $0.park(until: due) } }
         if execution.worker.isStopping { throw interrupt(.yields) }
         let attempt = (progress.pending?.attempts ?? 0) + 1
-        progress.pending = .init(kind: .step, name: name, since: now, attempts: attempt, error: progress.pending?.error)
+        var failures = progress.pending?.failures
+        failures?.beginRetry(due: progress.pending?.until, at: now)
+        progress.pending = .init(
+            kind: .step, name: name, since: now, attempts: attempt, error: progress.pending?.error, failures: failures)
         try await commit(in: execution) { _ in .goesOn(nil) }
         return WorkflowStepContext(
             workflowID: id, idempotencyKey: key, attempt: attempt, fencingToken: execution.claim.fencingToken)
     }
 
-    /// Parks the run until its next attempt, and so always throws.
+    /// Returns the backoff before the next attempt, or nil if the attempts are used up.
     ///
     /// - Parameter earlier: the wait before the attempt that has failed.
-    private func postpone(
-        after error: any Error, earlier: WorkflowStatus.Pending?, retry: RetryPolicy, in execution: WorkflowExecution
-    ) async throws {
+    private func recordFailure(
+        _ error: any Error, earlier: WorkflowStatus.Pending?, retry: RetryPolicy, at now: Int64
+    ) -> Duration? {
         var random = SystemRandomNumberGenerator()
+        var failures = progress.pending?.failures ?? StepFailures()
+        let wasNotSent = (error as? any SendingError)?.wasNotSent == true
+        let isCounted = failures.record(wasNotSent: wasNotSent, hasDeadline: false, at: now)
+        progress.pending?.failures = failures
+        guard isCounted else { return failures.outageDelay(policy: retry, deadline: nil, at: now, using: &random) }
+        guard failures.count < retry.maxAttempts else { return nil }
         let previous = earlier.flatMap { wait in wait.until.map { Duration.milliseconds($0 - wait.since) } } ?? .zero
-        var delay = retry.delay(afterAttempt: progress.pending?.attempts ?? 1, previous: previous, using: &random)
+        var delay = retry.delay(afterAttempt: failures.count, previous: previous, using: &random)
         if case .retryAfter(let wanted) = RetryDecision.standard(error) { delay = max(delay, wanted) }
+        return delay
+    }
+
+    /// Parks the run until its next attempt, and so always throws.
+    private func postpone(by delay: Duration, after error: any Error, in execution: WorkflowExecution) async throws {
         let due = execution.worker.moment(after: delay)
         progress.pending?.since = execution.worker.clock.now()
         progress.pending?.until = due

@@ -161,6 +161,7 @@ struct WorkflowStore: Sendable {
     func takeOver(_ names: [String], at now: Int64) async throws {
         try await database.transaction { connection in
             try clock?.synchronize(in: connection, isNeeded: false)
+            try clock?.markAsUsed(in: connection)
             try connection.execute("UPDATE apus_workflows SET owner = NULL, due_at_ms = \(now) WHERE owner = \(owner)")
             try connection.execute(
                 """

@@ -1,6 +1,7 @@
 import ApusChannels
 import ApusPrimitives
 import ApusResilience
+import ApusRuntime
 import Logging
 import Metrics
 import ServiceLifecycle
@@ -13,6 +14,7 @@ extension WorkflowWorker {
     ///
     /// A database that fails is tried again for ever; nothing is thrown for it.
     public func run() async throws {
+        monitor.markStarted()
         await withGracefulShutdownHandler {
             await withDiscardingTaskGroup { group in
                 group.addTask { await self.keepHouse() }

@@ -1,6 +1,7 @@
 import ApusChannels
 import ApusPrimitives
 public import ApusResilience
+package import ApusRuntime
 public import ApusSQL
 public import Logging
 import Metrics
@@ -60,6 +61,7 @@ public final class WorkflowWorker: Service {
     /// Apply them with `SQLDatabase.migrate` first; they have their own group.
     public static let migrations: [SQLMigration] = WorkflowStore.migrations
 
+    package let monitor: PartMonitor
     let settings: Settings
     let time: TimeSource
     let clock: SteadyClock
@@ -84,10 +86,14 @@ public final class WorkflowWorker: Service {
         (self.settings, self.time, self.logger) = (settings, time, logger)
         clock = SteadyClock(wallClock, table: WorkflowStore.clockTable)
         store = WorkflowStore(database: database, owner: owner, clock: clock)
+        monitor = WorkerEvidence(
+            database: database, table: "apus_workflows", clock: clock, owner: owner, claimTTL: settings.claimTTL
+        ).monitor(named: "WorkflowWorker", migrations: Self.migrations)
     }
 
     /// Lets this worker execute runs of `workflow`. Call it before `run`, once for each name; children need it too.
     public func register<Input, Output>(_ workflow: Workflow<Input, Output>) {
+        monitor.requireRun()
         state.withLock { state in
             precondition(state.definitions[workflow.name] == nil, "the workflow \(workflow.name) is already registered")
             state.definitions[workflow.name] = workflow.definition
@@ -127,3 +133,5 @@ public final class WorkflowWorker: Service {
             metadata: ["workflow": "\(workflow)", "workflow_id": "\(id)", "signals": "\(count)"])
     }
 }
+
+extension WorkflowWorker: MonitoredPart {}

@@ -11,6 +11,33 @@ struct SagaWritesTests {
     private static let twice = RetryPolicy(maxAttempts: 2, baseDelay: .zero)
 
     @Test(arguments: Engine.allCases)
+    func `classify gets the original error of a write`(engine: Engine) async throws {
+        let sagas = try await WatchedSagas(engine)
+        let errors = Locked<[any Error]>([])
+        let step = SagaStep<Int>(
+            "a", retry: Self.twice,
+            classify: { error in
+                errors.withLock { $0.append(error) }
+                return .retry
+            },
+            action: { _, context in
+                context.atCommit { connection in
+                    if context.attempt == 1 { throw Broken() }
+                    try connection.execute(WatchedSagas.note("taken"))
+                }
+            })
+        let saga = Saga("notes", steps: [step])
+        try await sagas.database.execute(WatchedSagas.note("taken"))
+        try await sagas.run(saga) { coordinator in
+            try await coordinator.start(saga, id: "s", state: 0)
+            try await sagas.end(of: "s", at: coordinator)
+        }
+        let seen = errors.withLock { $0 }
+        #expect(seen.first is Broken)
+        #expect((seen.last as? SQLError)?.code == .uniqueViolation)
+    }
+
+    @Test(arguments: Engine.allCases)
     func `writes are stored in order with the success of their attempt, and not with a failure`(engine: Engine)
         async throws
     {

@@ -1,0 +1,28 @@
+import ApusObservability
+import ApusRuntime
+
+extension ServiceHost {
+    /// Makes the host unready while any part in the process is not run or lacks its migrations.
+    ///
+    /// Only a host that has the process to itself may call this, because the parts might belong to another host.
+    func watchForgottenParts() {
+        watch { PartMonitor.all }
+    }
+
+    /// Makes the host unready while one of its own services lacks its migrations.
+    func watchOwnParts() {
+        let monitors = services.compactMap { ($0 as? any MonitoredPart)?.monitor }
+        if !monitors.isEmpty { watch { monitors } }
+    }
+
+    private func watch(_ monitors: @escaping @Sendable () -> [PartMonitor]) {
+        // Hosts may share a health registry, so the check has the name of this one.
+        health.registerDiagnostic("\(name) setup") {
+            var mistakes: Set<String> = []
+            for monitor in monitors() {
+                if let mistake = await monitor.mistake() { mistakes.insert(mistake) }
+            }
+            return mistakes.isEmpty ? .up : .down(mistakes.sorted().joined(separator: "; "))
+        }
+    }
+}

@@ -1,0 +1,47 @@
+public import ApusSQL
+
+/// Reads and retries the sagas of a database without running them, for tools that do not have their definitions.
+///
+/// Unlike a `SagaCoordinator`, it reports the stored phase of a saga that is not registered in this process.
+public struct SagaInspector: Sendable {
+    private let store: SagaStore
+
+    /// - Parameter database: has `SagaCoordinator.migrations`; otherwise every method throws `SQLError`.
+    public init(database: any SQLDatabase) {
+        let clock = SteadyClock(SagaCoordinator.systemMilliseconds, table: SagaStore.clockTable)
+        // It claims nothing, so it needs no identity.
+        store = SagaStore(database: database, owner: "", run: "", clock: clock)
+    }
+
+    /// Returns the newest sagas first.
+    ///
+    /// - Parameters:
+    ///   - unfinishedOnly: omits the sagas that have succeeded or are compensated.
+    ///   - limit: 1 to 1,000; other values are clamped.
+    public func list(unfinishedOnly: Bool, limit: Int) async throws -> [SagaStatus] {
+        try await store.recent(limit: limit, unfinishedOnly: unfinishedOnly, known: nil, at: store.clock.now())
+    }
+
+    /// Returns nil if there is no such saga, or if it was purged.
+    public func status(of id: String) async throws -> SagaStatus? {
+        try await store.status(of: id, known: nil, at: store.clock.now())
+    }
+
+    /// Makes every retry that a saga is waiting for due now, regardless of its backoff and the retry budget.
+    ///
+    /// A coordinator makes the attempts at its next poll. Timers and waits for signals are not shortened.
+    ///
+    /// - Parameter person: who decided it. Like `reason`, it has 1 to 500 characters, and is stored with the steps.
+    /// - Throws: `SagaError`: `notFound`; `wrongPhase` if the saga is stuck or is not waiting for a retry;
+    ///   `invalidArgument`. Or `SQLError`.
+    public func retry(_ id: String, by person: String, reason: String) async throws {
+        try SagaStepRecord.Intervention.validate(person: person, reason: reason)
+        try await store.database.transaction { [clock = store.clock] connection in
+            try clock.synchronize(in: connection, isNeeded: false)
+            let now = clock.now()
+            var record = try SagaStore.record(id, in: connection)
+            try record.retryWaitingSteps(.init(kind: .retried, by: person, reason: reason, at: now))
+            try SagaStore.overrule(record, at: now, in: connection)
+        }
+    }
+}

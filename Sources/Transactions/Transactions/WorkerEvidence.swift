@@ -1,0 +1,46 @@
+import ApusPrimitives
+import ApusRuntime
+import ApusSQL
+
+/// Finds out from the database whether another process executes the sagas or workflows that this one only enqueues.
+struct WorkerEvidence: Sendable {
+    let database: any SQLDatabase
+    /// The table of the sagas or workflows.
+    let table: String
+    let clock: SteadyClock
+    let owner: String
+    /// Due work counts as abandoned after this time.
+    let claimTTL: Duration
+
+    /// Returns the monitor of a coordinator or worker that is being created.
+    func monitor(named name: String, migrations: [SQLMigration]) -> PartMonitor {
+        let start = clock.wall()
+        let hasSeenWorker = Locked(false)
+        return PartMonitor(name, mustRun: false) {
+            try await database.missingMigrations(migrations, named: "\(name).migrations")
+        } runsElsewhere: {
+            // A later outage of the other process must not make this one unready.
+            if hasSeenWorker.withLock({ $0 }) { return true }
+            return try await database.read { connection in
+                guard try hasWorked(since: start, in: connection) else { return try mayBeIdle(in: connection) }
+                hasSeenWorker.withLock { $0 = true }
+                return true
+            }
+        }
+    }
+
+    private func hasWorked(since start: Int64, in connection: any SQLConnection) throws -> Bool {
+        try hasRow("ended_at_ms >= \(start)", in: connection)
+            || hasRow("due_at_ms > \(clock.now()) AND ended_at_ms IS NULL AND owner <> \(owner)", in: connection)
+    }
+
+    /// Returns whether a worker has ever used the database, and no work is abandoned.
+    private func mayBeIdle(in connection: any SQLConnection) throws -> Bool {
+        try (clock.isMarkedAsUsed(in: connection) || hasRow("ended_at_ms IS NOT NULL", in: connection))
+            && !hasRow("due_at_ms < \(clock.now() - claimTTL.milliseconds) AND ended_at_ms IS NULL", in: connection)
+    }
+
+    private func hasRow(_ condition: SQLQuery, in connection: any SQLConnection) throws -> Bool {
+        try !connection.query("SELECT 1 FROM \(raw: table) WHERE \(condition) LIMIT 1").isEmpty
+    }
+}
