@@ -11,8 +11,7 @@ import Logging
 @main
 struct Meshed {
     static func main() async throws {
-        let endpoints = ProcessInfo.processInfo.environment["APUS_ENDPOINTS"] ?? "http://127.0.0.1:2379"
-        let store = try EtcdStore(endpoints.components(separatedBy: ","))
+        let store = try EtcdStore.fromEnvironment()
         let member = try MeshMember("meshed", store: store)
         var (hosting, calling) = (HostSettings.environment, ServiceClientSettings())
         hosting.join(member)

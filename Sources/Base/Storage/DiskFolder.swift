@@ -48,8 +48,8 @@ package struct DiskFolder: Sendable {
         return lock
     }
 
-    /// A new folder is only as lasting as its name in the folder above, and that one's, if it is new too.
-    private func create() throws {
+    /// Creates the directory and its missing parents, and syncs their names so that they survive a power loss.
+    package func create() throws {
         var new: [URL] = []
         var folder = URL(filePath: path, directoryHint: .isDirectory).standardizedFileURL
         while !FileManager.default.fileExists(atPath: folder.path(percentEncoded: false)), folder.path() != "/" {

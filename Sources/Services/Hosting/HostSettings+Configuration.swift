@@ -11,9 +11,22 @@ extension HostSettings {
     public static var environment: HostSettings { HostSettings(environment: ProcessInfo.processInfo.environment) }
 
     /// Settings from these environment variables.
+    ///
+    /// `PORT` applies if `APUS_PORT` is not set, and `APUS_INSTANCE` is the default ID of the host. Only one host of a
+    /// process listens on `PORT`: the one whose `runService` is called, or else the first that was created.
     public init(environment variables: [String: String]) {
         let provider = EnvironmentVariablesProvider(environmentVariables: variables)
-        self.init(ConfigReader(provider: provider).scoped(to: "apus"), name: Self.variable)
+        let config: ConfigReader = ConfigReader(provider: provider)
+        let scoped: Reader = Reader(config: config.scoped(to: "apus"), name: Self.variable)
+        self.init(scoped.config, name: scoped.name)
+        var plain: Reader = Reader(config: config, name: { $0.uppercased() })
+        if scoped.text("port") == nil, let number: Int = plain.number("port", in: 0...65_535) {
+            port = number
+            processVariables.providesPort = true
+        }
+        complaints += plain.complaints
+        processVariables.instance = scoped.text("instance")
+        processVariables.namesControlPlane = scoped.text("endpoints") != nil
     }
 
     /// Reads the settings in `config`; the others keep their defaults.

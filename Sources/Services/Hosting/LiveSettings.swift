@@ -1,5 +1,6 @@
 import ApusChannels
 import ApusCoordination
+import ApusObservability
 import ApusResilience
 import Logging
 
@@ -21,8 +22,8 @@ final class LiveSettings: Sendable {
     init(_ settings: HostSettings, logger: Logger?, metadata: Logger.Metadata) {
         self.settings = ReadMostly(settings)
         self.metadata = metadata
-        given = logger
-        output = ReadMostly(logger ?? Logger(label: "apus.host"))
+        given = logger?.lateBound
+        output = ReadMostly(given ?? Logger(label: "apus.host").lateBound)
     }
 
     var current: HostSettings { settings.read { $0 } }
@@ -33,7 +34,7 @@ final class LiveSettings: Sendable {
 
     /// The process may choose its log backend after the host was created.
     func beginLogging() {
-        output.write(given ?? Logger(label: "apus.host"))
+        output.write(given ?? Logger(label: "apus.host").lateBound)
     }
 
     /// - Parameter logLevel: nil for the level of the underlying logger.

@@ -30,6 +30,13 @@ extension ServiceHost {
         for complaint in settings.complaints {
             logger.warning("invalid setting", metadata: ["setting": "\(complaint)"])
         }
+        if ownStore != nil, settings.processVariables.namesControlPlane {
+            logger.warning(
+                "APUS_ENDPOINTS is ignored because this host has no store, so other services cannot find it",
+                metadata: [
+                    "fix": "pass EtcdStore.fromEnvironment() of ApusEtcd as `store:`, and to runService(beside:)"
+                ])
+        }
 
         let metrics = metrics.registry
         let registry = ServiceRegistry(store: store, leaseTTLSeconds: settings.leaseTTLSeconds, logger: logger)
@@ -72,7 +79,7 @@ extension ServiceHost {
     /// For a process with just this service: sets up logging, metrics and the export of telemetry that the `OTEL_…`
     /// variables ask for, then serves until SIGTERM or SIGINT.
     ///
-    /// - Throws: as `run`.
+    /// - Throws: as `run`. On Linux, an error that leaves `main` ends the process with one line and status 1.
     public func runService(gracefulShutdownSignals: [UnixSignal] = [.sigterm, .sigint]) async throws {
         try await runService(beside: [], gracefulShutdownSignals: gracefulShutdownSignals)
     }
@@ -81,6 +88,8 @@ extension ServiceHost {
     public func runService(
         beside others: [any Service], gracefulShutdownSignals: [UnixSignal] = [.sigterm, .sigint]
     ) async throws {
+        watchForgottenParts()
+        claim.takePrecedence()
         ApusObservability.bootstrap(service: name, instance: id, logLevel: settings.logLevel)
         var configuration = ServiceGroupConfiguration(
             services: TelemetryExporter.fromEnvironment() + others + [self],
@@ -93,6 +102,7 @@ extension ServiceHost {
     }
 
     private func server(metrics: PrometheusRegistry, logger: Logger) async throws -> DrainingServer {
+        let settings: HostSettings = claim.resolvingPort(of: settings)
         let requestMetrics = RequestMetrics(origin: origin, registry: metrics)
         recorder.begin(PolicyMetrics(policy.name, logger: logger, factory: metrics))
         let responder = ServiceResponder(self, metrics: requestMetrics)

@@ -209,12 +209,21 @@ import Testing
         #expect(error?.code == .misuse)
     }
 
-    @Test func aFileThatIsNoDatabaseAndAFolderThatIsNotThereSaySo() async throws {
+    @Test func missingDirectoriesAreCreated() throws {
+        try SQLiteDatabase(path: directory.file("data/new/a.db")).close()
+        #expect(FileManager.default.fileExists(atPath: directory.file("data/new/a.db")))
+    }
+
+    @Test func errorsOfOpeningNameThePath() async throws {
         try Data(repeating: 0x78, count: 5_000).write(to: directory.url.appending(path: "text.db"))
         let text = #expect(throws: SQLError.self) { try SQLiteDatabase(path: directory.file("text.db")) }
         #expect(text?.code == .notADatabase)
-        let nowhere = #expect(throws: SQLError.self) { try SQLiteDatabase(path: directory.file("no/where.db")) }
-        #expect(nowhere?.code == .cannotOpen && nowhere?.retry == .afterRepair)
+        #expect(text?.message.hasPrefix(directory.file("text.db")) == true)
+        for path in [directory.file("text.db/a.db"), directory.file("text.db/below/a.db")] {
+            let error = #expect(throws: SQLError.self) { try SQLiteDatabase(path: path) }
+            #expect(error?.code == .cannotOpen && error?.retry == .afterRepair)
+            #expect(error?.message.hasPrefix(path) == true)
+        }
     }
 
     @Test func aFullDatabaseSaysSoAndGoesOnWhenThereIsRoom() async throws {

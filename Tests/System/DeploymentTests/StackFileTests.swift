@@ -12,6 +12,28 @@ struct StackFileTests {
         try StackFile.read(RunningStack.write(services, in: folder), data: "/data", environment: ["HOME": "/home/a"])
     }
 
+    @Test func `services get the endpoints of the stack's control plane`() throws {
+        func plans(controlPlane: String) throws -> [ServicePlan] {
+            let text = """
+                controlPlane: \(controlPlane)
+                services:
+                  store: {command: a, replicas: 2, ports: {client: free, peer: free}}
+                  web: {command: a}
+                  apart: {command: a, environment: {APUS_ENDPOINTS: }}
+                """
+            return try StackFile.read(
+                folder.write(text, to: "stack.yaml"), data: "/data", environment: ["APUS_ENDPOINTS": "inherited:1"])
+        }
+        let all = try plans(controlPlane: "store")
+        let ports = try [1, 2].compactMap { try all[0].instance($0).command.environment["PORT"] }
+        let endpoints = try all.dropFirst().map { try $0.instance(1).command.environment["APUS_ENDPOINTS"] }
+        #expect(endpoints == ["127.0.0.1:\(ports[0]),127.0.0.1:\(ports[1])", ""])
+        for (name, reason) in [("stor", "there is no service 'stor'"), ("web", "'web' has no port")] {
+            let error = try #require(throws: DeploymentError.self) { try plans(controlPlane: name) }
+            #expect("\(error)".contains(reason))
+        }
+    }
+
     @Test func `placeholders give ports, names and variables`() throws {
         let plans = try read([
             "db: {command: 'serve ${port.admin} ${HOME} $${port}', ports: {sql: free, admin: free}}",

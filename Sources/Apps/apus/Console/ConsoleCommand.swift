@@ -80,7 +80,7 @@ struct ConsoleCommand: AsyncParsableCommand {
     @Option(help: "Of its own log, which is JSON on standard error.")
     var logLevel = "notice"
     @OptionGroup(title: "Healer") var healing: HealerOptions
-    @OptionGroup(title: "Control plane (only with --endpoints)") var connection: GlobalOptions
+    @OptionGroup(title: "Control plane (only with --endpoints or APUS_ENDPOINTS)") var connection: GlobalOptions
 
     func validate() throws {
         guard !dataDir.isEmpty else { throw ValidationError("--data-dir: the path of a folder is missing") }
@@ -110,7 +110,7 @@ struct ConsoleCommand: AsyncParsableCommand {
             settings.token = try Self.keptToken(at: path)
             remarks.append("token in \(path)")
         }
-        if connection.endpoints != nil {
+        if connection.namesControlPlane {
             let store = EtcdStore(try DialectOptions.client(connection, logger: logger), logger: logger)
             let keyring = try configKeyFile.map { try ConfigKeyring(file: $0) }
             let config = ConfigManager(store: store, keyring: keyring, logger: logger)

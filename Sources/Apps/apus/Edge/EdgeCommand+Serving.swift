@@ -60,7 +60,7 @@ extension EdgeCommand {
         @Option(help: "How long it is served after that when no fresh one can be had.")
         var maxStale = EdgeSpan(usual.readPolicy.maxStale)
         @Option(help: "The most bytes of reports that the store keeps.") var reportBytes = usual.maxReportBytes
-        @OptionGroup(title: "Control plane (only with --endpoints)") var connection: GlobalOptions
+        @OptionGroup(title: "Control plane (only with --endpoints or APUS_ENDPOINTS)") var connection: GlobalOptions
 
         func run() async throws {
             guard dataDir == nil || connection.endpoints == nil else {
@@ -76,7 +76,7 @@ extension EdgeCommand {
                 EdgeCommand.startLogging("edge-center"), try EdgeCredential(contentsOf: credential)
             )
             let store: any CoordinationStore & Service =
-                connection.endpoints == nil
+                dataDir != nil || !connection.namesControlPlane
                 ? try EmbeddedStore(directory: dataDir ?? "edge-center", logger: logger)
                 : EtcdStore(try DialectOptions.client(connection, logger: logger), logger: logger)
             let center = try EdgeCenter(store: store, credential: credential, settings: settings, logger: logger)

@@ -19,7 +19,8 @@ struct PolicyOptions: ParsableArguments {
             "A file of the config center: application/file, or namespace/application/environment/file; can be repeated."
     )
     var published: [String] = []
-    @OptionGroup(title: "The store, which is used only with --endpoints or --published") var connection: GlobalOptions
+    @OptionGroup(title: "The store, which is used only with --endpoints, APUS_ENDPOINTS or --published") var connection:
+        GlobalOptions
 
     func read(_ files: [String]) async throws -> (GatewayConfiguration, ServiceDirectory?) {
         try await withSource(files, logger: Self.silent) { source, directory in
@@ -46,7 +47,7 @@ struct PolicyOptions: ParsableArguments {
         _ files: [String], logger: Logger, _ body: (PolicySource, ServiceDirectory?) async throws -> Result
     ) async throws -> Result {
         let paths = files.isEmpty && file.isEmpty && published.isEmpty ? ["gateway.yaml"] : files + file
-        guard connection.endpoints != nil || !published.isEmpty else {
+        guard connection.namesControlPlane || !published.isEmpty else {
             return try await body(PolicySource(paths: paths), nil)
         }
         let store = EtcdStore(try DialectOptions.client(connection, logger: logger), logger: logger)

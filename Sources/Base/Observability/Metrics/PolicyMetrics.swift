@@ -54,7 +54,7 @@ private final class PolicyRecorder: Sendable {
     init(_ policy: String, logger: Logger?, factory: (any MetricsFactory)?) {
         self.policy = policy
         self.logger = logger
-        let backend = factory ?? MetricsSystem.factory
+        let backend = factory ?? ApusObservability.lateBoundMetrics
         func counter(_ name: String, _ dimensions: [(String, String)] = []) -> Counter {
             Counter(
                 label: "apus_policy_\(name)_total", dimensions: [("policy", policy)] + dimensions, factory: backend)

@@ -1,5 +1,6 @@
 import ApusPrimitives
 import ApusResilience
+import ApusStorage
 import Foundation
 import GRDB
 
@@ -35,12 +36,13 @@ public final class SQLiteDatabase: SQLDatabase {
     private let shortReads: SQLiteShortReads?
     private let texts = SQLiteKeptTexts()
 
-    /// Opens the file at `path`, or creates it; its folder must exist.
+    /// Opens the file at `path`, or creates it and its missing directories.
     ///
-    /// - Throws: `SQLError`: `cannotOpen`, `notADatabase`, `corrupt`, `busy`.
+    /// - Throws: `SQLError`: `cannotOpen`, `notADatabase`, `corrupt`, `busy`. The message names the path.
     public convenience init(path: String, settings: Settings = Settings()) throws {
+        try Self.createDirectory(of: path)
         let turn = SQLiteTurn(path, patience: settings.busyTimeout)
-        let (engine, log) = try Self.retryingWhileBusy(for: settings.busyTimeout) {
+        let (engine, log) = try Self.retryingWhileBusy(path, for: settings.busyTimeout) {
             let pool = try DatabasePool(path: path, configuration: Self.configuration(settings, turn))
             let log = try SQLiteLog(path, turn: turn)
             try pool.unsafeReentrantWrite { database in
@@ -171,15 +173,32 @@ public final class SQLiteDatabase: SQLDatabase {
         return configuration
     }
 
+    private static func createDirectory(of path: String) throws {
+        let directory: String = NSString(string: path).deletingLastPathComponent
+        // SQLite may read a path that begins with `file:` as a URI.
+        guard !directory.isEmpty, !path.hasPrefix("file:"), !FileManager.default.fileExists(atPath: directory) else {
+            return
+        }
+        do {
+            try DiskFolder(path: directory).create()
+        } catch DiskFolder.Failure.cannotBeMade(let cause) {
+            throw SQLError(
+                .cannotOpen, "\(path): cannot create its directory: \(cause.localizedDescription)", cause: cause)
+        } catch {
+            throw SQLError(.cannotOpen, "\(path): \(error)", cause: error)
+        }
+    }
+
     /// Going over to WAL does not obey the busy timeout, and several processes may create the file at once.
-    private static func retryingWhileBusy<T>(for limit: Duration, _ open: () throws -> T) throws -> T {
+    private static func retryingWhileBusy<T>(_ path: String, for limit: Duration, _ open: () throws -> T) throws -> T {
         let end = ContinuousClock.now + limit
         while true {
             do {
                 return try open()
             } catch {
-                let error = SQLError.mapped(error)
-                guard (error as? SQLError)?.code == .busy, ContinuousClock.now < end else { throw error }
+                guard var failure = SQLError.mapped(error) as? SQLError else { throw error }
+                failure.message = "\(path): \(failure.message)"
+                guard failure.code == .busy, ContinuousClock.now < end else { throw failure }
                 Thread.sleep(forTimeInterval: 0.01)
             }
         }

@@ -1,3 +1,4 @@
+import ApusObservability
 import ApusPrimitives
 import CoreMetrics
 import Foundation
@@ -33,7 +34,9 @@ final class SQLiteWriteQueue: Sendable {
     private let interval: Duration
     private let turn: SQLiteTurn
     private let state = Locked(State())
-    private let commits = Counter(label: "apus_sql_commits_total", dimensions: [("system", "sqlite")])
+    private let commits: Counter = Counter(
+        label: "apus_sql_commits_total", dimensions: [("system", "sqlite")], factory: ApusObservability.lateBoundMetrics
+    )
 
     init(maxWaiting: Int, interval: Duration = .zero, turn: SQLiteTurn, log: SQLiteLog?) {
         self.maxWaiting = maxWaiting

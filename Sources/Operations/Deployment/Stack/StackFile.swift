@@ -19,6 +19,10 @@ public enum StackFile {
                 let services = try list.entries()
                 guard !services.isEmpty else { throw list.error("there is no service") }
                 let (ports, data) = (try ports(of: services), URL(filePath: data).standardizedFileURL.path)
+                var environment: [String: String] = environment
+                if let node = file["controlPlane"] {
+                    environment["APUS_ENDPOINTS"] = try endpoints(of: node, among: services, ports: ports)
+                }
                 let plans = try services.map { name, node in
                     try node.fields { fields in
                         try plan(StackService(name, fields, ports: ports, data: data, environment: environment), fields)
@@ -34,6 +38,24 @@ public enum StackFile {
         } catch {
             throw DeploymentError(.invalid, "\(error)")
         }
+    }
+
+    /// Returns the addresses of the initial instances of the service that `node` names. They have no scheme, so that
+    /// clients use TLS exactly if they have certificates.
+    private static func endpoints(
+        of node: PolicyNode, among services: [(name: String, node: PolicyNode)], ports: StackPorts
+    ) throws -> String {
+        let name: String = try node.string()
+        guard let service = services.first(where: { $0.name == name }) else {
+            throw node.error("there is no service '\(name)'")
+        }
+        let count: Int = try replicas(PolicyFields(service.node)).count
+        return try (1...max(1, count)).map { number -> String in
+            guard let port = try ports.port(nil, of: name, number: number) else {
+                throw node.error("the service '\(name)' has no port; see 'ports'")
+            }
+            return "127.0.0.1:\(port)"
+        }.joined(separator: ",")
     }
 
     private static func plan(_ service: StackService, _ fields: PolicyFields) throws -> ServicePlan {

@@ -9,8 +9,9 @@ import Logging
 import NIOSSL
 
 /// What every command takes. A flag wins over `APUSCTL_…` of the environment, and that over `ETCDCTL_…`.
+/// If none of them names endpoints, the variables of `ControlPlaneAccess` apply.
 struct GlobalOptions: ParsableArguments {
-    @Option(help: "Addresses of the members, separated by commas (127.0.0.1:2379).")
+    @Option(help: "Addresses of the members, separated by commas (APUS_ENDPOINTS, or 127.0.0.1:2379).")
     var endpoints: String?
     @Option(help: "Certificate authorities for the members' certificates, a PEM file.")
     var cacert: String?
@@ -44,12 +45,25 @@ struct GlobalOptions: ParsableArguments {
         return found.flatMap { $0.isEmpty ? nil : $0 }
     }
 
+    /// `APUS_USER` and the like belong to `APUS_ENDPOINTS`, so they are never sent to other endpoints.
+    private func access(_ flag: String?, _ name: String) -> String? {
+        let usesShared: Bool = value(endpoints, "ENDPOINTS") == nil && Self.shared("ENDPOINTS") != nil
+        return value(flag, name) ?? (usesShared && flag == nil ? Self.shared(name) : nil)
+    }
+
+    private static func shared(_ name: String) -> String? {
+        ProcessInfo.processInfo.environment["APUS_\(name)"].flatMap { $0.allSatisfy(\.isWhitespace) ? nil : $0 }
+    }
+
+    /// Whether `--endpoints` or `APUS_ENDPOINTS` is set, for commands that also work without a control plane.
+    var namesControlPlane: Bool { endpoints != nil || Self.shared("ENDPOINTS") != nil }
+
     private func isSet(_ flag: Bool, _ name: String) -> Bool {
         flag || ["true", "1", "t"].contains(value(nil, name)?.lowercased())
     }
 
     var endpointList: [String] {
-        (value(endpoints, "ENDPOINTS") ?? "127.0.0.1:2379").split(separator: ",").map {
+        (access(endpoints, "ENDPOINTS") ?? "127.0.0.1:2379").split(separator: ",").map {
             $0.trimmingCharacters(in: .whitespaces)
         }
     }
@@ -84,8 +98,8 @@ struct GlobalOptions: ParsableArguments {
     }
 
     private func tls() throws -> TLSConfiguration? {
-        let (authority, certificate) = (value(cacert, "CACERT"), value(cert, "CERT"))
-        let key = value(key, "KEY")
+        let (authority, certificate) = (access(cacert, "CACERT"), access(cert, "CERT"))
+        let key = access(key, "KEY")
         let trustsAll = isSet(insecureSkipTlsVerify, "INSECURE_SKIP_TLS_VERIFY")
         guard authority != nil || certificate != nil || key != nil || trustsAll else { return nil }
         for path in [authority, certificate, key].compactMap(\.self) {
@@ -103,7 +117,7 @@ struct GlobalOptions: ParsableArguments {
     }
 
     private func credentials() throws -> EtcdClientSettings.User? {
-        guard let user = value(user, "USER") else { return nil }
+        guard let user = access(user, "USER") else { return nil }
         if let password = value(password, "PASSWORD") { return .init(name: user, password: password) }
         guard let colon = user.firstIndex(of: ":") else {
             return .init(name: user, password: try CtlInput.secret("Password: "))

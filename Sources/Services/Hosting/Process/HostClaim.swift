@@ -1,0 +1,62 @@
+import ApusCoordination
+import ApusPrimitives
+
+/// A host's claim on the `PORT` and `APUS_INSTANCE` of its process, which keeps several hosts from colliding. It lasts as
+/// long as the host.
+final class HostClaim: Sendable {
+    private struct Entry {
+        let token: ULID
+        let service: String
+        let id: String
+        /// The ports that were chosen for this host in particular.
+        let ownPorts: [Int?]
+        let processPort: Int?
+    }
+
+    /// In order of precedence.
+    private static let entries: Locked<[Entry]> = Locked([])
+
+    /// The ID of the instance.
+    let id: String
+    private let token: ULID
+
+    init(service: String, id: String?, settings: HostSettings) {
+        let token: ULID = ULID.fresh()
+        let given: String? = id ?? settings.configCenter?.instance
+        let variables: ProcessVariables = settings.processVariables
+        self.token = token
+        self.id = Self.entries.withLock { entries in
+            let isTaken: Bool = entries.contains { $0.service == service && $0.id == variables.instance }
+            let entry: Entry = Entry(
+                token: token, service: service,
+                id: given ?? (isTaken ? nil : variables.instance) ?? "\(service)-\(token)",
+                ownPorts: [variables.providesPort ? nil : settings.port, settings.rpcPort],
+                processPort: variables.providesPort ? settings.port : nil)
+            entries.append(entry)
+            return entry.id
+        }
+    }
+
+    deinit {
+        Self.entries.withLock { [token] entries in entries.removeAll { $0.token == token } }
+    }
+
+    /// Gives this host precedence over those that were created before it.
+    func takePrecedence() {
+        Self.entries.withLock { entries in
+            entries = entries.filter { $0.token == token } + entries.filter { $0.token != token }
+        }
+    }
+
+    /// Returns the settings to listen with: any free port replaces a `PORT` that belongs to another listener.
+    func resolvingPort(of settings: HostSettings) -> HostSettings {
+        guard settings.processVariables.providesPort else { return settings }
+        let isOwner: Bool = Self.entries.withLock { entries in
+            entries.first { $0.processPort == settings.port }?.token == token
+                && !entries.contains { $0.ownPorts.contains(settings.port) }
+        }
+        var resolved: HostSettings = settings
+        if !isOwner { resolved.port = 0 }
+        return resolved
+    }
+}

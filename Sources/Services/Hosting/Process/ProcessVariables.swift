@@ -1,0 +1,9 @@
+/// The variables that describe a whole process, which may have several hosts.
+struct ProcessVariables: Sendable {
+    /// Whether `HostSettings.port` is the value of `PORT`.
+    var providesPort: Bool = false
+    /// The value of `APUS_INSTANCE`.
+    var instance: String?
+    /// Whether `APUS_ENDPOINTS` is set.
+    var namesControlPlane: Bool = false
+}
