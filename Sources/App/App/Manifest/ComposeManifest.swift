@@ -51,9 +51,9 @@ struct ComposeManifest {
                 "BROKER_URL: amqp://app:\(Self.rabbitPassword)@rabbitmq/app",
             ]
         }
-        if !workload.tokenVariables.isEmpty {
-            variables.append("# Set the first three in .env, or APUS_DEV_TOKENS=1 for development.")
-            variables += (workload.tokenVariables + ["APUS_DEV_TOKENS"]).map { "\($0):" }
+        if workload.needsTokens {
+            variables.append("# Set the issuer in .env, or APUS_DEV_TOKENS=1 for development.")
+            variables += ["APUS_JWT_ISSUER:", "APUS_JWT_AUDIENCE:", "APUS_JWKS:", "APUS_DEV_TOKENS:"]
         }
         return """
             \(ManifestText.quoted(workload.name)):

@@ -13,9 +13,8 @@ struct KubernetesManifest {
     func file() throws -> ManifestFile {
         let names = plan.workloads.map(\.name) + [plan.proxy?.name].compactMap(\.self)
         if let name = names.first(where: { $0.count > Self.maxNameLength }) {
-            throw ManifestError(
-                description:
-                    "The name \(name) is too long for Kubernetes. The limit is \(Self.maxNameLength) characters.")
+            throw AppError.invalid(
+                "The name \(name) is too long for Kubernetes. The limit is \(Self.maxNameLength) characters.")
         }
         let objects =
             plan.settings.processes ? separateProcesses : entry(plan.app.name) + plan.workloads.map(statefulSet)
@@ -149,7 +148,7 @@ struct KubernetesManifest {
 
     private func container(_ workload: ManifestPlan.Workload) -> String {
         var variables: [String] = ["- {name: APUS_INSTANCE, value: \(workload.instance)}"]
-        var secrets = workload.tokenVariables
+        var secrets: [String] = workload.needsTokens ? ["APUS_JWT_ISSUER"] : []
         if plan.settings.processes {
             variables = [
                 "- {name: APUS_INSTANCE, valueFrom: {fieldRef: {fieldPath: metadata.name}}}",

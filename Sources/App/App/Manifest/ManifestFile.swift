@@ -14,13 +14,8 @@ struct ManifestFile {
             try Data("\(text)\n".utf8).write(to: file, options: .atomic)
         } catch {
             let cause = (error as? CocoaError)?.underlying ?? error
-            throw ManifestError(description: "Cannot write \(file.path): \(cause.localizedDescription)")
+            throw AppError.invalid("Cannot write \(file.path): \(cause.localizedDescription)")
         }
         return file.path
     }
-}
-
-/// The reason why a manifest cannot be generated or written.
-struct ManifestError: Error, CustomStringConvertible {
-    let description: String
 }

@@ -49,7 +49,7 @@ struct ManifestSettings: ParsableArguments {
 
     /// Generates the files for the platform.
     ///
-    /// - Throws: `ManifestError` if the application's names or ports exceed the platform's limits.
+    /// - Throws: `AppError` if the application's names or ports exceed the platform's limits.
     func files(for app: AppDescription) throws -> [ManifestFile] {
         let plan = ManifestPlan(app: app, settings: self)
         switch platform {

@@ -9,7 +9,7 @@ struct SystemdManifest {
     func files() throws -> [ManifestFile] {
         guard plan.settings.processes else { return plan.workloads.map { service($0, at: plan.settings.address) } }
         guard plan.settings.port + plan.workloads.count <= 65_535 else {
-            throw ManifestError(description: "--port is too high: the components use the ports that follow it.")
+            throw AppError.invalid("--port is too high: the components use the ports that follow it.")
         }
         let services = plan.workloads.map { service($0, at: address(of: $0)) }
         guard let proxy = plan.proxy else { return services + [target(services)] }
@@ -47,20 +47,27 @@ struct SystemdManifest {
 
     private func service(_ workload: ManifestPlan.Workload, at address: HostPort) -> ManifestFile {
         let file = "/etc/\(name)/\(name).env"
-        // The program cannot check these: on a loopback address, it would start with development tokens.
-        let required = workload.tokenVariables + (plan.settings.processes ? ["APUS_ENDPOINTS"] : [])
-        let checks = required.map { "ExecStartPre=/bin/sh -c ': \"$${\($0):?set it in \(file)}\"'" }
+        var environment: [String] = ["EnvironmentFile=-\(file)"]
+        if workload.needsTokens {
+            environment += [
+                "# This makes APUS_JWT_ISSUER required on a loopback address too.", "Environment=APUS_DEV_TOKENS=0",
+            ]
+        }
+        if plan.settings.processes {
+            environment.append("ExecStartPre=/bin/sh -c ': \"$${APUS_ENDPOINTS:?set it in \(file)}\"'")
+        }
         return unit(
             workload.name, port: address.port,
             after: ["postgresql.service", "rabbitmq-server.service", "etcd.service", "apus-control-plane.service"],
             """
-            \(ManifestText.lines(["EnvironmentFile=-\(file)"] + checks))
+            \(ManifestText.lines(environment))
             ExecStart="\(plan.settings.program.replacing("%", with: "%%"))" \(workload.arguments.joined(separator: " "))
             Environment=APUS_HOST=\(address.host) APUS_PORT=\(address.port)
             Environment=APUS_INSTANCE=\(workload.instance) APUS_DATA=/var/lib/\(name)
             User=\(name)
             StateDirectory=\(name)
             StateDirectoryMode=0700
+            WatchdogSec=30
             MemoryDenyWriteExecute=yes
             """)
     }

@@ -35,7 +35,7 @@ struct AppManifestTests {
         try await GeneratedManifest(["kubernetes", "--processes"]).check(
             Self.kubernetesChecks + """
                 assert services == {"on": ["on-http-proxy"], "on-no": ["on-no"], "on-postgres": ["on-postgres"]}
-                assert [name for name in env if "APUS_JWKS" in env[name]] == ["on-postgres"]
+                assert [name for name in env if "APUS_JWT_ISSUER" in env[name]] == ["on-postgres"]
                 assert env["on-no"]["APUS_INTERNAL_HOST"]["valueFrom"]["fieldRef"]["fieldPath"] == "status.podIP"
                 for key in "DATABASE_URL", "BROKER_URL", "APUS_ENDPOINTS":
                     assert env["on-mailer"][key]["valueFrom"] == {"secretKeyRef": {"name": "on", "key": key}}
@@ -141,8 +141,8 @@ struct AppManifestTests {
         app.name = String(repeating: "a", count: KubernetesManifest.maxNameLength)
         _ = try GeneratedManifest(["kubernetes"], for: app)
         app.name += "a"
-        #expect(throws: ManifestError.self) { try GeneratedManifest(["kubernetes"], for: app) }
+        #expect(throws: AppError.self) { try GeneratedManifest(["kubernetes"], for: app) }
         _ = try GeneratedManifest(["systemd", "--processes", "--port", "65532"])
-        #expect(throws: ManifestError.self) { try GeneratedManifest(["systemd", "--processes", "--port", "65533"]) }
+        #expect(throws: AppError.self) { try GeneratedManifest(["systemd", "--processes", "--port", "65533"]) }
     }
 }
