@@ -1,3 +1,4 @@
+import ApusPrimitives
 import Foundation
 package import Logging
 
@@ -42,7 +43,7 @@ package enum ServiceManager {
         withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: name) }
         let length = socklen_t(MemoryLayout.offset(of: \sockaddr_un.sun_path)! + name.count)
 
-        let descriptor = Foundation.socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue), 0)
+        let descriptor = Foundation.socket(AF_UNIX, SocketType.datagram, 0)
         guard descriptor >= 0 else { throw .now(socket) }
         defer { close(descriptor) }
         let message = Array(state.utf8)

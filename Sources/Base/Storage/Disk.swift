@@ -52,7 +52,10 @@ package struct Disk: Sendable {
                 // A file system that can't set room aside still takes the file; it may run out of room later.
                 return error == EOPNOTSUPP ? result(Int(ftruncate(file, off_t(length)))) : -Int(error)
             #else
-                return result(Int(ftruncate(file, off_t(length))))
+                // No room is set aside here. As with `posix_fallocate`, a longer file keeps its length.
+                var status = stat()
+                guard fstat(file, &status) == 0 else { return -Int(errno) }
+                return result(Int(ftruncate(file, max(status.st_size, off_t(length)))))
             #endif
         })
 

@@ -1,5 +1,6 @@
 package import AsyncHTTPClient
 import NIOCore
+import NIOPosix
 
 extension HTTPClient.Configuration {
     /// Follows no redirect, which could hand a token to another server or turn a POST into a GET. Reports a refused
@@ -18,6 +19,7 @@ extension HTTPClient {
     {
         var configuration = base
         adjust(&configuration)
-        return HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
+        // The default on macOS is Network.framework, where the client does not support client certificates.
+        return HTTPClient(eventLoopGroup: MultiThreadedEventLoopGroup.singleton, configuration: configuration)
     }
 }

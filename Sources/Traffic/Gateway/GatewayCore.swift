@@ -4,14 +4,6 @@ import ApusPrimitives
 import CoreMetrics
 import Logging
 
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#else
-    import Darwin
-#endif
-
 /// What the event loops of one gateway share.
 final class GatewayCore: Sendable {
     let instances: @Sendable (String) -> [ServiceInstance]
@@ -22,7 +14,7 @@ final class GatewayCore: Sendable {
     let sidecar: SidecarHalf?
     let origin: SharedOrigin
     /// The connections that the limit on open files allows: each may need two.
-    let possibleConnections = (openFileLimit() - reservedFiles) / 2
+    let possibleConnections = (FileLimit.current - reservedFiles) / 2
     private let connections = Locked(0)
     /// Set within the lock of `connections`, or an event loop could overwrite a newer count.
     private let active: Gauge
@@ -100,14 +92,4 @@ final class GatewayCore: Sendable {
 
     /// Descriptors kept back for everything that is not a connection.
     private static let reservedFiles = 64
-
-    private static func openFileLimit() -> Int {
-        var limit = rlimit()
-        #if canImport(Glibc)
-            let result = getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
-        #else
-            let result = getrlimit(RLIMIT_NOFILE, &limit)
-        #endif
-        return result == 0 ? Int(clamping: limit.rlim_cur) : 1024
-    }
 }

@@ -64,9 +64,15 @@ struct ServiceUser {
     private let isNamed: Bool
 
     init(_ name: String) throws(SidecarError) {
-        let entry = (uid_t(name).map { getpwuid($0) } ?? getpwnam(name))?.pointee
-        guard let id = entry?.pw_uid ?? uid_t(name) else { throw SidecarError("--run-as: there is no user '\(name)'") }
-        (self.id, group, isNamed) = (id, entry?.pw_gid ?? id, entry != nil)
+        #if os(Linux)
+            let entry = (uid_t(name).map { getpwuid($0) } ?? getpwnam(name))?.pointee
+            guard let id = entry?.pw_uid ?? uid_t(name) else {
+                throw SidecarError("--run-as: there is no user '\(name)'")
+            }
+            (self.id, group, isNamed) = (id, entry?.pw_gid ?? id, entry != nil)
+        #else
+            throw SidecarError("--run-as works only on Linux")
+        #endif
     }
 
     var isSidecars: Bool { id == geteuid() }

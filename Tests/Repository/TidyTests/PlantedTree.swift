@@ -101,9 +101,9 @@ struct PlantedTree {
         ("Sources/Base/Primitives/Locked.swift", "public import NIOConcurrencyHelpers\n\nlet lock = NIOLock()\n"),
         (
             "Sources/Base/Primitives/ThreadParker.swift",
-            "internal import Glibc\n\nfunc now() { clock_gettime(0, nil) }\n"
+            "#if os(Linux)\ninternal import Glibc\n#endif\n\nfunc now() { clock_gettime(0, nil) }\n"
         ),
-        ("Sources/Base/Channels/ExecutorThread.swift", "internal import Musl\n"),
+        ("Sources/Base/Channels/ExecutorThread.swift", "internal import Darwin\n"),
         (
             "Sources/Base/Resilience/Wait.swift",
             "import ApusPrimitives\n\nfunc wait() async { _ = ContinuousClock() }\n"

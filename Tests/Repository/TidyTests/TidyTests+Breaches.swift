@@ -1,10 +1,10 @@
 /// What is planted, one breach each.
 extension TidyTests {
     private static let core = "Sources/Coordination/KV/New.swift"
-    private static let platform = "Sources/Services/RPC/New.swift"
+    static let platform = "Sources/Services/RPC/New.swift"
     private static let test = "Tests/Coordination/KVTests/NewTests.swift"
 
-    static let breaches = imports + clocks + concurrency + sizes + text + replaced
+    static let breaches = imports + clocks + concurrency + sizes + text + replaced + linuxOnly
 
     private static let replaced = [
         #"a.lastIndex(of: ":")"#, #"a.lastIndex(of: UInt8(ascii: ":"))"#, #"a.lastIndex { $0 == ":" }"#,
@@ -20,10 +20,12 @@ extension TidyTests {
         Plant("core-import", core, "public import Dispatch\n"),
         Plant("core-import", line: 2, core, "// A lock.\nimport NIOConcurrencyHelpers\n"),
         Plant("core-import", "Sources/Base/Resilience/New.swift", "import Foundation\n"),
-        Plant("core-import", core, "import Glibc\n"),
-        Plant("core-import", "Sources/Base/Primitives/New.swift", "import Glibc\n"),
+        Plant("core-import", line: 2, core, "#if os(Linux)\nimport Glibc\n#endif\n"),
+        Plant("core-import", line: 2, "Sources/Base/Primitives/New.swift", "#if os(Linux)\nimport Glibc\n#endif\n"),
         Plant("core-import", "Sources/Base/Primitives/ShortLock.swift", "import Foundation\n"),
-        Plant("core-import", "Sources/Coordination/KV/ExecutorLoop.swift", "import Musl\n"),
+        Plant(
+            "core-import", line: 2, "Sources/Coordination/KV/ExecutorLoop.swift", "#if os(Linux)\nimport Musl\n#endif\n"
+        ),
         Plant("arrow", core, "import ApusRPC\n"),
         Plant("arrow", core, "import ApusLate\n"),
         Plant("arrow", platform, "import ApusGateway\n"),

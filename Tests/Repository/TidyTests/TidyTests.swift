@@ -56,7 +56,7 @@ import Testing
     }
 
     @Test func whatOnlyLooksLikeABreachPasses() throws {
-        let report = try tree(with: Self.permitted).tree.tidy()
+        let report = try tree(with: Self.permitted + Self.portable).tree.tidy()
         #expect(report.output == "")
         #expect(report.status == 0)
     }
@@ -92,6 +92,22 @@ import Testing
         let output = try tree.tidy().output
         #expect(output.contains(":2: dependency: DNS must not depend on Coordination (DNS -> Config -> Coordination)"))
         #expect(output.contains(":3: dependency: Gateway must not depend on RPC (Gateway -> RPC): JSON has"))
+    }
+
+    @Test func `the libraries of applications may not reach the heavy modules`() throws {
+        let tree = try PlantedTree()
+        let heavy = ["Console", "ControlPlane", "Deployment", "Documents", "Gateway", "Identity"]
+        let manifest = """
+            house.adapter("App", on: \(heavy))
+            house.adapter("Testing", on: ["App"])
+
+            """
+        try tree.write(manifest, to: "Package.swift")
+        let output = try tree.tidy().output
+        for module in heavy {
+            #expect(output.contains(":1: dependency: App must not depend on \(module) "))
+            #expect(output.contains(":2: dependency: Testing must not depend on \(module) "))
+        }
     }
 
     @Test func everyRuleHasABreachHere() throws {

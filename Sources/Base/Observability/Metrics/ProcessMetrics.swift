@@ -1,6 +1,6 @@
 import Foundation
 
-/// What Prometheus expects of every process, read from /proc; only the CPU time where there is no /proc.
+/// What Prometheus expects of every process. A value that the system does not provide is left out.
 struct ProcessMetrics: Sendable {
     private let startTimeSeconds: Double?
 
@@ -49,17 +49,9 @@ struct ProcessMetrics: Sendable {
         return Double(time.tv_sec) + Double(time.tv_nsec) / 1e9
     }
 
-    static func memory() -> (virtual: Double, resident: Double)? {
-        guard let fields = read("/proc/self/statm")?.split(separator: " "), fields.count >= 2,
-            let virtual = Double(fields[0]), let resident = Double(fields[1])
-        else { return nil }
-        let page = Double(sysconf(Int32(_SC_PAGESIZE)))
-        return (virtual * page, resident * page)
-    }
-
     /// Less the one that the counting itself opens.
     static func openFiles() -> Double? {
-        guard let names = try? FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd") else { return nil }
+        guard let names = try? FileManager.default.contentsOfDirectory(atPath: descriptorFolder) else { return nil }
         return Double(max(0, names.count - 1))
     }
 
@@ -68,27 +60,55 @@ struct ProcessMetrics: Sendable {
         return limit < 0 ? nil : Double(limit)
     }
 
-    /// Field 22 of `stat` counts clock ticks since the machine started (proc(5)).
-    private static func startTime() -> Double? {
-        guard let stat = read("/proc/self/stat"), let name = stat.lastIndex(of: ")"),
-            let machine = read("/proc/stat")?.split(separator: "\n").first(where: { $0.hasPrefix("btime ") }),
-            let booted = Double(machine.dropFirst(6))
-        else { return nil }
-        let fields = stat[stat.index(after: name)...].split(separator: " ")
-        guard fields.count > 19, let ticks = Double(fields[19]) else { return nil }
-        return booted + ticks / Double(sysconf(Int32(_SC_CLK_TCK)))
-    }
+    #if os(Linux)
+        private static let descriptorFolder: String = "/proc/self/fd"
 
-    private static func read(_ path: String) -> String? {
-        guard let file = fopen(path, "r") else { return nil }
-        defer { fclose(file) }
-        var bytes: [UInt8] = []
-        var chunk = [UInt8](repeating: 0, count: 4096)
-        while true {
-            let count = fread(&chunk, 1, chunk.count, file)
-            if count == 0 { break }
-            bytes += chunk[..<count]
+        static func memory() -> (virtual: Double, resident: Double)? {
+            guard let fields = read("/proc/self/statm")?.split(separator: " "), fields.count >= 2,
+                let virtual = Double(fields[0]), let resident = Double(fields[1])
+            else { return nil }
+            let page = Double(sysconf(Int32(_SC_PAGESIZE)))
+            return (virtual * page, resident * page)
         }
-        return String(decoding: bytes, as: UTF8.self)
-    }
+
+        /// Field 22 of `stat` counts clock ticks since the machine started (proc(5)).
+        private static func startTime() -> Double? {
+            guard let stat = read("/proc/self/stat"), let name = stat.lastIndex(of: ")"),
+                let machine = read("/proc/stat")?.split(separator: "\n").first(where: { $0.hasPrefix("btime ") }),
+                let booted = Double(machine.dropFirst(6))
+            else { return nil }
+            let fields = stat[stat.index(after: name)...].split(separator: " ")
+            guard fields.count > 19, let ticks = Double(fields[19]) else { return nil }
+            return booted + ticks / Double(sysconf(Int32(_SC_CLK_TCK)))
+        }
+
+        private static func read(_ path: String) -> String? {
+            guard let file = fopen(path, "r") else { return nil }
+            defer { fclose(file) }
+            var bytes: [UInt8] = []
+            var chunk = [UInt8](repeating: 0, count: 4096)
+            while true {
+                let count = fread(&chunk, 1, chunk.count, file)
+                if count == 0 { break }
+                bytes += chunk[..<count]
+            }
+            return String(decoding: bytes, as: UTF8.self)
+        }
+    #else
+        private static let descriptorFolder: String = "/dev/fd"
+
+        static func memory() -> (virtual: Double, resident: Double)? {
+            information().map { (Double($0.ptinfo.pti_virtual_size), Double($0.ptinfo.pti_resident_size)) }
+        }
+
+        private static func startTime() -> Double? {
+            information().map { Double($0.pbsd.pbi_start_tvsec) + Double($0.pbsd.pbi_start_tvusec) / 1e6 }
+        }
+
+        private static func information() -> proc_taskallinfo? {
+            var information = proc_taskallinfo()
+            let size = Int32(MemoryLayout.size(ofValue: information))
+            return proc_pidinfo(getpid(), PROC_PIDTASKALLINFO, 0, &information, size) == size ? information : nil
+        }
+    #endif
 }

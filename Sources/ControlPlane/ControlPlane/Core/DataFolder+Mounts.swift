@@ -1,17 +1,19 @@
 import Foundation
 
 extension DataFolder {
-    /// An empty folder where a disk should be mounted must not get a new store: the data are on the disk.
+    /// An empty folder where a disk should be mounted must not get a new store: the data are on the disk. Only Linux is checked.
     ///
     /// - Throws: `ControlPlaneError` `.badData`, whose message says what to do.
     func checkIsMounted() throws(ControlPlaneError) {
-        guard let table = Self.text("/etc/fstab"), let mounted = Self.text("/proc/self/mounts"),
-            let point = missingMount(table: table, mounted: mounted)
-        else { return }
-        throw ControlPlaneError(
-            .badData,
-            "/etc/fstab has a disk for \(point), which is not mounted, and \(path) has no data: run `mount \(point)`, or use "
-                + "another --data-dir to create an empty store")
+        #if os(Linux)
+            guard let table = Self.text("/etc/fstab"), let mounted = Self.text("/proc/self/mounts"),
+                let point = missingMount(table: table, mounted: mounted)
+            else { return }
+            throw ControlPlaneError(
+                .badData,
+                "/etc/fstab has a disk for \(point), which is not mounted, and \(path) has no data: run `mount \(point)`, or use "
+                    + "another --data-dir to create an empty store")
+        #endif
     }
 
     /// - Parameters:

@@ -84,7 +84,7 @@ struct PeerAddresses: Sendable {
     static func lookUp(_ name: String) async throws -> Set<String> {
         try await NIOThreadPool.singleton.runIfActive {
             var hints = addrinfo()
-            hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
+            hints.ai_socktype = SocketType.stream
             var first: UnsafeMutablePointer<addrinfo>?
             let status = getaddrinfo(name, nil, &hints, &first)
             guard status == 0 else { throw Unknown(description: String(cString: gai_strerror(status))) }

@@ -24,7 +24,7 @@ extension ServiceURL {
 
     /// `::` where sockets of IPv6 take connections of IPv4 too.
     private static let everyAddress: String = {
-        let descriptor = socket(AF_INET6, Int32(SOCK_STREAM.rawValue), 0)
+        let descriptor = socket(AF_INET6, SocketType.stream, 0)
         guard descriptor >= 0 else { return "0.0.0.0" }
         defer { close(descriptor) }
         var isAlone: Int32 = 1

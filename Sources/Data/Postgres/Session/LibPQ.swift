@@ -6,7 +6,18 @@ final class LibPQ: Sendable {
     typealias Handle = OpaquePointer
     typealias Text = UnsafePointer<CChar>
 
-    static let shared = Result { try LibPQ(file: "libpq.so.5") }
+    #if os(Linux)
+        private static let file: String = "libpq.so.5"
+        private static let installation: String = "on Debian: apt-get install libpq5"
+    #else
+        /// Homebrew keeps libpq outside the folders that the loader searches.
+        private static let file: String =
+            ["/opt/homebrew", "/usr/local"].map { "\($0)/opt/libpq/lib/libpq.5.dylib" }
+            .first { access($0, R_OK) == 0 } ?? "libpq.5.dylib"
+        private static let installation: String = "with Homebrew: brew install libpq"
+    #endif
+
+    static let shared = Result { try LibPQ(file: file) }
 
     let conninfoParse: @convention(c) (Text, UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>) -> UnsafeRawPointer?
     let conninfo: @convention(c) (Handle) -> UnsafeRawPointer?
@@ -54,7 +65,7 @@ final class LibPQ: Sendable {
     let getvalue: @convention(c) (Handle?, Int32, Int32) -> Text
 
     init(file: String) throws {
-        let need = "PostgreSQL needs libpq 14 or later (on Debian: apt-get install libpq5)"
+        let need = "PostgreSQL needs libpq 14 or later (\(Self.installation))"
         guard let library = dlopen(file, RTLD_NOW) else {
             throw SQLError(.cannotOpen, "\(need): \(String(cString: dlerror()))")
         }

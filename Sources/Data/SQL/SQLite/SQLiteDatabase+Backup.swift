@@ -52,5 +52,10 @@ private func flush(_ path: String) throws {
     let descriptor = open(path, O_RDONLY)
     guard descriptor >= 0 else { throw SQLError(.ioError, "cannot open \(path) to flush it") }
     defer { close(descriptor) }
-    guard fsync(descriptor) == 0 else { throw SQLError(.ioError, "cannot flush \(path)") }
+    #if os(Linux)
+        let result = fsync(descriptor)
+    #else
+        let result = fcntl(descriptor, F_FULLFSYNC)
+    #endif
+    guard result == 0 else { throw SQLError(.ioError, "cannot flush \(path)") }
 }

@@ -4,23 +4,32 @@ import NIOCore
     import Musl
 #elseif canImport(Glibc)
     import Glibc
+#else
+    import Darwin
 #endif
 
-/// Linux's `struct ucred`: what the kernel noted of the process that connected to a Unix socket.
+/// The credentials of the process that connected to a Unix socket. On Linux it has the layout of `struct ucred`.
 struct PeerCredentials: Sendable {
-    let process: Int32
-    let user: UInt32
-    let group: UInt32
+    #if os(Linux)
+        let process: Int32
+        let user: UInt32
+        let group: UInt32
+    #else
+        let user: UInt32
+    #endif
 
-    /// Nil for other sockets and other systems. To be called on the channel's event loop, where the answer comes at once.
+    /// Nil for other sockets. To be called on the channel's event loop, where the answer comes at once.
     static func of(_ channel: any Channel) -> PeerCredentials? {
+        guard case .unixDomainSocket? = channel.localAddress, let socket = channel as? any SocketOptionProvider
+        else { return nil }
         var found: PeerCredentials?
         #if os(Linux)
-            guard case .unixDomainSocket? = channel.localAddress, let socket = channel as? any SocketOptionProvider
-            else { return nil }
             let answer: EventLoopFuture<PeerCredentials> = socket.unsafeGetSocketOption(
                 level: SocketOptionLevel(SOL_SOCKET), name: SO_PEERCRED)
             answer.assumeIsolated().whenSuccess { found = $0 }
+        #else
+            let answer: EventLoopFuture<xucred> = socket.unsafeGetSocketOption(level: SOL_LOCAL, name: LOCAL_PEERCRED)
+            answer.assumeIsolated().whenSuccess { found = PeerCredentials(user: $0.cr_uid) }
         #endif
         return found
     }

@@ -125,13 +125,18 @@ final class FaultBoard: Sendable {
 
     /// On the machine, and within the limit of a container.
     private static var availableBytes: Int {
-        func number(in path: String, _ pattern: Regex<(Substring, Substring)>) -> Int? {
-            let bytes = (try? FileHandle(forReadingAtPath: path)?.readToEnd()) ?? Data()
-            return String(decoding: bytes, as: UTF8.self).firstMatch(of: pattern).flatMap { Int($0.1) }
-        }
-        let machine = (number(in: "/proc/meminfo", /MemAvailable: +(\d+) kB/) ?? 0) << 10
-        guard let limit = number(in: "/sys/fs/cgroup/memory.max", /(\d+)/) else { return machine }
-        return min(machine, max(0, limit - (number(in: "/sys/fs/cgroup/memory.current", /(\d+)/) ?? 0)))
+        #if os(Linux)
+            func number(in path: String, _ pattern: Regex<(Substring, Substring)>) -> Int? {
+                let bytes = (try? FileHandle(forReadingAtPath: path)?.readToEnd()) ?? Data()
+                return String(decoding: bytes, as: UTF8.self).firstMatch(of: pattern).flatMap { Int($0.1) }
+            }
+            let machine = (number(in: "/proc/meminfo", /MemAvailable: +(\d+) kB/) ?? 0) << 10
+            guard let limit = number(in: "/sys/fs/cgroup/memory.max", /(\d+)/) else { return machine }
+            return min(machine, max(0, limit - (number(in: "/sys/fs/cgroup/memory.current", /(\d+)/) ?? 0)))
+        #else
+            // Memory loads need the preloaded library, which only Linux has.
+            return 0
+        #endif
     }
 }
 

@@ -18,18 +18,23 @@ struct FaultFile {
 
     /// Beside this program, as in a build, or where the package installs it.
     static func library() throws(DeploymentError) -> String {
-        let folder = URL(filePath: ProcessCommand.ownProgram).deletingLastPathComponent()
-        let places = [folder, folder.deletingLastPathComponent().appending(path: "lib/apus")].map(\.path)
-        guard let path = places.map({ "\($0)/\(libraryName)" }).first(where: FileManager.default.isReadableFile) else {
-            throw DeploymentError(
-                .failed,
-                "chaos needs \(libraryName) in \(places.joined(separator: " or ")); build it with `swift build --product ApusFaults`"
-            )
-        }
-        guard !path.contains(where: { $0 == " " || $0 == ":" }) else {
-            throw DeploymentError(.failed, "\(path) cannot be preloaded, because its path has a blank or a colon")
-        }
-        return path
+        #if os(Linux)
+            let folder = URL(filePath: ProcessCommand.ownProgram).deletingLastPathComponent()
+            let places = [folder, folder.deletingLastPathComponent().appending(path: "lib/apus")].map(\.path)
+            guard let path = places.map({ "\($0)/\(libraryName)" }).first(where: FileManager.default.isReadableFile)
+            else {
+                throw DeploymentError(
+                    .failed,
+                    "chaos needs \(libraryName) in \(places.joined(separator: " or ")); build it with `swift build --product ApusFaults`"
+                )
+            }
+            guard !path.contains(where: { $0 == " " || $0 == ":" }) else {
+                throw DeploymentError(.failed, "\(path) cannot be preloaded, because its path has a blank or a colon")
+            }
+            return path
+        #else
+            throw DeploymentError(.failed, "chaos works only on Linux; start without --chaos")
+        #endif
     }
 
     /// A new one, without faults.

@@ -6,8 +6,8 @@ struct ControlConnection: Sendable {
     private static let maxLineBytes = 8 << 20
     /// Nobody sends more before an answer.
     private static let maxUnreadLines = 2
-    /// `sun_path`, less its zero.
-    private static let maxPathBytes = 107
+    /// The limit of macOS, which NIO applies on every system.
+    private static let maxPathBytes: Int = 103
 
     private let channel: any Channel
     private let lines: AsyncStream<Data>
@@ -44,17 +44,26 @@ struct ControlConnection: Sendable {
 
     static func path(in folder: String) -> String { folder + "/supervisor.sock" }
 
-    /// A path that is too long for an address is reached through a descriptor of its folder.
+    /// A path that is too long for an address is reached through a short alias of its folder.
     static func withAddress<Result>(in folder: String, _ body: (SocketAddress) async throws -> Result) async throws
         -> Result
     {
         guard path(in: folder).utf8.count > maxPathBytes else {
             return try await body(SocketAddress(unixDomainSocketPath: path(in: folder)))
         }
-        let descriptor = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        guard descriptor >= 0 else { throw IOError(errnoCode: errno, reason: "open") }
-        defer { Foundation.close(descriptor) }
-        return try await body(SocketAddress(unixDomainSocketPath: path(in: "/proc/self/fd/\(descriptor)")))
+        #if os(Linux)
+            let descriptor = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+            guard descriptor >= 0 else { throw IOError(errnoCode: errno, reason: "open") }
+            defer { Foundation.close(descriptor) }
+            let alias = "/proc/self/fd/\(descriptor)"
+        #else
+            let alias = NSTemporaryDirectory() + "/apus-\(UInt64.random(in: 0 ... .max))"
+            guard symlink(URL(filePath: folder).absoluteURL.path(percentEncoded: false), alias) == 0 else {
+                throw IOError(errnoCode: errno, reason: "symlink")
+            }
+            defer { unlink(alias) }
+        #endif
+        return try await body(SocketAddress(unixDomainSocketPath: path(in: alias)))
     }
 
     func send(_ message: some Encodable) async throws {

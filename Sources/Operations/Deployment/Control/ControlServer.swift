@@ -1,3 +1,4 @@
+import ApusPrimitives
 import ApusStorage
 import Foundation
 import NIOCore
@@ -54,11 +55,16 @@ struct ControlServer: Sendable {
     private static func bind(in folder: String) async throws -> Int32 {
         unlink(ControlConnection.path(in: folder))
         return try await ControlConnection.withAddress(in: folder) { address in
-            let descriptor = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-            // The file gets the mode of the socket, so it is at no time open to others.
-            guard fchmod(descriptor, 0o600) == 0,
-                address.withSockAddr({ Foundation.bind(descriptor, $0, socklen_t($1)) }) == 0
-            else {
+            let descriptor = socket(AF_UNIX, SocketType.stream | SocketType.closeOnExec, 0)
+            let bind: () -> Int32 = { address.withSockAddr { Foundation.bind(descriptor, $0, socklen_t($1)) } }
+            #if os(Linux)
+                // The file gets the mode of the socket, so it is at no time open to others.
+                let isBound = fchmod(descriptor, 0o600) == 0 && bind() == 0
+            #else
+                // A socket has no mode on macOS. Nobody can connect before `chmod`, because it does not listen yet.
+                let isBound = bind() == 0 && chmod(ControlConnection.path(in: folder), 0o600) == 0
+            #endif
+            guard isBound else {
                 defer { Foundation.close(descriptor) }
                 throw IOError(errnoCode: errno, reason: "bind")
             }

@@ -33,10 +33,26 @@ package final class ChildProcess: Sendable {
 
     package var isRunning: Bool { !isOver.withLock { $0 } }
 
-    /// By SIGSTOP, whoever sent it.
-    var isPaused: Bool { text(of: "stat").split(separator: ")").last?.hasPrefix(" T") ?? false }
+    #if os(Linux)
+        /// Whether SIGSTOP has stopped the process, whoever sent it.
+        var isPaused: Bool { text(of: "stat").split(separator: ")").last?.hasPrefix(" T") ?? false }
 
-    func hasLoaded(_ library: String) -> Bool { text(of: "maps").contains(library) }
+        func hasLoaded(_ library: String) -> Bool { text(of: "maps").contains(library) }
+
+        private func text(of file: String) -> String {
+            let bytes = try? FileHandle(forReadingAtPath: "/proc/\(id)/\(file)")?.readToEnd()
+            return String(decoding: bytes ?? Data(), as: UTF8.self)
+        }
+    #else
+        var isPaused: Bool {
+            var information = proc_bsdinfo()
+            let size = Int32(MemoryLayout.size(ofValue: information))
+            return proc_pidinfo(id, PROC_PIDTBSDINFO, 0, &information, size) == size && information.pbi_status == SSTOP
+        }
+
+        /// The supervisor preloads libraries only on Linux.
+        func hasLoaded(_ library: String) -> Bool { false }
+    #endif
 
     /// To all of its group. Without effect once it has ended.
     package func signal(_ number: Int32) {
@@ -49,15 +65,17 @@ package final class ChildProcess: Sendable {
         return await Task { (try? await ended.value) ?? End(status: 0, bySignal: false) }.value
     }
 
-    private func text(of file: String) -> String {
-        let bytes = try? FileHandle(forReadingAtPath: "/proc/\(id)/\(file)")?.readToEnd()
-        return String(decoding: bytes ?? Data(), as: UTF8.self)
-    }
-
     private func wait() {
         // Until it is reaped, its ID cannot become another's.
         var information = siginfo_t()
         while waitid(P_PID, id_t(id), &information, WEXITED | WNOWAIT) != 0, errno == EINTR {}
+        #if canImport(Darwin)
+            // macOS also reports a process that is only paused (golang/go#19314), and does so until it continues.
+            while [CLD_STOPPED, CLD_CONTINUED].contains(information.si_code) {
+                usleep(10_000)
+                if waitid(P_PID, id_t(id), &information, WEXITED | WNOWAIT) != 0, errno != EINTR { break }
+            }
+        #endif
         signal(SIGKILL)
         isOver.withLock { $0 = true }
         Spawner.shared.forget(id)

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import Foundation
 import NIOCore
 
@@ -24,7 +25,7 @@ package enum LoopbackPorts {
     }
 
     static func isInUse(_ port: Int) -> Bool {
-        let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+        let descriptor = socket(AF_INET, SocketType.stream | SocketType.closeOnExec, 0)
         defer { close(descriptor) }
         var isOn: Int32 = 1
         setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &isOn, socklen_t(MemoryLayout<Int32>.size))

@@ -16,8 +16,14 @@ public struct ProcessCommand: Hashable, Sendable {
     }
 
     /// The path of this process's executable.
-    public static let ownProgram =
-        (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? CommandLine.arguments[0]
+    public static let ownProgram: String = {
+        #if os(Linux)
+            let path = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
+        #else
+            let path = Bundle.main.executableURL?.resolvingSymlinksInPath().path(percentEncoded: false)
+        #endif
+        return path ?? CommandLine.arguments[0]
+    }()
 
     func executable() throws(DeploymentError) -> String {
         let folders = (environment["PATH"] ?? "/usr/local/bin:/usr/bin:/bin").split(separator: ":")

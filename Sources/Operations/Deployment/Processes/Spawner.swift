@@ -6,7 +6,7 @@ import Foundation
 ///
 /// A guardian, a shell that reads from this process, kills their process groups when its input ends. In case it is killed too,
 /// `setpriv` of util-linux asks Linux to kill a process when its parent dies (`PR_SET_PDEATHSIG`). The parent is the thread that
-/// started the process, so one thread, which never ends, starts all of them.
+/// started the process, so one thread, which never ends, starts all of them. macOS has only the guardian.
 final class Spawner: Sendable {
     private struct Job {
         let run: @Sendable () -> Void
@@ -67,7 +67,7 @@ final class Spawner: Sendable {
     private func startGuardian() throws {
         // Not a pipe: writing to one whose reader is gone raises SIGPIPE.
         var ends: [Int32] = [0, 0]
-        guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends) == 0 else {
+        guard socketpair(AF_UNIX, SocketType.stream | SocketType.closeOnExec, 0, &ends) == 0 else {
             throw DeploymentError.system("cannot start the guardian")
         }
         defer { close(ends[1]) }
@@ -92,7 +92,13 @@ final class Spawner: Sendable {
 
     /// - Parameter streams: its input, output and errors; nil for none.
     private static func spawn(_ words: [String], as command: ProcessCommand, streams: [Int32?]) throws -> Int32 {
-        var (actions, attributes) = (posix_spawn_file_actions_t(), posix_spawnattr_t())
+        #if os(Linux)
+            var actions = posix_spawn_file_actions_t()
+            var attributes = posix_spawnattr_t()
+        #else
+            var actions: posix_spawn_file_actions_t?
+            var attributes: posix_spawnattr_t?
+        #endif
         posix_spawn_file_actions_init(&actions)
         posix_spawnattr_init(&attributes)
         defer {
@@ -106,8 +112,15 @@ final class Spawner: Sendable {
                 posix_spawn_file_actions_addopen(&actions, target, "/dev/null", O_RDWR, 0)
             }
         }
-        posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1)
-        if let directory = command.directory { posix_spawn_file_actions_addchdir_np(&actions, directory) }
+        #if os(Linux)
+            posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1)
+            if let directory = command.directory { posix_spawn_file_actions_addchdir_np(&actions, directory) }
+            let systemFlags: Int32 = 0
+        #else
+            if let directory = command.directory { posix_spawn_file_actions_addchdir(&actions, directory) }
+            // This closes every descriptor that the actions do not name.
+            let systemFlags: Int32 = POSIX_SPAWN_CLOEXEC_DEFAULT
+        #endif
         // Signals that this process ignores or blocks would stay so.
         var signals = sigset_t()
         sigemptyset(&signals)
@@ -115,7 +128,7 @@ final class Spawner: Sendable {
         sigfillset(&signals)
         posix_spawnattr_setsigdefault(&attributes, &signals)
         posix_spawnattr_setflags(
-            &attributes, Int16(POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF))
+            &attributes, Int16(POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | systemFlags))
         let variables: [String] = command.environment.map { "\($0)=\($1)" }.sorted()
         let arguments: [UnsafeMutablePointer<CChar>?] = words.map { strdup($0) } + [nil]
         let environment: [UnsafeMutablePointer<CChar>?] = variables.map { strdup($0) } + [nil]

@@ -1,4 +1,5 @@
 import ApusControlPlane
+import ApusPrimitives
 import Foundation
 import NIOCore
 
@@ -16,7 +17,7 @@ extension ServerOptions {
     private static func isTaken(_ url: ServiceURL) -> Bool {
         let host = url.host == "localhost" ? "127.0.0.1" : url.host
         guard let address = try? SocketAddress(ipAddress: host, port: url.port) else { return false }
-        let descriptor = socket(address.protocol.rawValue, Int32(SOCK_STREAM.rawValue), 0)
+        let descriptor = socket(address.protocol.rawValue, SocketType.stream, 0)
         defer { close(descriptor) }
         var isOn: Int32 = 1
         setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &isOn, socklen_t(MemoryLayout.size(ofValue: isOn)))
