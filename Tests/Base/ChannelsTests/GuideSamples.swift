@@ -149,12 +149,12 @@ import Testing
 
     @Test func once() async throws {
         // Guide
-        let config = Once { try await self.fetch(1) }
+        let config = Once { try await fetch(1) }
         let first = try await config.value
 
         let flights = SingleFlight<Int, Int>()
         let page = try await flights.run(7) {
-            try await self.fetch(7)
+            try await fetch(7)
         }
         // End
         #expect((first, page) == (1, 7))
@@ -228,7 +228,7 @@ import Testing
             from: replicas, until: .majority,
             within: .seconds(1)
         ) { replica in
-            try await self.fetch(replica)
+            try await fetch(replica)
         }
         let pages = try found.enough()
         // End

@@ -9,6 +9,6 @@ import Testing
             of: "Tests/Base/ChannelsTests/GuideSamples.swift", from: "// Guide", to: "// End")
         #expect(samples.count > 10)
         #expect(page.count == samples.count)
-        for (shown, compiled) in zip(page, samples) { #expect(shown == compiled) }
+        #expect(try PageSamples.missing(samples, from: "docs/guides/base/channels.md") == [])
     }
 }

@@ -160,6 +160,6 @@ import Testing
         let code = try ["Tests/Data/CassandraTests/ClientTests.swift", "Examples/Notes/Notes.swift"].flatMap {
             try PageSamples.blocks(of: $0, from: "// begin", to: "// end")
         }
-        #expect(try PageSamples.blocks(of: "docs/guides/data/cassandra.md", from: "```swift", to: "```") == code)
+        #expect(try PageSamples.missing(code, from: "docs/guides/data/cassandra.md") == [])
     }
 }

@@ -21,4 +21,18 @@ public enum PageSamples {
         }
         return blocks
     }
+
+    /// Returns the excerpts that appear in no Swift sample of `page`. Indentation is ignored, because a page may wrap an
+    /// excerpt in a function.
+    ///
+    /// - Throws: `ForeignProgram.Failed` if `excerpts` is empty, which means that their markers were lost.
+    public static func missing(_ excerpts: [String], from page: String) throws -> [String] {
+        guard !excerpts.isEmpty else { throw ForeignProgram.Failed(description: "no excerpts to find in \(page)") }
+        let samples = try blocks(of: page, from: "```swift", to: "```").map(unindented)
+        return excerpts.filter { excerpt in !samples.contains { $0.contains(unindented(excerpt)) } }
+    }
+
+    private static func unindented(_ code: String) -> String {
+        "\n" + code.split(separator: "\n").map { $0.trimmingCharacters(in: .whitespaces) + "\n" }.joined()
+    }
 }

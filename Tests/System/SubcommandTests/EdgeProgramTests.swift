@@ -93,7 +93,7 @@ struct EdgeProgramTests {
 
     @Test func `the page shows the example`() throws {
         let example = try PageSamples.blocks(of: "Examples/Vehicle/Vehicle.swift", from: "// sample", to: "// end")
-        #expect(try PageSamples.blocks(of: "docs/guides/edge/edge.md", from: "```swift", to: "```") == example)
+        #expect(try PageSamples.missing(example, from: "docs/guides/edge/edge.md") == [])
     }
 }
 

@@ -166,10 +166,8 @@ extension ConformanceTests {
             let (url, program, folder) = try await (
                 RabbitServer.shared().url, BuiltProgram.url("messages").path, TemporaryDirectory()
             )
-            let shown = try PageSamples.blocks(of: "docs/guides/transactions/messaging.md", from: "```swift", to: "```")
-            #expect(
-                try shown.starts(
-                    with: PageSamples.blocks(of: "Examples/Messages/Messages.swift", from: "// begin", to: "// end")))
+            let code = try PageSamples.blocks(of: "Examples/Messages/Messages.swift", from: "// begin", to: "// end")
+            #expect(try PageSamples.missing(code, from: "docs/guides/transactions/messaging.md") == [])
             for place in [folder.path, url] {
                 let example = try BackgroundProgram([program, place])
                 try await example.wait(for: "order-1: placed")

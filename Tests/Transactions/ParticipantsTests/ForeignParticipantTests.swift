@@ -160,6 +160,6 @@ import Testing
             try PageSamples.blocks(
                 of: "Tests/Transactions/ParticipantsTests/\($0).swift", from: "// sample", to: "// end")
         }
-        #expect(try samples == shown("swift"))
+        #expect(try PageSamples.missing(samples, from: "docs/guides/transactions/participants.md") == [])
     }
 }

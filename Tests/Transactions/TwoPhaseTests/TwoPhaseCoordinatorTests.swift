@@ -36,9 +36,7 @@ import Testing
         #expect(try await bank.prepared() == 0)
         let code = try PageSamples.blocks(
             of: "Tests/Transactions/TwoPhaseTests/TwoPhaseCoordinatorTests.swift", from: "// sample", to: "// end")
-        #expect(
-            try PageSamples.blocks(of: "docs/guides/transactions/two-phase-commit.md", from: "```swift", to: "```")
-                .first == code.first)
+        #expect(try PageSamples.missing(code, from: "docs/guides/transactions/two-phase-commit.md") == [])
     }
 
     @Test func `an error rolls all branches back, even if it is caught`() async throws {

@@ -45,9 +45,7 @@ import Testing
     @Test func `the page shows the workflow that is tested`() throws {
         let tested = try PageSamples.blocks(
             of: "Tests/Transactions/WorkflowTests/Checkout.swift", from: "// sample", to: "// end")
-        #expect(
-            try PageSamples.blocks(of: "docs/guides/transactions/workflows.md", from: "```swift", to: "```").first
-                == tested.first)
+        #expect(try PageSamples.missing(tested, from: "docs/guides/transactions/workflows.md") == [])
     }
 
     @Test func `the check finds each kind of change in exported runs`() async throws {

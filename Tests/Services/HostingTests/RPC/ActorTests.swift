@@ -74,12 +74,9 @@ distributed actor Till {
     }
 
     @Test func `the page shows code that runs`() async throws {
-        let page = try PageSamples.blocks(of: "docs/guides/services/actors.md", from: "```swift", to: "```")
-        #expect(
-            try page
-                == PageSamples.blocks(
-                    of: "Tests/Services/HostingTests/RPC/ActorPage.swift", from: "// Guide", to: "// End")
-        )
+        let code = try PageSamples.blocks(
+            of: "Tests/Services/HostingTests/RPC/ActorPage.swift", from: "// Guide", to: "// End")
+        #expect(try PageSamples.missing(code, from: "docs/guides/services/actors.md") == [])
         try await Fleet.run { fleet in
             async let _: Void = ActorPage.serve("one", fleet.store, fleet.directory)
             try await eventually { !fleet.directory.instances(of: "carts").isEmpty }

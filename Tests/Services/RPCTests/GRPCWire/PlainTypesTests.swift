@@ -33,10 +33,10 @@ import Testing
     }
 
     @Test func `the page shows code that runs`() async throws {
-        let page = try PageSamples.blocks(of: "docs/guides/network/grpc.md", from: "```swift", to: "```")
         let path = "Tests/Services/RPCTests/GRPCWire/PlainTypesTests.swift"
         let code = try PageSamples.blocks(of: path, from: "// Guide", to: "// End")
-        #expect(code.count == 3 && code.allSatisfy(page.contains))
+        #expect(code.count == 3)
+        #expect(try PageSamples.missing(code, from: "docs/guides/network/grpc.md") == [])
         let server = try server()
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await server.run() }

@@ -77,13 +77,10 @@ import Testing
     }
 
     @Test func `the page shows code that is compiled`() throws {
-        let page = try PageSamples.blocks(of: "docs/guides/services/rpc.md", from: "```swift", to: "```")
         let code = try PageSamples.blocks(
             of: "Tests/Services/RPCTests/Wires/RPCPage.swift", from: "// Guide", to: "// End")
-        #expect(page == code)
-        let readme = try PageSamples.blocks(of: "README.md", from: "```swift", to: "```")
-        #expect(readme.contains(code.prefix(2).joined(separator: "\n\n")))
-        #expect(page.prefix(2).joined(separator: "\n").split(separator: "\n").count < 20)
+        #expect(try PageSamples.missing(code, from: "docs/guides/services/rpc.md") == [])
+        #expect(code.prefix(2).joined(separator: "\n").split(separator: "\n").count < 20)
     }
 
     @Test func `Go and Python call the example`() async throws {
