@@ -14,7 +14,7 @@ struct ManifestFile {
             try Data("\(text)\n".utf8).write(to: file, options: .atomic)
         } catch {
             let cause = (error as? CocoaError)?.underlying ?? error
-            throw AppError.invalid("Cannot write \(file.path): \(cause.localizedDescription)")
+            throw AppError("Cannot write \(file.path): \(cause.localizedDescription)")
         }
         return file.path
     }
