@@ -8,6 +8,8 @@ DATA ?= shop-data
 CONSOLE ?= auto
 # release is faster, and takes twice as long to build.
 CONFIGURATION ?= debug
+# Where `make install` puts bin/apus, lib/apus and share/apus.
+PREFIX ?= $(if $(filter 0,$(shell id -u)),/usr/local,$(HOME)/.local)
 
 # How many Raft clusters are simulated, and how many by `make prove`.
 SEEDS ?= 2000
@@ -30,10 +32,11 @@ EDGE_SECONDS ?= 600
 # How long the thread sanitizer watches.
 TSAN_SECONDS ?= 20
 
-.PHONY: help run run-cluster flash-sale profile-orders package check release-check test prove prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-dns bench-edge bench-gateway bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql bench-shards bench-sites bench-transactions smoke soak format lint tidy clean
+.PHONY: help install run run-cluster flash-sale profile-orders package check release-check test prove prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-dns bench-edge bench-gateway bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql bench-shards bench-sites bench-transactions smoke soak format lint tidy clean
 
 help:
 	@echo 'Run:'
+	@echo '  install             build and install apus, for `apus new` and `apus dev`;  PREFIX=~/.local CONFIGURATION=debug'
 	@echo '  run                 build and start the order platform;  PORT=8080 CONSOLE=auto DATA=shop-data CONFIGURATION=debug'
 	@echo '  run-cluster         the same as 21 processes, with three control-plane nodes;  PORT=8080 (and 8081) DATA=shop-cluster-data'
 	@echo '  flash-sale          10,000 buyers for 100 units, with a page to watch;  PORT=8080'
@@ -63,6 +66,11 @@ help:
 	@echo '  profile-orders      profile an order, as root'
 	@echo '  resilience-figures  simulate overload and faults with and without the policies'
 	@echo '  soak                put a long, steady load on the control plane, then on etcd;  SOAK_SECONDS=240'
+
+install:
+	@scripts/prepare
+	scripts/build --configuration $(CONFIGURATION) --product apus
+	@scripts/install "$(PREFIX)" "$$(swift build --configuration $(CONFIGURATION) --show-bin-path)/apus"
 
 run:
 	@scripts/prepare

@@ -15,6 +15,7 @@ struct ApusCommand: AsyncParsableCommand {
             `apus <subcommand> --help` describes a command. `apus --version` prints the version.
             """,
         groupedSubcommands: [
+            CommandGroup(name: "Application", subcommands: [NewCommand.self, DevCommand.self]),
             CommandGroup(
                 name: "Control plane",
                 subcommands: [

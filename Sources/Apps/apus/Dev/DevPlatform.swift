@@ -1,0 +1,82 @@
+import ApusConsole
+import ApusDeployment
+import ApusText
+import Foundation
+
+/// The control plane and the console of `apus dev`, which keep running across builds.
+struct DevPlatform: Sendable {
+    static let host: String = "127.0.0.1"
+    static let startTimeout: Duration = .seconds(60)
+    private static let probeTimeout: Duration = .seconds(2)
+    /// The prefixes of the variables that would point the servers or the application to another cluster or collector.
+    private static let droppedPrefixes: [String] = [
+        "ETCD_", "ETCDCTL_", "APUSCTL_", "APUS_CONSOLE_", "OTEL_EXPORTER_OTLP_",
+    ]
+
+    let supervisor: LocalSupervisor
+    /// The part of the data directory that belongs to `apus dev`.
+    let directory: String
+    /// The address of the control plane; nil if `APUS_ENDPOINTS` names an existing one.
+    let ownEndpoint: String?
+    let consoleURL: String
+    /// The variables that all processes of the application share.
+    let environment: [String: String]
+
+    /// - Throws: `ServerFlaw` if one of the ports is in use.
+    init(data: String?, gatewayPort: Int, consolePort: Int?) async throws {
+        for (flag, port) in [("--port", gatewayPort), ("--console", consolePort ?? 0)] where await Self.isInUse(port) {
+            throw ServerFlaw("port \(port) is in use; choose another with \(flag)")
+        }
+        let free = try LoopbackPorts.free(3, but: [gatewayPort, consolePort ?? 0])
+        var console = consolePort ?? ConsoleSettings.usualPort
+        if await Self.isInUse(console) || [0, gatewayPort].contains(console) { console = free[0] }
+        consoleURL = Self.url(port: console)
+
+        var variables = ProcessInfo.processInfo.environment.filter { name, value in
+            !Self.droppedPrefixes.contains { name.hasPrefix($0) }
+                && !(value.isEmpty && name.hasPrefix("APUS_"))
+        }
+        let root = URL(filePath: data ?? variables["APUS_DATA"] ?? "data").standardizedFileURL.path
+        // No component can have this name.
+        directory = "\(root)/apus-dev"
+        ownEndpoint = variables["APUS_ENDPOINTS"] == nil ? "\(Self.host):\(free[1])" : nil
+
+        var plans: [ServicePlan] = []
+        if let ownEndpoint {
+            variables["APUS_ENDPOINTS"] = ownEndpoint
+            for name in ["APUS_USER", "APUS_CACERT", "APUS_CERT", "APUS_KEY"] { variables[name] = nil }
+            let arguments = [
+                "server", "--data-dir", "\(directory)/control-plane", "--listen-client-urls", Self.url(port: free[1]),
+                "--advertise-client-urls", Self.url(port: free[1]), "--listen-peer-urls", Self.url(port: free[2]),
+            ]
+            let command = ProcessCommand(ProcessCommand.ownProgram, arguments, environment: variables)
+            plans.append(Self.plan("control-plane", command, port: free[1]))
+        }
+        let arguments = ["console", "--listen", "\(console)", "--data-dir", "\(directory)/console"]
+        let command = ProcessCommand(ProcessCommand.ownProgram, arguments, environment: variables)
+        plans.append(Self.plan("console", command, port: console, after: plans.map(\.name)))
+        supervisor = try LocalSupervisor(plans, folder: "\(directory)/platform") {
+            StandardStream.output.print("\($0)")
+        }
+
+        variables["APUS_DATA"] = root
+        variables["APUS_HOST"] = Self.host
+        variables["OTEL_EXPORTER_OTLP_ENDPOINT"] = consoleURL
+        environment = variables.merging(["OTEL_TRACES_SAMPLER_ARG": "1"]) { given, all in given.isEmpty ? all : given }
+    }
+
+    static func url(port: Int) -> String { "http://\(host):\(port)" }
+
+    /// Returns the plan of a single process that serves `/readyz` on `port`.
+    static func plan(_ name: String, _ command: ProcessCommand, port: Int, after: [String] = []) -> ServicePlan {
+        let probe = Probe.http("\(url(port: port))/readyz", status: 200)
+        let process = ProcessPlan(
+            command, address: { "\(host):\(port)" }, isReady: { await probe.failure(within: probeTimeout) == nil })
+        return ServicePlan(name, after: after) { _ in process }
+    }
+
+    private static func isInUse(_ port: Int) async -> Bool {
+        guard port != 0 else { return false }
+        return await Probe.tcp(host: host, port: port).failure(within: probeTimeout) == nil
+    }
+}

@@ -1,0 +1,155 @@
+/// The files that `apus new` writes.
+struct ProjectTemplate {
+    let name: ProjectName
+    let apus: ApusDependency
+
+    /// The text of each file without its final newline, by relative path.
+    var files: KeyValuePairs<String, String> {
+        [
+            "Package.swift": manifest,
+            "Sources/\(module)/\(module).swift": app,
+            "Sources/\(module)/Seats.swift": Self.seats,
+            "Sources/\(module)/Bookings.swift": Self.bookings,
+            "Tests/\(module)Tests/\(module)Tests.swift": test,
+            "Dockerfile": dockerfile,
+            ".dockerignore": ".build\n.env\n.git\n.swiftpm\ndata",
+            ".gitignore": ".build\n.env\n.swiftpm\n/data",
+        ]
+    }
+
+    private var module: String { name.identifier }
+
+    private var manifest: String {
+        """
+        // swift-tools-version: 6.2
+        import PackageDescription
+
+        let package = Package(
+            name: "\(name.text)", platforms: [.macOS(.v26)],
+            dependencies: [\(apus.declaration)],
+            targets: [
+                .executableTarget(name: "\(module)", dependencies: [.product(name: "ApusApp", package: "\(apus.name)")]),
+                .testTarget(name: "\(module)Tests", dependencies: ["\(module)", .product(name: "ApusTesting", package: "\(apus.name)")]),
+            ])
+        """
+    }
+
+    private var app: String {
+        """
+        import ApusApp
+
+        @main
+        struct \(module): App {
+            static let components: [any Component.Type] = [Seats.self, Bookings.self]
+        }
+        """
+    }
+
+    private static let seats: String = #"""
+        import ApusApp
+
+        struct Seat: Codable {
+            let name: String
+        }
+
+        struct Seats: Component {
+            static let migrations: [SQLMigration] = [
+                SQLMigration("1 holds", statements: ["CREATE TABLE holds (seat TEXT PRIMARY KEY)"])
+            ]
+            static let hold: StepMethod<Seat> = .init("Seats.Hold")
+
+            static func build(_ app: ComponentContext) {
+                app.serve(hold) { seat, sql in
+                    let inserted = try sql.execute("INSERT INTO holds VALUES (\(seat.name)) ON CONFLICT DO NOTHING")
+                    guard inserted == 1 else { throw Problem.conflict("The seat is taken.") }
+                } undo: { seat, sql in
+                    try sql.execute("DELETE FROM holds WHERE seat = \(seat.name)")
+                }
+            }
+        }
+        """#
+
+    private static let bookings: String = """
+        import ApusApp
+
+        struct BookingRequest: Codable {
+            let id: String
+            let seat: String
+        }
+
+        struct Booking: Codable {
+            let id: String
+            let seat: String
+            let buyer: String
+        }
+
+        struct Bookings: Component {
+            static let book: RPCMethod<BookingRequest, SagaOutcome> = .init(
+                "Bookings.Book", .idempotent, rest: "PUT /bookings/{id}")
+
+            static func build(_ app: ComponentContext) {
+                let seats = app.peer(Seats.self)
+                let saga = app.saga(
+                    "book", of: Booking.self,
+                    steps: [
+                        .call(seats, Seats.hold) { Seat(name: $0.seat) },
+                    ])
+
+                app.expose(book, to: .users, example: BookingRequest(id: "1", seat: "A1")) { request in
+                    let booking = Booking(id: request.id, seat: request.seat, buyer: try Caller.current.user)
+                    return try await saga.run(id: request.id, booking)
+                }
+            }
+        }
+        """
+
+    private var test: String {
+        """
+        import ApusTesting
+        import Testing
+
+        @testable import \(module)
+
+        @Test func `a seat is booked only once`() async throws {
+            try await \(module).test { app in
+                let outcome = try await app.call(Bookings.book, BookingRequest(id: "1", seat: "A1"), as: "ada")
+                #expect(outcome.phase == .succeeded)
+
+                let second = try await app.call(Bookings.book, BookingRequest(id: "2", seat: "A1"), as: "bob")
+                #expect(second.phase == .compensated)
+            }
+        }
+        """
+    }
+
+    /// A local Apus is outside the build context, so it is a second context, copied to the path that the manifest names.
+    private var dockerfile: String {
+        let context = apus.directory.map { " --build-context 'apus-sources=\($0)'" } ?? ""
+        let copy = apus.directory.map { "\nCOPY --from=apus-sources [\".\", \"\($0)\"]" } ?? ""
+        let program = "/usr/local/bin/\(module.lowercased())"
+        return #"""
+            # docker build --tag \#(module.lowercased())\#(context) .
+            FROM docker.io/library/swift:6.3-bookworm AS build
+            RUN apt-get update && apt-get install -y --no-install-recommends libsqlite3-dev zlib1g-dev\#(copy)
+            WORKDIR /build/\#(name.text)
+            COPY . .
+            RUN --mount=type=cache,target=/build/\#(name.text)/.build \
+                swift build --configuration release --static-swift-stdlib --product \#(module) \
+                && cp .build/release/\#(module) /program
+
+            FROM docker.io/library/debian:bookworm-slim
+            RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates libpq5 libsqlite3-0 \
+                && rm -rf /var/lib/apt/lists/* \
+                && useradd --no-log-init --uid 65532 --home-dir /data app \
+                && install -d -o 65532 -g 65532 /data
+            COPY --from=build /program \#(program)
+            USER 65532:65532
+            ENV APUS_HOST=0.0.0.0 APUS_DATA=/data
+            VOLUME /data
+            EXPOSE 8080
+            HEALTHCHECK --interval=5s --start-period=30s CMD ["\#(program)", "health"]
+            ENTRYPOINT ["\#(program)"]
+            CMD ["run"]
+            """#
+    }
+}

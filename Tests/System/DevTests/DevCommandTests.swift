@@ -1,0 +1,101 @@
+import Foundation
+import TestSupport
+import Testing
+
+struct DevCommandTests {
+    @Test func `the last good build keeps running`() async throws {
+        let project = try await DevProject(.invalid)
+        let dev = try project.dev()
+        try await dev.wait(for: "Waiting for a change.")
+        #expect(dev.output.contains("error: expected a declaration"))
+        #expect(try await project.status(of: "/readyz") == 503)
+
+        // The second change arrives during a build.
+        try project.save(.held)
+        try await dev.wait(for: "still compiling")
+        try project.save(.good)
+        try await dev.waitUntilRunning(build: 3)
+        #expect(try await project.shell(dev.curlLine()).contains("succeeded"))
+        #expect(try await project.status(of: "/openapi.json") == 200)
+
+        // The failed build destroys the executable in .build, so only a copy can be restarted.
+        try project.save(.invalid)
+        try await dev.wait(for: "Build 4 failed")
+        #expect(try await project.shell(dev.curlLine()).contains("succeeded"))
+        kill(try #require(Int32(try dev.last(/tickets-1 \((\d+)\)/))), SIGKILL)
+        try await dev.wait(for: "tickets-1 restarted")
+        try await eventually { try await project.status(of: "/readyz") == 200 }
+
+        try project.save(.crashing)
+        try await dev.wait(for: "Build 5 failed")
+        #expect(dev.output.contains("tickets-1 | the migration failed"))
+        #expect(try await project.shell(dev.curlLine()).contains("succeeded"))
+
+        try project.save(.good)
+        try await dev.waitUntilRunning(build: 6)
+        let copies = "\(project.directory)/data/apus-dev/builds"
+        try await eventually { try FileManager.default.contentsOfDirectory(atPath: copies) == ["6"] }
+        #expect(try await dev.end(SIGINT) == 0)
+        #expect(project.processes == [])
+    }
+
+    @Test func `separate processes, one process and a plain run share their data`() async throws {
+        let project = try await DevProject(.good)
+        let separate = try project.dev("--processes")
+        try await separate.waitUntilRunning(build: 1)
+        #expect(try separate.last(/Processes +(.*)/).split(separator: ",").count == 3)
+        let book = try separate.curlLine()
+        let header = try separate.last(/(-H .Authorization.*)/)
+        let mails = "curl http://127.0.0.1:\(project.port)/mails \(header)"
+        try await eventually { try await project.shell(book).contains("succeeded") }
+        try await eventually { try await project.shell(mails).contains("Seat A1") }
+        #expect(try await project.status(of: "/bookings/1") == 405)
+        #expect(try await project.status(of: "/bookings/1/more") == 404)
+        for service in ["gateway", "seats"] {
+            let search = "apus trace --console \(project.consolePort) --service \(service)"
+            try await eventually { try await project.shell(search).contains(/[0-9a-f]{32}/) }
+        }
+        try await project.shell(
+            separate.last(/Settings +(.*)/).replacing("COMPONENT KEY VALUE", with: "bookings maxCents 1"))
+        try await eventually { try await project.shell(book).contains("above the limit") }
+        #expect(try await separate.end() == 0)
+
+        let single = try project.dev()
+        try await single.waitUntilRunning(build: 1)
+        #expect(try await project.shell(book).contains("above the limit"))
+        #expect(project.processes.count == 4)
+        try await single.end(SIGKILL)
+        try await eventually { project.processes.isEmpty }
+
+        let plain = try project.start(["APUS_PORT=\(project.port)", project.tickets, "run"])
+        try await eventually { try await project.status(of: "/readyz") == 200 || !plain.isRunning }
+        #expect(try await project.shell(mails).contains("Seat A1"), "\(plain.output)")
+        try await plain.end()
+    }
+
+    @Test func `a second run is rejected, and an interrupt ends a build`() async throws {
+        let project = try await DevProject(.held)
+        let dev = try project.dev()
+        try await dev.wait(for: "still compiling")
+        try await project.dev().wait(for: "is in use; choose another with --port")
+        try await project.dev("--port", "0", "--console", "0").wait(for: "another supervisor is using")
+        #expect(try await dev.end(SIGINT) == 0)
+        try await eventually { project.processes.isEmpty }
+    }
+
+    @Test func `an existing control plane is used`() async throws {
+        let project = try await DevProject(.good)
+        let urls = try await freePorts(2).map { "http://127.0.0.1:\($0)" }
+        let server = try project.start([
+            project.apus, "server", "--listen-client-urls", urls[0], "--advertise-client-urls", urls[0],
+            "--listen-peer-urls", urls[1],
+        ])
+        let dev = try project.dev(variables: ["APUS_ENDPOINTS=\(urls[0])"])
+        try await dev.waitUntilRunning(build: 1)
+        let keys = "apus ctl get --endpoints \(urls[0]) --prefix --keys-only ''"
+        try await eventually { try await project.shell(keys).contains("seats") }
+        #expect(!FileManager.default.fileExists(atPath: "\(project.directory)/data/apus-dev/control-plane"))
+        try await dev.end()
+        try await server.end()
+    }
+}

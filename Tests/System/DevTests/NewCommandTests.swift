@@ -1,0 +1,60 @@
+import Foundation
+import TestSupport
+import Testing
+
+struct NewCommandTests {
+    private let root: TemporaryDirectory
+
+    init() throws { root = try TemporaryDirectory() }
+
+    private func new(_ arguments: [String]) async throws -> Int32 {
+        try await ForeignProgram([BuiltProgram.url("apus").path, "new"] + arguments, in: root.url).outcome().status
+    }
+
+    private func text(_ path: String) throws -> String { try String(contentsOfFile: root.file(path), encoding: .utf8) }
+
+    @Test(arguments: [
+        ("my-app", "MyApp"), ("Demo", "Demo"), ("class", "Class"), ("self", "MySelf"), ("seats", "MySeats"),
+        ("2048", "My2048"),
+    ])
+    func `a name becomes a valid type`(name: String, type: String) async throws {
+        #expect(try await new([name]) == 0)
+        #expect(try text("\(name)/Sources/\(type)/\(type).swift").contains("struct \(type): App {"))
+    }
+
+    @Test(arguments: [
+        [""], ["a b"], ["apus"], ["a", "--branch", "main"], ["a", "--path", "missing"], ["a", "--url", "file:///\"a"],
+        ["a", "--url", "file:///apus", "--version", "1"],
+        ["a", "--url", "file:///apus", "--branch", "b", "--revision", "c"],
+    ])
+    func `invalid arguments write nothing`(arguments: [String]) async throws {
+        #expect(try await new(arguments) == 64)
+        #expect(try FileManager.default.contentsOfDirectory(atPath: root.path) == [])
+    }
+
+    @Test func `an existing file is never overwritten`() async throws {
+        try await ForeignProgram(["install", "-D", "/dev/null", root.file("demo/Dockerfile")]).run()
+        #expect(try await new(["demo"]) == 1)
+        #expect(try FileManager.default.contentsOfDirectory(atPath: root.file("demo")) == ["Dockerfile"])
+        #expect(try text("demo/Dockerfile") == "")
+    }
+
+    @Test func `flags choose the repository and the version`() async throws {
+        #expect(try await new(["demo", "--url", "https://git.example/Fork.git", "--version", "1.2.3"]) == 0)
+        let manifest = try text("demo/Package.swift")
+        #expect(manifest.contains(#".package(url: "https://git.example/Fork.git", from: "1.2.3")"#))
+        #expect(manifest.contains(#".product(name: "ApusApp", package: "fork")"#))
+        #expect(try !text("demo/Dockerfile").contains("apus-sources"))
+    }
+
+    @Test func `an installed program uses the sources that were installed with it`() async throws {
+        let install = ["scripts/install", root.file("a prefix"), try BuiltProgram.url("apus").path]
+        try await ForeignProgram(install, in: ForeignProgram.repository).run()
+        try await ForeignProgram([root.file("a prefix/bin/apus"), "new", "demo"], in: root.url).run()
+        let sources = root.file("a prefix/share/apus")
+        #expect(try text("demo/Package.swift").contains("path: \"\(sources)\""))
+        #expect(try text("demo/Dockerfile").contains("--build-context 'apus-sources=\(sources)'"))
+        #expect(try !text("a prefix/share/apus/Package.swift").contains("treatAllWarnings"))
+        #expect(FileManager.default.isExecutableFile(atPath: "\(sources)/scripts/build"))
+    }
+}
