@@ -56,7 +56,7 @@ struct ServiceBench: Sendable {
         let client = PeerClient(ServiceClient(directory: directory), controls: controls)
         var settings = RunSettings()
         (settings.parts, settings.data, settings.carts) = (Set(parts), folder.url, carts)
-        let data = try await ServiceData.open(settings, logger: logger)
+        let data = try await ServiceData.open(settings, logger: logger).parts
         var hosts: [ShopPart: ServiceHost] = [:]
         for part in parts {
             let platform = ShopPlatform(

@@ -1,3 +1,4 @@
+import ApusApp
 import ArgumentParser
 import Foundation
 
@@ -35,7 +36,8 @@ struct AuditCommand: AsyncParsableCommand {
     static let maxPrinted = 1000
 
     func run() async throws {
-        let locations = try [source.settings().location] + with.map { try DataLocation($0, from: "--with") }
+        let own = try source.settings().location
+        let locations = try await reportingFailure { try [own] + with.map { try DataLocation($0, from: "--with") } }
         var (all, notes, findings) = ([(place: String, books: Books)](), [String](), [Discrepancy]())
         for location in locations {
             let books = try await reportingFailure(status: 2) { try await Books(at: location) }

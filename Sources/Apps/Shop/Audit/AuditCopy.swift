@@ -1,3 +1,4 @@
+import ApusApp
 import ApusSQL
 import Foundation
 
@@ -9,24 +10,25 @@ final class AuditCopy: Sendable {
     private static let parts: [ShopPart] = [.user, .cart, .inventory, .payment, .order]
 
     private let folder: URL
-    let sites: [DataSite]
+    let sites: [StoredDatabase]
 
-    /// - Throws: `DataFailure`, with a line for a person.
+    /// - Throws: `AppError`, with a line for a person.
     init(of data: URL) async throws {
         let path = data.path(percentEncoded: false)
         var isFolder: ObjCBool = false
         guard FileManager.default.fileExists(atPath: path, isDirectory: &isFolder), isFolder.boolValue else {
-            throw DataFailure("there is no folder \(path)")
+            throw AppError("there is no folder \(path)")
         }
         // Held until everything is copied: a shop that began to write in between would leave a copy of two moments.
         let lock = try await Self.lock(data)
         defer { withExtendedLifetime(lock) {} }
         let missing = Self.parts.filter {
-            !FileManager.default.fileExists(atPath: data.appending(path: $0.databaseFile).path(percentEncoded: false))
+            !FileManager.default.fileExists(
+                atPath: data.appending(path: $0.schema.fileName()).path(percentEncoded: false))
         }
         guard missing.isEmpty else {
-            let names = missing.map(\.databaseFile).joined(separator: ", ")
-            throw DataFailure("\(path) is not the data folder of a complete shop: it has no \(names)")
+            let names = missing.map { $0.schema.fileName() }.joined(separator: ", ")
+            throw AppError("\(path) is not the data folder of a complete shop: it has no \(names)")
         }
         folder = FileManager.default.temporaryDirectory.appending(
             path: "shop-audit-\(UUID().uuidString)", directoryHint: .isDirectory)
@@ -35,12 +37,12 @@ final class AuditCopy: Sendable {
             try FileManager.default.createDirectory(
                 at: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: NSNumber(value: 0o700)])
             sites = try await Self.open(data, in: folder)
-        } catch let failure as DataFailure {
+        } catch let failure as AppError {
             try? FileManager.default.removeItem(at: folder)
             throw failure
         } catch {
             try? FileManager.default.removeItem(at: folder)
-            throw DataFailure("cannot open the databases of \(path): \(error)")
+            throw AppError("cannot open the databases of \(path): \(error)")
         }
     }
 
@@ -51,44 +53,44 @@ final class AuditCopy: Sendable {
 
     /// Keeps shops off the folder; one that nobody has run in yet stays as it is.
     private static func lock(_ data: URL) async throws -> FileLock? {
-        let path = FolderTenancy.registryLock(data)
+        let path = DataDirectory.lockPath(in: data)
         guard FileManager.default.fileExists(atPath: path) else { return nil }
         do {
             // Another audit has it for a moment.
-            return try await FileLock(path, .alone, isOwner: false)
-        } catch let held as FileLock.Held {
-            throw DataFailure(
+            return try await FileLock(path, isOwner: false)
+        } catch let held as FileLock.HeldError {
+            throw AppError(
                 "a shop is running on \(data.path(percentEncoded: false)) (process \(held.owner)) and "
                     + "processing orders; stop it first")
         } catch {
-            throw DataFailure("cannot lock \(path): \(error)")
+            throw AppError("cannot lock \(path): \(error)")
         }
     }
 
-    private static func open(_ data: URL, in folder: URL) async throws -> [DataSite] {
-        var sites: [DataSite] = []
+    private static func open(_ data: URL, in folder: URL) async throws -> [StoredDatabase] {
+        var sites: [StoredDatabase] = []
         for part in parts {
             let first = try await open(part, shard: 1, data, in: folder)
             sites.append(first)
             // What cannot be read is reported with the books.
-            for shard in stride(from: 2, through: (try? await first.shardPlan())?.count ?? 1, by: 1) {
+            for shard in stride(from: 2, through: (try? await first.shards())?.count ?? 1, by: 1) {
                 sites.append(try await open(part, shard: shard, data, in: folder))
             }
         }
         return sites
     }
 
-    private static func open(_ part: ShopPart, shard: Int, _ data: URL, in folder: URL) async throws -> DataSite {
-        let file = part.databaseFile(ofShard: shard)
+    private static func open(_ part: ShopPart, shard: Int, _ data: URL, in folder: URL) async throws -> StoredDatabase {
+        let file = part.schema.fileName(ofShard: shard)
         for name in [file, file + "-wal"] {
             let source = data.appending(path: name)
             guard FileManager.default.fileExists(atPath: source.path(percentEncoded: false)) else { continue }
             try FileManager.default.copyItem(at: source, to: folder.appending(path: name))
         }
         do {
-            return try await DataSite(part, shard: shard, at: .folder(folder), for: .maintenance)
-        } catch let failure as DataFailure {
-            throw DataFailure("cannot open \(file): \(failure.cause.map { "\($0)" } ?? "it is missing")")
+            return try await StoredDatabase(part.schema, shard: shard, of: .shop, at: .directory(folder))
+        } catch let failure as AppError {
+            throw AppError("cannot open \(file): \(failure.cause.map { "\($0)" } ?? "it is missing")")
         }
     }
 }

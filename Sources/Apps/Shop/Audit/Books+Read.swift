@@ -1,18 +1,20 @@
+import ApusApp
 import ApusSQL
 
 extension Books {
     /// Reads what all services have written down.
     init(at location: DataLocation) async throws {
-        if case .folder(let folder) = location, let books = try await Books(AuditCopy(of: folder)) {
+        if case .directory(let folder) = location, let books = try await Books(AuditCopy(of: folder)) {
             self = books
             return
         }
         self.init()
-        let sites = try await ShopSites(startingAt: location)
-        defer { sites.close() }
-        // A coordinator polls, so it always has a connection.
-        let isRunning = try await sites.all.first { $0.part == .order }?.clients().isEmpty == false
-        try await sites.atOneMoment { try await read($0, $1) }
+        var isRunning = false
+        try await DataLayout.shop.readSnapshots(at: location) { site, snapshot in
+            // A coordinator polls, so it always has a connection.
+            if site.fileName == ShopPart.order.schema.fileName() { isRunning = try await site.hasClients() }
+            try await read(site, snapshot)
+        }
         if isRunning { leaveOutOpenOrders() }
     }
 
@@ -21,26 +23,25 @@ extension Books {
         defer { withExtendedLifetime(copy) {} }
         for site in copy.sites {
             do {
-                guard try await site.database.read({ try site.residence($0)?.state }) ?? .live == .live else {
-                    return nil
-                }
+                guard try await site.isInUse() else { return nil }
                 try await read(site, site.database)
             } catch {
-                throw DataFailure("cannot read \(site.fileName): \(error)")
+                throw AppError("cannot read \(site.fileName): \(error)")
             }
         }
     }
 
-    private mutating func read(_ site: DataSite, _ database: any SQLDatabase) async throws {
+    private mutating func read(_ site: StoredDatabase, _ database: any SQLDatabase) async throws {
+        guard let part = ShopPart(rawValue: site.schema.name) else { return }
         for row in site.isOnServer ? [] : try await database.query("PRAGMA quick_check") {
             let verdict: String = try row.decode(at: 0)
             if verdict != "ok" { damages.append(Discrepancy(subject: "file \(site.fileName)", text: verdict)) }
         }
         self.site = try await database.read { [known = self.site] connection in
             guard let mark = try SiteMark.read(at: site, connection) else { return known }
-            return try (known ?? SiteBooks(name: mark.name)).reading(site.part, connection)
+            return try (known ?? SiteBooks(name: mark.name)).reading(part, connection)
         }
-        switch site.part {
+        switch part {
         case .auth, .mail, .dashboard, .gateway: break
         case .user: try await readUsers(database)
         case .inventory: try await readInventory(database)

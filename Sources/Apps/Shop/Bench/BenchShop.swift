@@ -1,3 +1,4 @@
+import ApusApp
 import ApusDeployment
 import ApusText
 import Foundation
@@ -14,7 +15,7 @@ struct BenchShop {
     /// Returns when it is open.
     init(port: Int) async throws {
         folder = FileManager.default.temporaryDirectory.appending(path: "shop-bench-\(UUID().uuidString)")
-        try ShopFolder.prepare(folder)
+        try DataDirectory(.shop, at: folder)
         let log = folder.appending(path: "shop.log").path
         let command = ProcessCommand(
             ProcessCommand.ownProgram, ["run", "--port", "\(port)", "--data", folder.path],
@@ -53,7 +54,7 @@ struct BenchShop {
             }
         }
         var report = try outcome.get()
-        let findings = try await Books(at: .folder(folder)).discrepancies()
+        let findings = try await Books(at: .directory(folder)).discrepancies()
         report.faults += findings.prefix(LiveAuditor.maxFindings).map(\.description)
         report.booksAgree = findings.isEmpty
         isKept = !report.faults.isEmpty

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusCache
 import ApusConsistency
 import ApusHTTP

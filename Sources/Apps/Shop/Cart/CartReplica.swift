@@ -1,3 +1,4 @@
+import ApusApp
 import ApusCRDT
 import ApusConsistency
 import ApusHTTP
@@ -119,7 +120,7 @@ struct CartReplica: Sendable {
             do {
                 try await cancelWhenGracefulShutdown { try await server.run(host: address.host, port: address.port) }
             } catch  where !(error is CancellationError) {
-                throw StartFailure(description: "--cart-listen: cannot listen on \(address): \(error)")
+                throw AppError("--cart-listen: cannot listen on \(address): \(error)")
             }
         }
     }

@@ -1,6 +1,6 @@
+import ApusApp
 import ApusCoordination
 import ApusDeployment
-import ApusStorage
 import Foundation
 import ServiceLifecycle
 
@@ -20,7 +20,9 @@ struct ClusterOpening: Service {
         do {
             try await cancelWhenGracefulShutdown {
                 let instances = try await supervisor.waitUntilReady(within: Self.limit)
-                if !plan.nodes.isEmpty { try ShopInstallation(in: settings.data).record.add(ShopCluster.nodeParts) }
+                if !plan.nodes.isEmpty {
+                    try DataDirectory(.shop, at: settings.data).record(directories: [], files: ShopCluster.nodeFiles)
+                }
                 ClusterProcess.write(announcement(instances, console: try await console?.announcement()))
             }
         } catch is CancellationError {}

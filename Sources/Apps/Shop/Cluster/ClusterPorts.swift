@@ -1,3 +1,4 @@
+import ApusApp
 import ApusDeployment
 import ApusStorage
 import Foundation
@@ -9,7 +10,7 @@ struct ClusterPorts: Codable, Sendable, Equatable {
 
     /// Those that the folder has, or new ones.
     ///
-    /// - Throws: `StartFailure`, `DeploymentError`.
+    /// - Throws: `AppError`, `DeploymentError`.
     static func kept(in folder: URL, count: Int) throws -> ClusterPorts {
         let file = folder.appending(path: "ports.json")
         do {
@@ -28,8 +29,8 @@ struct ClusterPorts: Codable, Sendable, Equatable {
         } catch let failure as DeploymentError {
             throw failure
         } catch {
-            throw StartFailure(
-                description: "cannot read or write the nodes' ports in \(file.path(percentEncoded: false)): \(error)")
+            throw AppError(
+                "cannot read or write the nodes' ports in \(file.path(percentEncoded: false)): \(error)")
         }
     }
 }

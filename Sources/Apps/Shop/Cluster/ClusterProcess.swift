@@ -1,10 +1,10 @@
+import ApusApp
 import ApusConsole
 import ApusCoordination
 import ApusDeployment
 import ApusEtcd
 import ApusObservability
 import ApusRuntime
-import ApusStorage
 import ApusText
 import Foundation
 import Logging
@@ -15,22 +15,20 @@ enum ClusterProcess {
     /// A service may take its time to answer its last requests; the nodes end after all services.
     static let shutdownLimit = Duration.seconds(45)
 
-    /// - Throws: `StartFailure` or `DeploymentError`, with a line for the operator.
+    /// - Throws: `AppError` or `DeploymentError`, with a line for the operator.
     static func run(_ settings: ClusterSettings) async throws {
         ApusObservability.bootstrap(service: "shop-cluster", logLevel: .error)
         let logger = Logger(label: "shop.cluster")
         let common = settings.common
-        try ShopFolder.prepare(common.data)
+        let folder = try DataDirectory(.shop, at: common.data)
         let lock = try await lock(common.data)
         defer { withExtendedLifetime(lock) {} }
-        let installation = ShopInstallation(in: common.data).record
-        var parts: [Installation.Part] = common.console == nil ? [] : [.directory("console")]
-        if common.controlPlane == nil {
-            parts += [.directory("control-plane"), .constant("control-plane/ports.json")] + ShopCluster.nodeParts
-        }
-        if common.isInMesh { parts.append(.directory("mesh")) }
-        let eventLogs = (1...ShopCluster.instanceCount).map { Installation.Part.directory("messages/mail-\($0)") }
-        try installation.check(parts + (common.hasEventLog ? eventLogs : []))
+        var directories: [String] = common.console == nil ? [] : ["console"]
+        if common.controlPlane == nil { directories.append("control-plane") }
+        if common.isInMesh { directories.append("mesh") }
+        let files: [String] = common.controlPlane == nil ? ["control-plane/ports.json"] + ShopCluster.nodeFiles : []
+        let eventLogs: [String] = (1...ShopCluster.instanceCount).map { "messages/mail-\($0)" }
+        try folder.check(directories: directories + (common.hasEventLog ? eventLogs : []), files: files)
         var consolePort: Int?
         if let port = common.console {
             consolePort = try await ShopConsole.choose(port, besides: [common.port, common.port + 1])
@@ -38,7 +36,7 @@ enum ClusterProcess {
         let credentials = try MeshCredentials(common, isCluster: true)
         let plan = try await plan(settings, consolePort: consolePort, token: credentials?.token)
         // A mistake is reported here once, and not in twelve logs.
-        for data in try await ServiceData.open(common, logger: logger).values { data.close() }
+        try await ServiceData.open(common, logger: logger).all.close()
         let store = try plan.controlPlane.openStore(logger: logger)
         let directory = ServiceDirectory(store: store, logger: logger)
         let supervisor = try LocalSupervisor(
@@ -49,7 +47,7 @@ enum ClusterProcess {
                 port: $0, settings: common, store: store, additions: ConsoleAdditions(), deployment: supervisor,
                 logger: logger)
         }
-        try installation.add(parts)
+        try folder.record(directories: directories, files: files)
         let opening = ClusterOpening(
             plan: plan, settings: common, directory: directory, supervisor: supervisor, console: console,
             credentials: credentials)
@@ -78,8 +76,8 @@ enum ClusterProcess {
         var nodePorts: ClusterPorts?
         if common.controlPlane == nil {
             guard FileManager.default.isExecutableFile(atPath: apus) else {
-                throw StartFailure(
-                    description: "\(apus) does not exist; build it (`swift build --product apus`), name it with "
+                throw AppError(
+                    "\(apus) does not exist; build it (`swift build --product apus`), name it with "
                         + "--apus, or use another control plane with --endpoints")
             }
             nodePorts = try ClusterPorts.kept(
@@ -96,13 +94,13 @@ enum ClusterProcess {
     private static func lock(_ data: URL) async throws -> FileLock {
         let path = data.path(percentEncoded: false)
         do {
-            return try await FileLock(data.appending(path: "cluster.lock").path(percentEncoded: false), .alone)
-        } catch let held as FileLock.Held {
-            throw StartFailure(
-                description: "another cluster is using the data folder \(path) (process \(held.owner)); stop it, or "
+            return try await FileLock(data.appending(path: "cluster.lock").path(percentEncoded: false))
+        } catch let held as FileLock.HeldError {
+            throw AppError(
+                "another cluster is using the data folder \(path) (process \(held.owner)); stop it, or "
                     + "choose another folder with --data")
         } catch {
-            throw StartFailure(description: "cannot use the data folder \(path): \(error)")
+            throw AppError("cannot use the data folder \(path): \(error)")
         }
     }
 }

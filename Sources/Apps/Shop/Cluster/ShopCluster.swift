@@ -1,5 +1,4 @@
 import ApusDeployment
-import ApusStorage
 import Foundation
 import Logging
 
@@ -17,7 +16,7 @@ struct ClusterMember: Sendable, Equatable {
 /// All processes of a cluster, in the order in which they are started.
 struct ShopCluster: Sendable, Equatable {
     /// The file that makes each node the member that it is. Without them, the nodes would begin an empty control plane.
-    static let nodeParts = (1...nodeCount).map { Installation.Part.constant("control-plane/node-\($0)/identity") }
+    static let nodeFiles: [String] = (1...nodeCount).map { "control-plane/node-\($0)/identity" }
     static let nodeCount = 3
     static let instanceCount = 2
 

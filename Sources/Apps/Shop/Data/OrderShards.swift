@@ -1,3 +1,4 @@
+import ApusApp
 import ApusResilience
 import ApusSQL
 import ApusSharding
@@ -39,55 +40,53 @@ struct OrderShards: Sendable {
     private static let layout = ShardLayout(tables: [], keys: .text, scheme: .directory(keys: [""], otherSlots: 240))
 
     let set: ShardedDatabase
-    /// All but the first.
-    let further: [ServiceDatabase]
     private let plan: Plan
 
-    /// Nil for a shop without shards.
-    ///
-    /// - Parameter wanted: the setting; nil takes what the data says.
-    init?(
-        _ wanted: Int?, first site: DataSite, _ first: ServiceDatabase, in installation: ShopInstallation,
-        logger: Logger
-    ) async throws {
-        var found = try await site.checkedShardPlan()
-        if found == nil, let wanted, wanted > 1 {
-            try await site.migrate(asShard: true)
-            found = try await first.transaction { try Self.begin(wanted, at: site, $0) }
+    /// Returns nil for a single database.
+    init?(_ databases: [ComponentDatabase], logger: Logger) async throws {
+        guard databases.count > 1, let plan = try await databases[0].read(Self.plan) else { return nil }
+        self.plan = plan
+        set = try await Self.open(databases, as: plan, logger: logger)
+    }
+
+    static func plan(_ connection: any SQLConnection) throws -> Plan? {
+        try connection.queryOne("SELECT shards, last_buyer, is_complete FROM order_shards WHERE shards > 1").map {
+            try Plan(count: $0.decode(at: 0), lastBuyer: $0.decode(at: 1), isComplete: $0.decode(at: 2))
         }
-        guard let plan = found else { return nil }
-        guard wanted ?? plan.count == plan.count else {
-            throw DataFailure(
-                "--order-shards: the orders of this shop are on \(plan.count) shards, which cannot be changed")
-        }
-        // The first shard decides for all, also for new ones, which an earlier release may have to open.
-        let hasCurrentFormats = try await site.hasCurrentFormats()
-        var further: [ServiceDatabase] = []
-        do {
-            for number in 2...plan.count {
-                let next = try await site.shard(number, creates: !plan.isComplete)
-                further.append(ServiceDatabase(next, logger: logger))
-                if plan.isComplete { try await installation.check(next) }
-                try await next.migrate(asShard: true, upgradingFormats: hasCurrentFormats)
-                try await installation.adoptIfGivenUp(next)
+    }
+
+    /// Writes the plan for `count` shards to the first database, or checks the plan that it has.
+    static func begin(_ count: Int, at first: StoredDatabase) async throws {
+        if count > 1, try await first.shards() == nil {
+            try await first.migrate(adding: migrations)
+            try await first.database.transaction { connection in
+                guard try plan(connection) == nil else { return }
+                let last: String = try connection.queryValue("SELECT COALESCE(MAX(user_id), '') FROM orders") ?? ""
+                try connection.execute("INSERT INTO order_shards VALUES (\(count), \(last), 0)")
+                try fence(first, connection)
             }
-            set = try await Self.open([first] + further, as: plan, logger: logger)
-        } catch {
-            for database in further { database.close() }
-            throw error
         }
-        (self.plan, self.further) = (plan, further)
+        if let found = try await first.shards()?.count, found != count {
+            throw AppError("--order-shards: the orders of this shop are on \(found) shards, which cannot be changed")
+        }
     }
 
-    private static func begin(_ count: Int, at site: DataSite, _ connection: any SQLConnection) throws -> Plan? {
-        if let plan = try site.shardPlan(connection) { return plan }
-        let last: String = try connection.queryValue("SELECT COALESCE(MAX(user_id), '') FROM orders") ?? ""
-        try connection.execute("INSERT INTO order_shards VALUES (\(count), \(last), 0)")
-        try site.fenceOrders(connection)
-        return try site.shardPlan(connection)
+    /// Keeps a process that started without shards, and so writes no slot, from taking orders that belong on another shard.
+    static func fence(_ stored: StoredDatabase, _ connection: any SQLConnection) throws {
+        guard try stored.tables(connection).contains("order_shards"), let last = try plan(connection)?.lastBuyer else {
+            return
+        }
+        guard last.isEmpty || Identifiers.isRecordID(last) else { throw AppError("an order has an invalid user_id") }
+        let fence: SQLQuery =
+            stored.isOnServer
+            ? "SELECT 1 FROM pg_attribute WHERE attrelid = to_regclass('orders') AND attname = 'fence'"
+            : "SELECT 1 FROM pragma_table_info('orders') WHERE name = 'fence'"
+        guard try connection.query(fence).isEmpty else { return }
+        try connection.execute(
+            SQLQuery(unchecked: "ALTER TABLE orders ADD COLUMN fence BIGINT CHECK (slot <> 0 OR user_id <= '\(last)')"))
     }
 
-    private static func open(_ databases: [ServiceDatabase], as plan: Plan, logger: Logger) async throws
+    private static func open(_ databases: [ComponentDatabase], as plan: Plan, logger: Logger) async throws
         -> ShardedDatabase
     {
         let names = names(plan.count)

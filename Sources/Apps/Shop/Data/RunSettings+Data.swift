@@ -1,11 +1,29 @@
+import ApusApp
 import ApusCoordination
 import ApusPostgres
 import ArgumentParser
 import Foundation
 
 extension RunSettings {
-    var location: DataLocation { database.map { .server($0, replicas: replicas) } ?? .folder(data) }
-    var keyFolder: URL { keys ?? data }
+    var dataSettings: DataSettings {
+        var settings = DataSettings(directory: data)
+        settings.database = database
+        settings.replicas = replicas
+        settings.keys = keys
+        settings.upgradesData = upgradesData
+        return settings
+    }
+
+    var location: DataLocation { dataSettings.location }
+
+    /// The subdirectories that this process keeps state in.
+    var stateDirectories: [String] {
+        var paths: [String] = controlPlane == nil ? ["coordination"] : []
+        if parts.contains(.mail), hasEventLog { paths += names(of: .mail).map { "messages/\($0)" } }
+        if isInMesh { paths.append("mesh") }
+        if console != nil { paths.append("console") }
+        return paths
+    }
 
     /// The same for another process; not as flags, which would show the passwords to every user.
     var databaseEnvironment: [String: String] {
@@ -16,14 +34,18 @@ extension RunSettings {
         ].compactMapValues { $0 }
     }
 
+    private static func address(_ text: String, from name: String) throws -> PostgresAddress {
+        do { return try DataLocation.address(text, from: name) } catch { throw ValidationError("\(error)") }
+    }
+
     mutating func read(_ flags: DatabaseOptions.Given, _ environment: [String: String]) throws {
         if let (text, name) = Self.pick(flags.database, "--database", environment, "SHOP_DATABASE") {
-            database = try DataLocation.address(text, from: name)
+            database = try Self.address(text, from: name)
         }
         let listed = (environment["SHOP_REPLICAS"] ?? "").split(whereSeparator: \.isWhitespace).map(String.init)
         let (texts, name) = flags.replicas.isEmpty ? (listed, "SHOP_REPLICAS") : (flags.replicas, "--replica")
         guard texts.isEmpty || database != nil else { throw ValidationError("\(name): a replica needs --database") }
-        replicas = try texts.map { try DataLocation.address($0, from: name) }
+        replicas = try texts.map { try Self.address($0, from: name) }
         if let (text, name) = Self.pick(flags.orderShards, "--order-shards", environment, "SHOP_ORDER_SHARDS") {
             guard let count = Int(text), OrderShards.counts.contains(count) else {
                 throw ValidationError(

@@ -1,12 +1,12 @@
+import ApusApp
 import ApusMessaging
+import ApusPostgres
 import ApusSQL
 import ApusTransactions
 
 extension ShopPart {
     /// The parts that have a database.
-    static let stored = allCases.filter { !$0.ownMigrations.isEmpty }
-
-    var migrations: [SQLMigration] { ownMigrations + [DatabaseMark.migration] }
+    static let stored = allCases.filter { !$0.migrations.isEmpty }
 
     /// The migrations, after `migrations`, that switch to formats which earlier releases cannot read. A new database gets them
     /// immediately, and an existing one with `--upgrade-data`.
@@ -14,7 +14,7 @@ extension ShopPart {
         self == .order ? [Outbox.batchMigration, SagaCoordinator.compactMigration] : []
     }
 
-    private var ownMigrations: [SQLMigration] {
+    var migrations: [SQLMigration] {
         switch self {
         case .user: UserService.migrations
         case .auth: AuthService.migrations
@@ -26,11 +26,48 @@ extension ShopPart {
         }
     }
 
-    var databaseFile: String { databaseFile(ofShard: 1) }
-    var hasKey: Bool { self == .payment || self == .order }
+    var schema: DatabaseSchema {
+        var schema = DatabaseSchema(rawValue, migrations: migrations)
+        schema.formatMigrations = formatMigrations
+        schema.optionalMigrations = [siteMigrations]
+        schema.hasKey = self == .payment || self == .order
+        schema.isRequired = true
+        schema.witnessTable = [.order: "orders", .inventory: "reservations", .payment: "ledger"][self]
+        if self == .auth {
+            schema.afterDataLoss = AuthStore.endAllSessions
+            schema.dependencies = [ShopPart.user.rawValue]
+        } else if self == .order {
+            schema.sharding = .init(migrations: OrderShards.migrations) {
+                try OrderShards.plan($0).map { ($0.count, $0.isComplete) }
+            }
+            schema.transientColumns = ["orders.fence"]
+            schema.afterMove = OrderShards.fence
+        }
+        return schema
+    }
+}
 
-    func databaseFile(ofShard shard: Int) -> String { rawValue + (shard == 1 ? ".db" : "-\(shard).db") }
+extension DataLayout {
+    static let shop: DataLayout = DataLayout(shopSchemas: ShopPart.stored.map(\.schema))
 
-    /// With a prefix, because `user` and `order` are keywords.
-    func schema(ofShard shard: Int) -> String { "shop_\(rawValue)" + (shard == 1 ? "" : "_\(shard)") }
+    init(shopSchemas: [DatabaseSchema]) {
+        self.init(application: "shop", schemas: shopSchemas)
+        terms.dataSetting = "--data"
+        terms.databaseSetting = "--database"
+        terms.keysSetting = "--keys"
+        terms.instanceSetting = "--number"
+        terms.deployment = "shop"
+        terms.directory = "folder"
+        backsUpMessages = false
+        sqlite.queriesOnCaller = true
+        postgres.maxSilence = .seconds(20)
+        postgres.parameters = [
+            // A process that hangs while it holds the write lock blocks all others.
+            "idle_in_transaction_session_timeout": "5s",
+            // All statements use an index, and planning them again would take longer than running them.
+            "plan_cache_mode": "force_generic_plan",
+            // A plan for a small table would keep scanning it. The raised cost of an unavoidable scan would trigger the JIT.
+            "enable_seqscan": "off", "jit": "off",
+        ]
+    }
 }

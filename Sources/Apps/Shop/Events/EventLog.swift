@@ -1,3 +1,4 @@
+import ApusApp
 import ApusCoordination
 import ApusHTTP
 import ApusMessaging
@@ -19,7 +20,7 @@ struct EventLog: Service {
     private let registry: ServiceRegistry
     private let logger: Logger
 
-    /// - Throws: `StartFailure`.
+    /// - Throws: `AppError`.
     init(
         of instance: ShopInstance, in data: URL, store: any CoordinationStore, certificate: SharedCertificate? = nil,
         logger: Logger
@@ -29,7 +30,7 @@ struct EventLog: Service {
             broker = try EmbeddedBroker(directory: folder, logger: logger)
             try await OrderEvent.declare(on: broker)
         } catch {
-            throw StartFailure(description: "cannot open the message log \(folder): \(error)")
+            throw AppError("cannot open the message log \(folder): \(error)")
         }
         let port = instance.port == 0 ? 0 : instance.port + Self.portOffset
         server = BrokerServer(broker, host: instance.host, port: port, logger: logger)

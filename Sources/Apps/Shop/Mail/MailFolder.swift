@@ -1,3 +1,4 @@
+import ApusApp
 import ApusRuntime
 import ApusSecurity
 import ApusStorage
@@ -76,7 +77,7 @@ struct MailFolder: Sendable {
     }
 
     private func create() throws {
-        try ShopFolder.prepare(URL(filePath: drafts.path))
+        try DataDirectory(.shop, at: URL(filePath: drafts.path))
         try data.sync()
     }
 }

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusEtcd
 import ApusNet
 import ArgumentParser
@@ -79,7 +80,7 @@ struct ControlPlaneAccess: Sendable, Equatable {
         return variables
     }
 
-    /// - Throws: `StartFailure` for a certificate or a key that cannot be read.
+    /// - Throws: `AppError` for a certificate or a key that cannot be read.
     func openStore(logger: Logger) throws -> EtcdStore {
         var settings = EtcdClientSettings()
         settings.user = user.map { .init(name: $0.name, password: $0.password) }
@@ -87,7 +88,7 @@ struct ControlPlaneAccess: Sendable, Equatable {
         do {
             return try EtcdStore(endpoints, settings: settings, logger: logger)
         } catch {
-            throw StartFailure(description: "cannot use the control plane: \(error)")
+            throw AppError("cannot use the control plane: \(error)")
         }
     }
 
@@ -97,7 +98,7 @@ struct ControlPlaneAccess: Sendable, Equatable {
             return try ClientTLS(authorityFile: authority, certificateFile: certificate, keyFile: key).load()
         } catch {
             let flag = error.file == .authority ? "--cacert" : error.file == .certificate ? "--cert" : "--key"
-            throw StartFailure(description: "\(flag): \(error)")
+            throw AppError("\(flag): \(error)")
         }
     }
 }

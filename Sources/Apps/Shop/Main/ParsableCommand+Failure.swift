@@ -1,3 +1,4 @@
+import ApusApp
 import ApusSQL
 import ApusText
 import ArgumentParser
@@ -7,6 +8,8 @@ extension ParsableCommand {
     func reportingFailure<T>(status: Int32 = 1, _ body: () async throws -> T) async throws -> T {
         do {
             return try await body()
+        } catch let error as AppError where error.isInvalidSetting {
+            throw ValidationError(error.description)
         } catch {
             StandardStream.error.print(
                 "shop \(Self.configuration.commandName ?? ""): \((error as? SQLError)?.message ?? "\(error)")")

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusObservability
 import ApusText
 import ArgumentParser
@@ -160,7 +161,7 @@ struct RunCommand: AsyncParsableCommand {
         let settings = try settings()
         do {
             try await ShopProcess.run(settings)
-        } catch let failure as StartFailure {
+        } catch let failure as AppError {
             StandardStream.error.print("shop: \(failure)")
             throw ExitCode(1)
         }
@@ -178,9 +179,4 @@ struct RunCommand: AsyncParsableCommand {
                 name: name, console: console, heal: healing.heal, playbooks: healing.playbooks, mesh: mesh.mesh),
             environment: ProcessInfo.processInfo.environment)
     }
-}
-
-/// The shop cannot start, for a reason that its operator can fix.
-struct StartFailure: Error, CustomStringConvertible {
-    let description: String
 }

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusConsole
 import ApusCoordination
 import ApusGateway
@@ -9,7 +10,6 @@ import ApusObservability
 import ApusRPC
 import ApusSecurity
 import ApusSites
-import ApusStorage
 import Foundation
 import Logging
 import NIOCore
@@ -32,27 +32,25 @@ struct ShopApplication: Sendable {
     private let gatewayMember: MeshMember?
     private let site: ShopSite?
     private let door: SiteDoor?
-    private let tenancy: FolderTenancy?
-    private let data: [ShopPart: ServiceData]
-    private let maintenance: DataMaintenance
+    private let tenancy: InstanceLocks?
+    private let appData: AppData
 
     /// Opens what is in the data folder and builds every part.
     init(_ settings: RunSettings, clock: WallClock = .system, logger: Logger) async throws {
         let remote = try settings.controlPlane?.openStore(logger: logger)
-        try ShopFolder.prepare(settings.data)
-        let installation = ShopInstallation(in: settings.data)
-        try installation.record.check(ShopInstallation.directories(of: settings))
+        let folder = try DataDirectory(.shop, at: settings.data)
+        try folder.check(directories: settings.stateDirectories)
         if let remote {
-            tenancy = try await FolderTenancy(settings.data, instances: settings.names)
+            tenancy = try await folder.lock(instances: settings.names)
             store = remote
         } else {
             tenancy = nil
-            store = try ShopFolder.openStore(settings.data)
+            store = try folder.openStore()
             // Whoever registered in this store ran in a process that is gone: what its ports are now, nobody knows.
             _ = try await store.delete(DeleteRangeRequest(.prefix(ServiceInstance.keyPrefix)))
         }
-        data = try await ServiceData.open(settings, logger: logger)
-        maintenance = DataMaintenance(installation: installation, databases: data.databases, logger: logger)
+        let (appData, data) = try await ServiceData.open(settings, logger: logger)
+        self.appData = appData
         // Services would take a preserved instance for one that is ready, and the dashboard would show it.
         let preservation = settings.parts == [.gateway] ? SelfPreservation() : nil
         directory = ServiceDirectory(store: store, selfPreservation: preservation, logger: logger)
@@ -94,7 +92,8 @@ struct ShopApplication: Sendable {
         gateway =
             settings.parts.contains(.gateway)
             ? Gateway(
-                routes: Self.routes, directory: directory, settings: gatewaySettings, health: .checking(data.databases),
+                routes: Self.routes, directory: directory, settings: gatewaySettings,
+                health: .checking(appData.databases),
                 logger: logger) : nil
         let publicURL = PublicURL(settings, gateway: gateway)
         var (members, eventLogs) = ([ShopMember](), [EventLog]())
@@ -130,7 +129,7 @@ struct ShopApplication: Sendable {
     /// What runs, in the order of the start; it stops in the opposite order.
     var services: [any Service] {
         var services: [any Service] = [store, directory]
-        services += [maintenance.service] + controls.services + caches.services
+        services += [appData.maintenance] + controls.services + caches.services
         services += (mesh?.services ?? []) + (gatewayMember.map { [$0] } ?? [])
         if let site { services.append(site.network) }
         services += members as [any Service]
@@ -144,10 +143,9 @@ struct ShopApplication: Sendable {
     /// Lets go of the data folder, after the end of all services.
     func close() async {
         if let store = store as? EmbeddedStore { await store.close() }
-        await maintenance.finish()
-        for data in data.values { data.close() }
+        await appData.close()
         for log in eventLogs { await log.broker.close() }
-        tenancy?.end()
+        tenancy?.release()
     }
 
     /// Returns when every instance has registered itself, is known, and the gateway listens.

@@ -1,4 +1,5 @@
 import ApusAlerting
+import ApusApp
 import ApusConfig
 import ApusConsole
 import ApusCoordination
@@ -53,7 +54,7 @@ struct ShopConsole: Sendable {
     private let config: ConfigManager
 
     /// - Parameter port: from `choose`.
-    /// - Throws: `StartFailure`.
+    /// - Throws: `AppError`.
     init(
         port: Int, settings: RunSettings, store: any CoordinationStore, additions: ConsoleAdditions,
         deployment: (any Deployment)? = nil, logger: Logger
@@ -82,12 +83,12 @@ struct ShopConsole: Sendable {
                 folder: "\(folder)/alerts", settings: alerting, logger: logger)
             server = ConsoleServer(sources, settings: console, logger: logger)
         } catch {
-            throw StartFailure(description: "cannot start the console: \(error)")
+            throw AppError("cannot start the console: \(error)")
         }
     }
 
     /// - Parameter taken: what the shop will listen on.
-    /// - Throws: `StartFailure` for a port that was asked for by its number and cannot be had.
+    /// - Throws: `AppError` for a port that was asked for by its number and cannot be had.
     static func choose(_ port: Port, besides taken: [Int]) async throws -> Int {
         func isFree(_ number: Int) async -> Bool {
             guard !taken.contains(number) else { return false }
@@ -96,9 +97,8 @@ struct ShopConsole: Sendable {
         if port == .auto, await isFree(ConsoleSettings.usualPort) { return ConsoleSettings.usualPort }
         guard case .number(let number) = port, number != 0 else { return try LoopbackPorts.free(1)[0] }
         guard await isFree(number) else {
-            throw StartFailure(
-                description:
-                    "port \(number) on \(host) is in use or not allowed; choose another one with --console, or auto")
+            throw AppError(
+                "port \(number) on \(host) is in use or not allowed; choose another one with --console, or auto")
         }
         return number
     }

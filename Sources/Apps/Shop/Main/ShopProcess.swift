@@ -1,3 +1,4 @@
+import ApusApp
 import ApusCoordination
 import ApusGateway
 import ApusHosting
@@ -6,7 +7,6 @@ import ApusOTLP
 import ApusObservability
 import ApusRuntime
 import ApusSQL
-import ApusStorage
 import ApusText
 import Foundation
 import Logging
@@ -19,7 +19,7 @@ enum ShopProcess {
     /// Longer than a service may take to answer its last requests.
     static let shutdownLimit = Duration.seconds(30)
 
-    /// - Throws: `StartFailure`, with a line for the operator.
+    /// - Throws: `AppError`, with a line for the operator.
     static func run(_ settings: RunSettings) async throws {
         ApusObservability.bootstrap(service: "shop", logLevel: settings.logLevel)
         TelemetryRecorder.origin = settings.origin
@@ -32,7 +32,7 @@ enum ShopProcess {
             let shop = try await ShopApplication(settings, logger: logger)
             var services = shop.services
             let console = try await Self.console(of: shop, settings, logger: logger)
-            try ShopInstallation(in: settings.data).record.add(ShopInstallation.directories(of: settings))
+            try DataDirectory(.shop, at: settings.data).record(directories: settings.stateDirectories)
             if let made = console {
                 // After the store, and so there for the last spans of all else.
                 services.insert(contentsOf: made.services + [made.exporter as any Service], at: 1)
@@ -44,7 +44,7 @@ enum ShopProcess {
                 cancellationTimeout: .seconds(10), logger: logger)
             await shop.close()
         } catch let error as any CustomStringConvertible & Error {
-            throw StartFailure(description: "\(error)")
+            throw AppError("\(error)")
         }
     }
 
@@ -71,13 +71,12 @@ enum ShopProcess {
             let channel = try await Listener.bootstrap { $0.close(promise: nil) }.bind(host: host, port: port).get()
             try await channel.close()
         } catch let error as IOError where error.errnoCode == EADDRINUSE {
-            throw StartFailure(
-                description:
-                    "port \(port) on \(host) is in use; choose another one with \(flags)port, or 0 for any free one")
+            throw AppError(
+                "port \(port) on \(host) is in use; choose another one with \(flags)port, or 0 for any free one")
         } catch let error as IOError where error.errnoCode == EACCES {
-            throw StartFailure(description: "port \(port) requires privileges; choose one above 1023 with \(flags)port")
+            throw AppError("port \(port) requires privileges; choose one above 1023 with \(flags)port")
         } catch {
-            throw StartFailure(description: "cannot listen on \(host):\(port): \(error); see \(flags)host")
+            throw AppError("cannot listen on \(host):\(port): \(error); see \(flags)host")
         }
     }
 }

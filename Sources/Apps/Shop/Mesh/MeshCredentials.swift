@@ -1,3 +1,4 @@
+import ApusApp
 import ApusHTTP
 import ApusHosting
 import ApusIdentity
@@ -23,7 +24,7 @@ struct MeshCredentials: Sendable {
     /// Reads the secrets in the data directory, and creates those that are missing. Returns nil outside the mesh.
     ///
     /// - Parameter isCluster: whether all processes of the shop share this data directory.
-    /// - Throws: `StartFailure`.
+    /// - Throws: `AppError`.
     init?(_ settings: RunSettings, isCluster: Bool = false) throws {
         guard settings.isInMesh else { return nil }
         hasOwnControlPlane = settings.controlPlane == nil
@@ -38,7 +39,7 @@ struct MeshCredentials: Sendable {
             let exists = FileManager.default.fileExists(atPath: certificateFile)
             certificate = exists ? try SharedCertificate(file: certificateFile) : nil
         } catch {
-            throw StartFailure(description: "--mesh: cannot use \(certificateFile) and \(tokenFile): \(error)")
+            throw AppError("--mesh: cannot use \(certificateFile) and \(tokenFile): \(error)")
         }
     }
 

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusAuthorization
 import ApusCoordination
 import ApusIdentity
@@ -44,7 +45,7 @@ struct ShopMesh: Sendable {
     private let signer: Signer
     private let policyFile: String
 
-    /// - Throws: `StartFailure`.
+    /// - Throws: `AppError`.
     init(_ settings: RunSettings, store: any CoordinationStore, logger: Logger) throws {
         (self.store, self.logger) = (store, logger)
         let folder = settings.data.appending(path: "mesh")
@@ -52,17 +53,17 @@ struct ShopMesh: Sendable {
         do {
             let proof = try IdentitySettings(environment: ProcessInfo.processInfo.environment)
             guard proof == nil || settings.names.count == 1 else {
-                throw StartFailure(description: "the proof in APUS_MESH_… is that of one instance; use --only")
+                throw AppError("the proof in APUS_MESH_… is that of one instance; use --only")
             }
             signer =
                 try proof.map { .outside(try WorkloadIdentity($0, logger: logger)) }
                 ?? .own(MeshAuthority(store: store, folder: folder.path(percentEncoded: false), logger: logger))
-            try ShopFolder.prepare(folder)
+            try DataDirectory(.shop, at: folder)
             if !FileManager.default.fileExists(atPath: policyFile) {
                 try (Self.policies + "\n").write(toFile: policyFile, atomically: true, encoding: .utf8)
             }
         } catch {
-            throw StartFailure(description: "--mesh: \(error)")
+            throw AppError("--mesh: \(error)")
         }
     }
 

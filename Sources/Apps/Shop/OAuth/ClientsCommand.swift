@@ -1,3 +1,4 @@
+import ApusApp
 import ApusRuntime
 import ApusSQL
 import ApusSecurity
@@ -87,7 +88,7 @@ struct ClientsCommand: ParsableCommand {
         func run() async throws {
             try await ClientsCommand().withStore(source) { store in
                 guard try await store.removeClient(id, now: WallClock.system.milliseconds) else {
-                    throw DataFailure("there is no client '\(id)'; see `shop clients list`")
+                    throw AppError("there is no client '\(id)'; see `shop clients list`")
                 }
             }
         }
@@ -96,11 +97,11 @@ struct ClientsCommand: ParsableCommand {
     private func withStore<T>(_ source: DataOptions, _ body: (AuthStore) async throws -> T) async throws -> T {
         let settings = try source.settings()
         return try await reportingFailure {
-            let site = try await DataSite(.auth, at: settings.location, for: .maintenance).orWhereverItWent()
+            let site = try await StoredDatabase(ShopPart.auth.schema, of: .shop, at: settings.location).followingMoves()
             defer { site.close() }
             // Migrating here would keep an older shop from starting again.
             guard try await site.database.read({ try site.tables($0).contains("oauth_clients") }) else {
-                throw DataFailure("\(site) has no table of clients; start this version of the shop on it first")
+                throw AppError("\(site) has no table of clients; start this version of the shop on it first")
             }
             return try await body(AuthStore(database: site.database))
         }

@@ -39,7 +39,7 @@ enum OrderSaga {
         return saga
     }
 
-    /// About half a minute in all, which outlasts the restart of a service.
+    /// About half a minute of errors in all. A service that is down costs no attempts until the deadline.
     static let retry = RetryPolicy(
         maxAttempts: 8, baseDelay: .milliseconds(200), multiplier: 2, maxDelay: .seconds(10), jitter: .full)
 

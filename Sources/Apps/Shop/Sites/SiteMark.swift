@@ -1,3 +1,4 @@
+import ApusApp
 import ApusConsistency
 import ApusSQL
 
@@ -21,7 +22,7 @@ struct SiteMark: Sendable, Equatable {
     }
 
     /// Nil for the data of a shop on its own.
-    static func read(at site: DataSite, _ connection: any SQLConnection) throws -> SiteMark? {
+    static func read(at site: StoredDatabase, _ connection: any SQLConnection) throws -> SiteMark? {
         try site.tables(connection).contains("shop_site") ? read(connection) : nil
     }
 
@@ -31,17 +32,17 @@ struct SiteMark: Sendable, Equatable {
         }
     }
 
-    /// - Throws: `DataFailure` if the data cannot be that of `choice`.
-    static func check(_ site: DataSite, against choice: SiteChoice?) async throws {
+    /// - Throws: `AppError` if the data cannot be that of `choice`.
+    static func check(_ site: StoredDatabase, of part: ShopPart, against choice: SiteChoice?) async throws {
         try await site.database.read { connection in
             if let mark = try read(at: site, connection) {
                 guard mark.name != choice?.name else { return }
-                throw DataFailure("\(site) has the data of the site \(mark.name); start it with --site \(mark.name)")
+                throw AppError("\(site) has the data of the site \(mark.name); start it with --site \(mark.name)")
             }
-            guard let choice, !choice.isFirst, let table = site.part.tableOfCustomers,
+            guard let choice, !choice.isFirst, let table = part.tableOfCustomers,
                 try connection.queryOne("SELECT 1 FROM \(raw: table) LIMIT 1") != nil
             else { return }
-            throw DataFailure(
+            throw AppError(
                 "\(site) has the data of a shop that is no site yet; list \(choice.name) first in \(choice.file), "
                     + "or start it on an empty folder")
         }

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusText
 
 /// Checks that the books of all sites agree with each other; `Books` checks those of each.
@@ -10,23 +11,23 @@ struct SitesAudit {
     private var confirmed: [Books.Order] = []
 
     /// - Parameter gone: sites whose data no longer exists; what the others last heard of them counts.
-    /// - Throws: `DataFailure` unless these are the books of different sites, and of all that they name.
+    /// - Throws: `AppError` unless these are the books of different sites, and of all that they name.
     init(_ books: [(place: String, books: Books)], gone: [String] = []) throws {
         all = try books.map { place, books in
-            guard let site = books.site else { throw DataFailure("\(place) is not the data of a site") }
+            guard let site = books.site else { throw AppError("\(place) is not the data of a site") }
             return (books, site)
         }
         hasAll = gone.isEmpty
         let names = all.map(\.site.name)
         guard Set(names).count == names.count else {
-            throw DataFailure("a site is given twice: \(names.joined(separator: ", "))")
+            throw AppError("a site is given twice: \(names.joined(separator: ", "))")
         }
         for (books, site) in all {
             for (product, ledger) in site.ledgers {
                 for (entry, pieces) in ledger.entries {
                     let author = StockLedger.author(of: entry)
                     guard names.contains(author) || gone.contains(author) else {
-                        throw DataFailure("the site \(author) is missing; add it with --with, or name it with --gone")
+                        throw AppError("the site \(author) is missing; add it with --with, or name it with --gone")
                     }
                     guard author == site.name || !names.contains(author) else { continue }
                     ledgers[product, default: StockLedger()].entries.merge([entry: pieces], uniquingKeysWith: max)

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusCRDT
 import ApusChannels
 import ApusConsistency

@@ -14,9 +14,7 @@ struct LiveAuditorTests {
 
     init() async throws {
         let database = try await Fixtures.database(
-            [ShopPart.order, .inventory, .payment].flatMap(\.migrations).filter {
-                $0.group != DatabaseMark.migration.group
-            })
+            [ShopPart.order, .inventory, .payment].flatMap(\.migrations))
         let stock = StockAuditor(database: database)
         self.database = database
         auditor = LiveAuditor(

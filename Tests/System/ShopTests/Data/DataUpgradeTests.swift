@@ -4,6 +4,7 @@ import Logging
 import TestSupport
 import Testing
 
+@testable import ApusApp
 @testable import shop
 
 /// Which order databases have the formats that earlier releases cannot read.
@@ -18,16 +19,18 @@ struct DataUpgradeTests {
         settings.data = URL(filePath: folder.file(name), directoryHint: .isDirectory)
         settings.orderShards = shards
         settings.upgradesData = upgrading
-        try ShopFolder.prepare(settings.data)
-        for data in try await ServiceData.open(settings, logger: Logger(label: "test")).values { data.close() }
+        try DataDirectory(.shop, at: settings.data)
+        try await ServiceData.open(settings, logger: Logger(label: "test")).all.close()
         return try await formats(at: folder.file(name))
     }
 
     private func formats(at place: String) async throws -> [Bool] {
-        let sites = try await ShopSites(startingAt: DataLocation(place, from: ""))
+        let sites = try await DatabaseSet(.shop, startingAt: DataLocation(place, from: ""))
         defer { sites.close() }
         var found: [Bool] = []
-        for site in sites.all where site.part == .order { found.append(try await site.hasCurrentFormats()) }
+        for site in sites.all where site.schema.name == "order" {
+            found.append(try await site.hasBegun(site.schema.formatMigrations))
+        }
         return found
     }
 

@@ -2,12 +2,13 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ApusApp
 @testable import shop
 
 struct KeyFileTests {
     @Test func `instances that start together make one key, which only its owner may read`() async throws {
         let folder = try TemporaryDirectory()
-        let file = KeyFile(of: .order, in: folder.url)
+        let file = KeyFile(ShopPart.order.schema, of: .shop, in: folder.url)
         let keys = try await withThrowingTaskGroup(of: [UInt8].self) { group in
             for _ in 0..<16 { group.addTask { try file.readOrCreate() } }
             return try await group.reduce(into: Set<[UInt8]>()) { $0.insert($1) }
@@ -21,6 +22,8 @@ struct KeyFileTests {
     @Test func `a damaged key is refused`() throws {
         let folder = try TemporaryDirectory()
         try Data([1, 2, 3]).write(to: folder.url.appending(path: "payment.key"))
-        #expect(throws: DataFailure.self) { try KeyFile(of: .payment, in: folder.url).readOrCreate() }
+        #expect(throws: AppError.self) {
+            try KeyFile(ShopPart.payment.schema, of: .shop, in: folder.url).readOrCreate()
+        }
     }
 }

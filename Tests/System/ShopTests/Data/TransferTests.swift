@@ -3,6 +3,7 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ApusApp
 @testable import shop
 
 /// Moves and restores that go wrong, on a shop that does not run.
@@ -16,8 +17,8 @@ struct TransferTests {
         try await LiveShop.unpackFirstRelease(to: data)
     }
 
-    private func site(_ part: ShopPart, _ place: String) async throws -> DataSite {
-        try await DataSite(part, at: DataLocation(place, from: ""), for: .maintenance)
+    private func site(_ part: ShopPart, _ place: String) async throws -> StoredDatabase {
+        try await StoredDatabase(part.schema, of: .shop, at: DataLocation(place, from: ""))
     }
 
     @Test func `a row that does not fit stops a move, which then continues`() async throws {
@@ -27,7 +28,7 @@ struct TransferTests {
             64, "begin a URL with", "move", "--from", data, "--to", url.replacing("://", with: "//"))
         let cart = try await site(.cart, data).database
         // One more than a page; SQLite stores a blob in any column, and PostgreSQL makes text of it.
-        let rows = (0...TableCopy.pageRows).map { [SQLValue.text("user \($0)"), .integer(1)] }
+        let rows = (0...CatalogTable.pageRows).map { [SQLValue.text("user \($0)"), .integer(1)] }
         try await cart.transaction {
             try $0.insert(rows + [[.blob([1]), .integer(0)]], into: "carts", columns: ["user_id", "version"])
         }
@@ -53,7 +54,7 @@ struct TransferTests {
         let (source, target) = (try await site(.user, data), try await site(.user, other))
         let left = try #require(await source.database.read { try source.residence($0) })
         let arrival = Residence(identity: left.identity, state: .arriving, move: left.move, other: data)
-        try await target.database.transaction { try target.park(["users"], as: arrival, $0) }
+        try await target.database.transaction { try target.park(as: arrival, $0) }
         if !wasDecided { try await source.database.transaction { try source.settle(left.identity, $0) } }
         for start in [target, source] {
             let found = try await start.current()

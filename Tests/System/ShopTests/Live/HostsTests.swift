@@ -2,6 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ApusApp
 @testable import shop
 
 extension LiveTests {
@@ -87,7 +88,7 @@ extension LiveTests {
             try await programs[0].end()
             try await LiveShop.expect(1, "set --database", "run", "--only", "payment", "--data", folder.file("0"))
             let other = folder.file("other")
-            try KeyFile(of: .payment, in: URL(filePath: other)).readOrCreate()
+            try KeyFile(ShopPart.payment.schema, of: .shop, in: URL(filePath: other)).readOrCreate()
             try await LiveShop.expect(
                 1, "is not the key of this data", "run", "--only", "payment", "--data", other, "--database", url)
             for command in ["run", "cluster"] {

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusPrimitives
 import ApusSQL
 import ApusSecurity
@@ -21,7 +22,7 @@ extension LiveTests {
             (settings.data, settings.orderShards) = (URL(filePath: shop.data, directoryHint: .isDirectory), 3)
             try await Self.open(settings)
             // As an instance would that still runs without shards.
-            let first = try await DataSite(.order, at: settings.location, for: .maintenance)
+            let first = try await StoredDatabase(ShopPart.order.schema, of: .shop, at: settings.location)
             let stray = Order(
                 id: "1", userID: Identifiers.next(at: .system), status: .pending, reason: nil, total: 0,
                 currency: "EUR",
@@ -55,7 +56,7 @@ extension LiveTests {
             let elsewhere = "SELECT id FROM shop_order_2.orders UNION SELECT id FROM shop_order_3.orders"
             #expect(try await PostgresServer.shared.sql(elsewhere, at: url) != "")
 
-            let moved = try await DataSite(.order, at: DataLocation(url, from: ""), for: .maintenance)
+            let moved = try await StoredDatabase(ShopPart.order.schema, of: .shop, at: DataLocation(url, from: ""))
             await #expect(throws: SQLError.self) {
                 try await moved.database.transaction { try OrderStore.insert(stray, attempt: nil, in: $0) }
             }
@@ -63,7 +64,7 @@ extension LiveTests {
 
             var other = RunSettings()
             other.data = URL(filePath: folder.file("other"), directoryHint: .isDirectory)
-            try ShopFolder.prepare(other.data)
+            try DataDirectory(.shop, at: other.data)
             try await Self.open(other)
             try await LiveShop.expect(
                 1, "already", "restore", "--from", folder.file("backup"), "--data", folder.file("other"))
@@ -85,7 +86,7 @@ extension LiveTests {
         }
 
         private static func open(_ settings: RunSettings) async throws {
-            for data in try await ServiceData.open(settings, logger: .init(label: "test")).values { data.close() }
+            try await ServiceData.open(settings, logger: .init(label: "test")).all.close()
         }
     }
 }

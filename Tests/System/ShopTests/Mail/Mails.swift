@@ -3,6 +3,7 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ApusApp
 @testable import shop
 
 /// What the mail service has written to a data folder.
@@ -17,10 +18,10 @@ enum Mails {
     ///
     /// - Parameter database: the URL of PostgreSQL, if the orders are there.
     static func check(in data: String, database: String? = nil) async throws {
-        let sites = try await ShopSites(startingAt: DataLocation(database ?? data, from: ""))
+        let sites = try await DatabaseSet(.shop, startingAt: DataLocation(database ?? data, from: ""))
         defer { sites.close() }
         var expected: Set<String> = []
-        for site in sites.all where site.part == .order {
+        for site in sites.all where site.schema.name == "order" {
             try await eventually(within: patience) {
                 try await OrderStore(database: site.database).openIDs(upTo: 1).isEmpty
             }

@@ -9,6 +9,7 @@ import Logging
 import TestSupport
 import Testing
 
+@testable import ApusApp
 @testable import shop
 
 struct GrantStoreTests {
@@ -29,11 +30,13 @@ struct GrantStoreTests {
         static func run(on engine: Engine, _ body: (Pair) async throws -> Void) async throws {
             let (folder, clock, store) = (try TemporaryDirectory(), MovableClock(), EmbeddedStore())
             let place = engine == .sqlite ? folder.path : try await PostgresServer.shared.newDatabase()
-            var sites: [DataSite] = []
+            var sites: [StoredDatabase] = []
             defer { withExtendedLifetime(folder) { for site in sites { site.close() } } }
             for _ in 0..<2 {
                 sites.append(
-                    try await DataSite(.auth, at: DataLocation(place, from: "test"), for: .maintenance, creates: true))
+                    try await StoredDatabase(
+                        ShopPart.auth.schema, of: .shop, at: DataLocation(place, from: "test"), for: .maintenance,
+                        creates: true))
             }
             let services = sites.map {
                 AuthService(database: $0.database, revocations: store, clock: clock.clock) { _ in "ada" }
@@ -73,7 +76,7 @@ struct GrantStoreTests {
             }
         }
 
-        func caller(_ token: String, publicURL: String = issuer) async throws -> Caller {
+        func caller(_ token: String, publicURL: String = issuer) async throws -> shop.Caller {
             try await TokenVerifier(
                 keys: PublishedKeys { try await services[1].signingKeys.published() },
                 revocations: Revocations(store: EmbeddedStore(), logger: Logger(label: "test")), clock: clock.clock,

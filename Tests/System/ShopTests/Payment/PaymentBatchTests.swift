@@ -3,6 +3,7 @@ import ApusSQL
 import TestSupport
 import Testing
 
+@testable import ApusApp
 @testable import shop
 
 struct PaymentBatchTests {
@@ -70,7 +71,8 @@ struct PaymentBatchTests {
     func `batches give the outcomes and tables of their inputs run one by one`(onPostgres: Bool) async throws {
         let folder = try TemporaryDirectory()
         let place = onPostgres ? try await PostgresServer.shared.newDatabase() : folder.path
-        let site = try await DataSite(.payment, at: DataLocation(place, from: "test"), for: .maintenance, creates: true)
+        let site = try await StoredDatabase(
+            ShopPart.payment.schema, of: .shop, at: DataLocation(place, from: "test"), for: .maintenance, creates: true)
         defer { withExtendedLifetime(folder) { site.close() } }
         try await site.database.migrate(PaymentStore.migrations)
         let oracle = try await Fixtures.database(PaymentStore.migrations)

@@ -1,3 +1,4 @@
+import ApusApp
 import Testing
 
 @testable import shop
@@ -66,7 +67,7 @@ struct SitesAuditTests {
 
     @Test func `a site that is gone counts as the others knew it`() throws {
         var b = books(of: "b", initial: 4)
-        #expect(throws: DataFailure.self) { try SitesAudit([("b", b)]) }
+        #expect(throws: AppError.self) { try SitesAudit([("b", b)]) }
         #expect(try SitesAudit([("b", b)], gone: ["a"]).discrepancies() == [])
         b.orders = [order("B", key: "b", pieces: 8)]
         #expect(

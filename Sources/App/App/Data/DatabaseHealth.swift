@@ -3,13 +3,13 @@ import ApusPrimitives
 import ApusSQL
 import Logging
 
-/// What the recent calls have shown about a database: whether it is damaged, or takes no writes.
+/// Tracks whether recent calls found a database damaged or unable to write.
 final class DatabaseHealth: Sendable {
-    /// How long a failure counts. On a full disk a small write may succeed where those of orders fail.
-    private static let failureLifetime = Duration.seconds(2)
+    /// How long a failure counts. On a full disk a small write may succeed where larger ones fail.
+    private static let failureLifetime: Duration = .seconds(2)
     /// Anybody may ask for `/readyz`, and each probe is a commit.
-    private static let minProbeInterval = Duration.seconds(1)
-    /// Overload is not among them: an instance that left for it would overload the others.
+    private static let minProbeInterval: Duration = .seconds(1)
+    /// Overload is not a reason, because taking the instance out of service would overload the others.
     private static let reasons: [SQLError.Code: String] = [
         .full: "is full", .readOnly: "is read-only", .permissionDenied: "denies access", .ioError: "has I/O errors",
         .cannotOpen: "cannot be opened", .unavailable: "is unavailable",
@@ -17,12 +17,12 @@ final class DatabaseHealth: Sendable {
 
     private struct State {
         var damage: SQLError?
-        var isVerified = false
+        var isVerified: Bool = false
         var failure: (reason: String, time: ContinuousClock.Instant)?
         var lastProbe: ContinuousClock.Instant?
     }
 
-    private let state = Locked(State())
+    private let state: Locked<State> = Locked(State())
     private let logger: Logger
 
     init(logger: Logger) {
@@ -55,11 +55,12 @@ final class DatabaseHealth: Sendable {
         }
     }
 
-    func record(_ error: SQLError, at site: DataSite) {
+    func record(_ error: SQLError, at stored: StoredDatabase) {
         if let reason = Self.reasons[error.code] { state.withLock { $0.failure = (reason, .now) } }
         guard error.code == .corrupt || error.code == .notADatabase else { return }
         let finding = error.message.split(whereSeparator: \.isNewline).joined(separator: " ")
-        let damage = SQLError(.corrupt, "\(site) is damaged (\(finding)): restore a backup with `shop restore`")
+        let damage = SQLError(
+            .corrupt, "\(stored) is damaged (\(finding)): restore a backup with `\(stored.layout.application) restore`")
         let isNew = state.withLock { state in
             state.isVerified = false
             return exchange(&state.damage, with: damage) == nil

@@ -1,0 +1,100 @@
+import ApusSQL
+import Foundation
+
+/// A table as its engine's catalog describes it, with the means to read and write all of its rows.
+struct CatalogTable: Sendable {
+    struct Column: Sendable {
+        let name: String
+        /// Whether the engine rewrites values in a canonical form, as PostgreSQL does with dates, UUIDs and JSON.
+        var isNormalized: Bool = false
+        /// Whether PostgreSQL accepts the names of the column and its table without quotes, which `COPY` needs.
+        var allowsCopy: Bool = false
+    }
+
+    static let pageRows: Int = 5_000
+    /// The number of values in one `INSERT`, unless a single row has more.
+    private static let maxBindings: Int = 200
+
+    let name: String
+    /// The columns that hold data. Generated and transient ones are left out.
+    var columns: [Column]
+    private let isOnServer: Bool
+    /// The columns by which SQLite pages, which are unique and never NULL.
+    private var pageKey: [String] = []
+
+    static func all(in stored: StoredDatabase, _ connection: any SQLConnection) throws -> [CatalogTable] {
+        try stored.dataTables(connection).map { try CatalogTable($0, in: stored, connection) }
+    }
+
+    private init(_ name: String, in stored: StoredDatabase, _ connection: any SQLConnection) throws {
+        self.name = name
+        isOnServer = stored.isOnServer
+        if isOnServer {
+            columns = try connection.query(
+                """
+                SELECT attname,
+                    typname NOT IN ('bool', 'bytea', 'int2', 'int4', 'int8', 'float8', 'numeric', 'text', 'varchar'),
+                    quote_ident(attname) = attname AND quote_ident(relname) = relname
+                FROM pg_attribute JOIN pg_class ON pg_class.oid = attrelid JOIN pg_type ON pg_type.oid = atttypid
+                WHERE relnamespace = to_regnamespace(current_schema()) AND relname = \(name)
+                    AND attnum > 0 AND NOT attisdropped AND attgenerated = ''
+                ORDER BY attnum
+                """
+            ).map { try Column(name: $0.decode(at: 0), isNormalized: $0.decode(at: 1), allowsCopy: $0.decode(at: 2)) }
+        } else {
+            let names = try connection.strings("SELECT name FROM pragma_table_info(\(name)) ORDER BY cid")
+            columns = names.map { Column(name: $0) }
+            // This pragma describes a table only if it is WITHOUT ROWID.
+            pageKey = try connection.strings("SELECT name FROM pragma_index_info(\(name)) ORDER BY seqno")
+            if pageKey.isEmpty { pageKey = ["_rowid_"] }
+            guard
+                try connection.query(
+                    "SELECT 1 FROM sqlite_master WHERE type = 'table' AND name = \(name) AND rootpage = 0"
+                ).isEmpty
+            else {
+                throw AppError(
+                    "cannot copy the virtual table \(name) of \(stored.schema.name); use SQLite's own backup")
+            }
+        }
+        columns.removeAll { stored.schema.transientColumns.contains("\(name).\($0.name)") }
+    }
+
+    /// The table in a `FROM` clause, without its partitions, which are tables of their own.
+    var reference: SQLQuery { isOnServer ? "ONLY \(quoted: name)" : "\(quoted: name)" }
+
+    /// Calls `visit` with each page of rows. On PostgreSQL, `snapshot` must be a held transaction.
+    func scan(in snapshot: any SQLDatabase, _ visit: ([[SQLValue]]) async throws -> Void) async throws {
+        let select: SQLQuery = "SELECT \(quoted: columns.map(\.name) + pageKey) FROM \(reference)"
+        let cursor = UUID().uuidString
+        func page(after last: SQLRow?) -> SQLQuery {
+            if isOnServer { return "FETCH \(verbatim: String(Self.pageRows)) FROM \(quoted: cursor)" }
+            let condition: SQLQuery =
+                last.map { "WHERE (\(quoted: pageKey)) > (\(list: $0.values.suffix(pageKey.count)))" } ?? ""
+            return "\(select) \(condition) ORDER BY \(quoted: pageKey) LIMIT \(Self.pageRows)"
+        }
+        if isOnServer { try await snapshot.execute("DECLARE \(quoted: cursor) NO SCROLL CURSOR FOR \(select)") }
+        var rows = try await snapshot.query(page(after: nil))
+        while let last = rows.last {
+            let following = page(after: last)
+            async let next = snapshot.query(following)
+            try await visit(rows.map { $0.values.dropLast(pageKey.count) })
+            rows = try await next
+        }
+        if isOnServer { try await snapshot.execute("CLOSE \(quoted: cursor)") }
+    }
+
+    func insert(_ rows: [[SQLValue]], _ connection: any SQLConnection) throws {
+        let names = columns.map(\.name)
+        if columns.allSatisfy(\.allowsCopy) { return try connection.insert(rows, into: name, columns: names) }
+        let head: SQLQuery =
+            "INSERT INTO \(quoted: name) (\(quoted: names)) \(verbatim: isOnServer ? "OVERRIDING SYSTEM VALUE" : "")"
+        let placeholders = "(" + names.map { _ in "?" }.joined(separator: ",") + ")"
+        let count = max(1, Self.maxBindings / names.count)
+        for start in stride(from: 0, to: rows.count, by: count) {
+            let chunk = rows[start...].prefix(count)
+            let values = SQLQuery(
+                unchecked: chunk.map { _ in placeholders }.joined(separator: ","), bindings: Array(chunk.joined()))
+            try connection.execute("\(head) VALUES \(values)")
+        }
+    }
+}

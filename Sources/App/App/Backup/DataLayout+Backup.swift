@@ -1,0 +1,86 @@
+import ApusSQL
+import Foundation
+
+extension DataLayout {
+    /// Copies the databases, keys and embedded message logs as of one moment, and the embedded store. The application may be running.
+    ///
+    /// - Parameters:
+    ///   - path: a new or empty directory, in which the backup appears complete or not at all.
+    ///   - report: receives lines for the operator, which include everything that was left out.
+    /// - Throws: `AppError`, `SQLError`, or an error about a file.
+    public func backup(_ settings: DataSettings, to path: String, report: (String) -> Void) async throws {
+        guard case .directory(let given) = try DataLocation(path, from: "--to") else {
+            throw AppError.invalid("--to: a backup is a \(terms.directory)")
+        }
+        let destination = given.absoluteURL.standardized
+        let files = FileManager.default
+        guard
+            !files.fileExists(atPath: destination.path)
+                || (try? files.contentsOfDirectory(atPath: destination.path)) == []
+        else {
+            throw AppError("--to: \(destination.path) already exists")
+        }
+        let sources = try await DatabaseSet(self, startingAt: settings.location)
+        defer { sources.close() }
+        try await DataRecord(self, in: settings.directory).checkAll(sources)
+        var notes = try await sources.omissions()
+
+        let draft = URL(filePath: "\(destination.path).partial-\(UUID().uuidString)", directoryHint: .isDirectory)
+        defer { try? files.removeItem(at: draft) }
+        try DataDirectory(self, at: draft, setting: "--to")
+        for source in sources.all where source.schema.hasKey {
+            let digest = try await source.database.read { try source.keyDigest($0) }
+            let key = try KeyFile(source.schema, of: self, in: settings.keyDirectory).read(matching: digest)
+            try KeyFile(source.schema, of: self, in: draft).readOrCreate(key)
+        }
+        var rows = 0
+        try await sources.readSnapshots(whileLocked: beginCopyingMessages(from: settings.directory, to: draft)) {
+            source, snapshot in
+            rows += try await copy(source, in: snapshot, to: draft, notes: &notes)
+        }
+        var registry = DirectoryMirror(DataDirectory.registry, from: settings.directory, to: draft)
+        try registry.synchronize()
+        try BackupDirectory(url: draft).seal(as: destination)
+
+        report("\(rows) rows were copied to \(destination.path) and verified.")
+        notes.forEach(report)
+        if try DirectoryMirror.files(in: destination.appending(path: DataDirectory.registry)).isEmpty {
+            report(
+                "Settings are not included: \(settings.directory.path) has no registry. For a control plane, use `apus ctl snapshot save`."
+            )
+        }
+        if backsUpMessages { report("Events that wait in RabbitMQ or in another data directory are not included.") }
+    }
+
+    /// Copies the bulk of the message logs, and returns the step that completes the copy, or nil if there are none.
+    ///
+    /// That step must run while no database accepts writes. Each event is then in an outbox, pending in a log, or in an inbox.
+    private func beginCopyingMessages(from directory: URL, to draft: URL) throws -> (() throws -> Void)? {
+        guard backsUpMessages, try !DirectoryMirror.files(in: directory.appending(path: DataDirectory.messages)).isEmpty
+        else { return nil }
+        var mirror = DirectoryMirror(DataDirectory.messages, from: directory, to: draft)
+        // This pass only shortens the pause. The final step reports any error that lasts.
+        _ = try? mirror.copyChanges()
+        return { try mirror.synchronize() }
+    }
+
+    private func copy(_ source: StoredDatabase, in snapshot: any SQLDatabase, to draft: URL, notes: inout [String])
+        async throws -> Int
+    {
+        let copy = try await TableCopy(of: source, in: snapshot)
+        let file = try await source.counterpart(at: .directory(draft))
+        defer { file.close() }
+        do {
+            return try await HeldTransaction.write(to: file) { try await copy.run(to: file, in: $0) }
+        } catch {
+            let failure = error as? SQLError
+            // Only a schema or value that SQLite rejects is a reason. An error from the source has failed its transaction too.
+            guard source.isOnServer, failure?.isAboutStatement ?? (error is AppError),
+                (try? await snapshot.query("SELECT 1")) != nil
+            else { throw error }
+            notes.append(
+                "\(source.schema.name) can be restored only to PostgreSQL (\(failure?.message ?? "\(error)")).")
+            return try await HeldTransaction.write(to: file) { try await copy.archive(to: file, in: $0) }
+        }
+    }
+}

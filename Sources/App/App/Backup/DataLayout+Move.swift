@@ -1,0 +1,64 @@
+import ApusSQL
+import ApusStorage
+public import Foundation
+
+extension DataLayout {
+    /// Renaming a table needs a lock, which can deadlock with a reader.
+    private static let maxMoveAttempts: Int = 3
+
+    /// Moves the databases one after the other. Running components pause their writes, and continue at the target.
+    ///
+    /// After an error or an interruption the application keeps working, and the same call completes the move.
+    ///
+    /// - Parameters:
+    ///   - target: an empty location, or one that this data has left.
+    ///   - keys: the directory of the key files. Nil means that of `source`.
+    ///   - report: receives lines for the operator as the move proceeds.
+    /// - Throws: `AppError`, `SQLError`, or an error about a file.
+    public func move(from source: DataLocation, to target: DataLocation, keys: URL? = nil, report: (String) -> Void)
+        async throws
+    {
+        let sources = try await DatabaseSet(self, startingAt: source)
+        defer { sources.close() }
+        var keys = keys
+        if case .directory(let directory) = source {
+            keys = keys ?? directory
+            try await DataRecord(self, in: directory).checkAll(sources)
+        }
+        if case .directory(let directory) = target { try DataDirectory(self, at: directory, setting: "--to") }
+        let targets = try await DatabaseSet(like: sources, at: target)
+        defer { targets.close() }
+        var moves: [DatabaseMove] = []
+        for (source, target) in zip(sources.all, targets.all) {
+            if let move = try await DatabaseMove(from: source, to: target, keys: keys) { moves.append(move) }
+        }
+        try await sources.omissions().forEach(report)
+        for move in moves { try await move.announce() }
+        for move in moves { report(try await run(move)) }
+        report("The data of all services is in \(targets.all.first?.location ?? target).")
+
+        guard case .directory(let directory) = target else { return }
+        let files: [String] = schemas.filter(\.hasKey).map { "\($0.name).key" } + ["\(DataDirectory.registry)/"]
+        guard !DiskFolder(path: directory.path).has(files[0]) else { return }
+        let list = (files + (backsUpMessages ? ["\(DataDirectory.messages)/"] : [])).joined(separator: ", ")
+        report(
+            "Before you start \(application) there, copy \(list) (without the files named \(Installation.markerName)) "
+                + "from its old data \(terms.directory).")
+    }
+
+    /// Returns the line for the operator.
+    private func run(_ move: DatabaseMove, attempt: Int = 1) async throws -> String {
+        let name = move.source.schema.name
+        do {
+            let began = ContinuousClock.now
+            let rows = try await move.run()
+            let pause = String(format: "%.2f", began.duration(to: .now) / .seconds(1))
+            let label = name.padding(toLength: schemas.map(\.name.utf16.count).max() ?? 0, withPad: " ", startingAt: 0)
+            return "\(label)  \(rows) rows copied and verified; writes paused for \(pause) s"
+        } catch let error as SQLError where error.code == .conflict && attempt < Self.maxMoveAttempts {
+            return try await run(move, attempt: attempt + 1)
+        } catch {
+            throw AppError("\(name): \(error); nothing is lost, and the same command continues the move", cause: error)
+        }
+    }
+}

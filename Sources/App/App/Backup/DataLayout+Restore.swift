@@ -1,0 +1,119 @@
+import ApusSQL
+import ApusStorage
+import Foundation
+
+extension DataLayout {
+    private static let occupiedAdvice: String = "restore to an empty place"
+
+    /// Restores a backup of this or an earlier version, and never overwrites data. Call it again after an interruption.
+    ///
+    /// - Parameters:
+    ///   - path: the directory that `backup` wrote.
+    ///   - report: receives lines for the operator, which include everything that was left out.
+    /// - Throws: `AppError`, `SQLError`, or an error about a file.
+    public func restore(_ settings: DataSettings, from path: String, report: (String) -> Void) async throws {
+        try DataDirectory(self, at: settings.directory)
+        let unpacked = settings.directory.appending(path: "restore-\(UUID().uuidString)", directoryHint: .isDirectory)
+        defer { try? FileManager.default.removeItem(at: unpacked) }
+        let backup = try BackupDirectory(url: URL(filePath: path, directoryHint: .isDirectory)).unpack(
+            self, into: unpacked)
+        let sources = try await DatabaseSet(self, startingAt: .directory(unpacked))
+        defer { sources.close() }
+        var copies: [TableCopy] = []
+        for source in sources.all { copies.append(try await TableCopy(of: source, in: source.database)) }
+        for schema in sources.absent {
+            guard let newer = try await StoredDatabase.existing(schema, of: self, at: settings.location) else {
+                continue
+            }
+            newer.close()
+            throw newer.occupiedError(advice: Self.occupiedAdvice)
+        }
+        let targets = try await DatabaseSet(like: sources, at: settings.location)
+        defer { targets.close() }
+        let (residence, vacant) = try await plan(backup, for: targets)
+        try restoreFiles(of: sources, from: unpacked, settings)
+
+        var rows = 0
+        for (copy, target) in zip(copies, targets.all) where vacant.contains(target.fileName) {
+            let key = try KeyFile(target.schema, of: self, in: unpacked).read()
+            rows += try await fill(target, with: copy, key: target.schema.hasKey ? key : nil, as: residence)
+        }
+        for target in targets.all { try await target.activate(residence) }
+        report("\(rows) rows were restored to \(targets.all.first?.location ?? settings.location) and verified.")
+        try await sources.omissions().forEach(report)
+    }
+
+    /// Returns the residence of this restore, or of an interrupted one of the same backup, and the databases still to fill.
+    private func plan(_ backup: String, for targets: DatabaseSet) async throws -> (Residence, vacant: Set<String>) {
+        var vacant: Set<String> = []
+        var taken: [(target: StoredDatabase, residence: Residence?)] = []
+        for target in targets.all {
+            let (isVacant, residence) = try await target.database.read {
+                (try target.isVacant($0), try target.residence($0))
+            }
+            if isVacant { vacant.insert(target.fileName) } else { taken.append((target, residence)) }
+        }
+        let residence =
+            taken.compactMap(\.residence).first { $0.state == .restoring && $0.move == backup }
+            ?? Residence(identity: UUID().uuidString, state: .restoring, move: backup)
+        if let other = taken.first(where: { $0.residence?.identity != residence.identity }) {
+            throw other.target.occupiedError(advice: Self.occupiedAdvice)
+        }
+        return (residence, vacant)
+    }
+
+    private func restoreFiles(of sources: DatabaseSet, from unpacked: URL, _ settings: DataSettings) throws {
+        var directories: [String] = []
+        if backsUpMessages {
+            // A newer log has acknowledged events whose effects the restored databases lack.
+            let logs = settings.directory.appending(path: DataDirectory.messages)
+            for name in try DirectoryMirror.files(in: logs) {
+                let saved = try? Data(contentsOf: unpacked.appending(path: "\(DataDirectory.messages)/\(name)"))
+                guard try saved == Data(contentsOf: logs.appending(path: name)) else {
+                    throw AppError("\(logs.path) has other events than the backup; remove it, or \(directoryAdvice)")
+                }
+            }
+            directories.append(DataDirectory.messages)
+        }
+        for schema in sources.all.map(\.schema) where schema.hasKey {
+            let key = try KeyFile(schema, of: self, in: unpacked).read(matching: nil)
+            let file = KeyFile(schema, of: self, in: settings.keyDirectory)
+            guard try file.readOrCreate(key) == key else {
+                throw AppError(
+                    "\(file.path) is the key of another \(terms.deployment); choose another \(terms.directory)")
+            }
+        }
+        if try DirectoryMirror.files(in: settings.directory.appending(path: DataDirectory.registry)).isEmpty {
+            directories.append(DataDirectory.registry)
+        }
+        for name in directories {
+            var mirror = DirectoryMirror(name, from: unpacked, to: settings.directory)
+            try mirror.synchronize()
+        }
+        // The directory may have had other data before. The next start records what is restored.
+        let record = DataRecord(self, in: settings.directory).record
+        let replaced: [String] =
+            try record.read()?.entries.keys.filter { directories.contains(String($0.prefix { $0 != "/" })) } ?? []
+        try record.forget(
+            replaced + sources.all.map(\.fileName) + sources.absent.map { $0.fileName() } + [DataDirectory.registry])
+    }
+
+    private func fill(_ target: StoredDatabase, with copy: TableCopy, key: [UInt8]?, as residence: Residence)
+        async throws -> Int
+    {
+        try await HeldTransaction.write(to: target) { transaction in
+            guard try await transaction.read({ try target.isVacant($0) }) else {
+                throw target.occupiedError(advice: Self.occupiedAdvice)
+            }
+            let rows = try await copy.run(to: target, in: transaction)
+            try await transaction.transaction { connection in
+                try SQLMigration.apply(target.currentMigrations(connection), on: connection)
+                try target.mark.succeed(nil, connection)
+                try target.schema.afterDataLoss?(connection)
+                if let key { _ = try target.keyDigest(orRecord: KeyFile.digest(key), connection) }
+                try target.park(as: residence, connection)
+            }
+            return rows
+        }
+    }
+}

@@ -1,0 +1,138 @@
+import ApusChannels
+public import ApusObservability
+import ApusPrimitives
+import ApusRPC
+import ApusResilience
+public import ApusSQL
+import Logging
+
+/// The database of a running component, which follows its data when a move takes it elsewhere.
+public final class ComponentDatabase: SQLDatabase {
+    /// Shorter than the timeout of a health check, so that a probe that waits behind other writes does not fail it.
+    private static let probeTimeout: Duration = .seconds(1)
+    /// 64 MiB, which take a fraction of a second to check. A larger file is checked while the component runs.
+    private static let maxPagesVerifiedAtStart: Int = 16_384
+
+    /// The name of its SQLite file, which identifies it on either engine.
+    public let name: String
+    let mark: DatabaseMark
+    private let health: DatabaseHealth
+    /// Nil once it is closed.
+    private let stored: Locked<StoredDatabase?>
+    private let search: Semaphore = Semaphore(permits: 1)
+    private let logger: Logger
+
+    init(_ stored: StoredDatabase, logger: Logger) {
+        self.stored = Locked(stored)
+        self.logger = logger
+        mark = stored.mark
+        name = stored.fileName
+        health = DatabaseHealth(logger: logger)
+    }
+
+    var isFile: Bool { stored.withLock { $0?.isOnServer == false } }
+
+    public func read<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
+        try await following { try await $0.read(Self.bindingCaller(body)) }
+    }
+
+    public func transaction<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T
+    {
+        try await following { try await $0.transaction(Self.bindingCaller(body)) }
+    }
+
+    public func query(_ query: SQLQuery) async throws -> [SQLRow] { try await following { try await $0.query(query) } }
+
+    @discardableResult
+    public func execute(_ query: SQLQuery) async throws -> Int { try await following { try await $0.execute(query) } }
+
+    func close() { stored.withLock { $0.take() }?.close() }
+
+    /// Returns whether it takes writes, after trying one.
+    func status() async -> HealthStatus {
+        if health.beginProbe() {
+            // `following` records what the failure means.
+            _ = try? await Deadline.within(Self.probeTimeout) { try await self.transaction(self.mark.advance) }
+        }
+        return health.status
+    }
+
+    func verifyIfSmall() async throws {
+        guard isFile, let pages: Int = try await query("PRAGMA page_count").first?.decode(at: 0) else { return }
+        if pages <= Self.maxPagesVerifiedAtStart { try await verifyIfNeeded() }
+    }
+
+    /// Checks every page of a file, once and again after any sign of damage. PostgreSQL is simply tried again.
+    func verifyIfNeeded() async throws {
+        guard let used = stored.withLock({ $0 }) else { return }
+        do {
+            // After a move the file may be deleted, and its tables are out of use anyway.
+            if used.isUnlinked, try await used.readMark() != nil {
+                throw SQLError(.corrupt, "the file was removed or replaced while it was in use")
+            }
+            guard !health.isVerified else { return }
+            for row in used.isOnServer ? [] : try await used.database.query("PRAGMA quick_check(1)") {
+                let finding: String = try row.decode(at: 0)
+                // SQLite 3.40 wrongly reports NULLs in some WITHOUT ROWID tables. It reports damaged pages before those.
+                guard finding == "ok" || finding.hasPrefix("NULL value in ") else { throw SQLError(.corrupt, finding) }
+            }
+            health.recordVerified()
+        } catch let error as SQLError {
+            health.record(error, at: used)
+        }
+    }
+
+    /// Bodies run on the database's threads, which do not inherit task-local values.
+    private static func bindingCaller<T: Sendable>(
+        _ body: @escaping @Sendable (any SQLConnection) throws -> T
+    ) -> @Sendable (any SQLConnection) throws -> T {
+        let caller = Caller.current
+        guard caller != .anonymous else { return body }
+        return { connection in try Caller.$current.withValue(caller) { try body(connection) } }
+    }
+
+    private func following<T>(_ call: (any SQLDatabase) async throws -> T) async throws -> T {
+        if let damage = health.damage { throw damage }
+        var triesLeft = 2
+        while let used = stored.withLock({ $0 }) {
+            do {
+                return try await call(used.database)
+            } catch let error as SQLError where [.invalidStatement, .closed].contains(error.code) && triesLeft > 0 {
+                // The tables are gone, or another call has found that out and closed the database. Nothing was done.
+                triesLeft -= 1
+                try await search.withPermit { try await leave(used) }
+            } catch let error as SQLError {
+                // Without a statement, it is about one value that a caller could not decode.
+                if error.code != .corrupt || error.sql != nil { health.record(error, at: used) }
+                throw error
+            }
+        }
+        throw SQLError(.closed, "the database is closed")
+    }
+
+    private func leave(_ used: StoredDatabase) async throws {
+        guard stored.withLock({ $0 === used }) else { return }
+        let found: StoredDatabase
+        do {
+            found = try await used.current()
+        } catch let failure as AppError {
+            throw SQLError(.cannotOpen, failure.description)
+        }
+        guard found !== used else { return }
+        stored.withLock { stored in
+            guard stored != nil else { return found }
+            stored = found
+            return used
+        }.close()
+        logger.notice("the data has moved", metadata: ["from": "\(used)", "to": "\(found)"])
+    }
+}
+
+extension HealthRegistry {
+    /// Returns a registry that is ready only while all of `databases` accept writes.
+    public static func checking(_ databases: [ComponentDatabase]) -> HealthRegistry {
+        let registry = HealthRegistry()
+        for database in databases { registry.register(database.name) { await database.status() } }
+        return registry
+    }
+}

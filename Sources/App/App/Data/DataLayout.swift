@@ -1,0 +1,86 @@
+public import ApusPostgres
+public import ApusSQL
+
+/// The databases of an application, and the operations on all of them: backup, restore, move and inspection.
+public struct DataLayout: Sendable {
+    /// The words that messages use.
+    public struct Terms: Sendable {
+        /// The setting for the data directory.
+        public var dataSetting: String = "APUS_DATA"
+        /// The setting for the address of PostgreSQL.
+        public var databaseSetting: String = "DATABASE_URL"
+        /// The setting for the directory of the keys.
+        public var keysSetting: String = "APUS_DATA"
+        /// The setting that distinguishes instances.
+        public var instanceSetting: String = "APUS_INSTANCE"
+        /// The noun for one installation of the application. It follows the article "a".
+        public var deployment: String = "deployment"
+        /// The noun for a directory.
+        public var directory: String = "directory"
+    }
+
+    /// The program's name. Stored names are derived from it, so it must not change once there is data.
+    public let application: String
+    /// The databases, in the order in which they are opened and copied.
+    public let schemas: [DatabaseSchema]
+    public var terms: Terms = Terms()
+    /// Whether backups include the embedded message logs, which are in `messages/` in the data directory.
+    public var backsUpMessages: Bool = true
+    /// The settings of a running component's SQLite database.
+    public var sqlite: SQLiteDatabase.Settings = SQLiteDatabase.Settings()
+    /// The settings of a running component's PostgreSQL database, with 4 connections by default.
+    ///
+    /// The schema and the replicas are filled in. Writes always take turns, because moves and backups rely on that.
+    public var postgres: PostgresDatabase.Settings = PostgresDatabase.Settings()
+
+    public init(application: String, schemas: [DatabaseSchema]) {
+        self.application = application
+        self.schemas = schemas
+        // Twelve components stay below half of PostgreSQL's default `max_connections`.
+        postgres.maxConnections = 4
+    }
+
+    /// Calls `body` with every existing database and its schema's name. Nothing is created or migrated.
+    ///
+    /// - Throws: `AppError` if there is no data, `SQLError`, or the error of `body`.
+    public func withDatabases<T>(
+        _ settings: DataSettings, _ body: ([(name: String, database: any SQLDatabase)]) async throws -> T
+    ) async throws -> T {
+        let databases = try await DatabaseSet(self, startingAt: settings.location)
+        defer { databases.close() }
+        return try await body(databases.all.map { ($0.schema.name, $0.database) })
+    }
+
+    /// Calls `visit` with a snapshot of each existing database. All are of the same moment, even while the application runs.
+    ///
+    /// - Throws: `AppError` if there is no data, `SQLError`, or the error of `visit`.
+    public func readSnapshots(
+        at location: DataLocation, _ visit: (StoredDatabase, _ snapshot: any SQLDatabase) async throws -> Void
+    ) async throws {
+        let databases = try await DatabaseSet(self, startingAt: location)
+        defer { databases.close() }
+        try await databases.readSnapshots(whileLocked: nil, visit)
+    }
+
+    var restoreAdvice: String { "put it back, or restore a backup with `\(application) restore`" }
+    var directoryAdvice: String { "choose another \(terms.directory) with \(terms.dataSetting)" }
+
+    /// Returns `APPLICATION_name` as an SQL identifier that needs no quotes, and that no engine reserves.
+    func identifier(_ name: String) -> String {
+        let text = String(
+            "\(application)_\(name)".lowercased().map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "_" })
+        return text.first?.isNumber == true || ["pg_", "sqlite_"].contains(where: text.hasPrefix) ? "_" + text : text
+    }
+
+    func validate() throws {
+        var names: [String: String] = [:]
+        for schema in schemas {
+            guard schema.name.wholeMatch(of: /\w[\w.\-]*/) != nil else {
+                throw AppError("'\(schema.name)' cannot name a database; use letters, digits, '-' and '_'")
+            }
+            if let other = names.updateValue(schema.name, forKey: identifier(schema.name)) {
+                throw AppError("'\(other)' and '\(schema.name)' would share a database; rename one of them")
+            }
+        }
+    }
+}

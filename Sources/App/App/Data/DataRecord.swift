@@ -1,0 +1,107 @@
+import ApusSQL
+import ApusStorage
+import Foundation
+
+/// The record of the databases and directories that an application has had, so that it never mistakes a lost one for a new one.
+struct DataRecord: Sendable {
+    /// Another process may advance and record a generation between our reading of the mark and of the record.
+    private static let maxInspections: Int = 3
+
+    let record: Installation
+    private let layout: DataLayout
+    private let directory: DiskFolder
+
+    init(_ layout: DataLayout, in data: URL) {
+        self.layout = layout
+        directory = DiskFolder(path: data.path)
+        record = Installation(directory: directory.path, advice: layout.restoreAdvice)
+    }
+
+    /// Returns the path of the file by which an operator gives up the part called `name`.
+    func signal(for name: String) -> String { directory.file(Installation.signal(for: name)) }
+
+    func isGivenUp(_ name: String) -> Bool { directory.has(Installation.signal(for: name)) }
+
+    /// Checks that a database is the one that this directory has known, and no older copy of it.
+    ///
+    /// - Throws: `InstallationError`, `AppError`, `SQLError`.
+    func check(_ stored: StoredDatabase) async throws {
+        // The other shards are useless without this one.
+        let record =
+            stored.shard == 1
+            ? record : Installation(directory: directory.path, advice: layout.restoreAdvice, wayOut: .newDirectory)
+        for attempt in 1...Self.maxInspections {
+            let mark = try await stored.readMark()
+            let parts = [Installation.Part.inspected(stored.fileName, at: stored.description, mark: mark)]
+            do {
+                try record.check(parts)
+                break
+            } catch is InstallationError where attempt < Self.maxInspections {
+                continue
+            }
+        }
+        if try await stored.isVacant() {
+            try await checkMayBeNew(stored.schema, at: stored.location, called: stored.description)
+        }
+    }
+
+    /// Checks all that the directory has recorded, before the data is copied.
+    func checkAll(_ databases: DatabaseSet) async throws {
+        try record.checkAll()
+        for stored in databases.all { try await check(stored) }
+        try record.check(
+            databases.absent.map { .inspected($0.fileName(), at: "the database \($0.fileName())", mark: nil) })
+    }
+
+    /// Checks that a database that is missing or empty has never had data.
+    ///
+    /// The witness tables count too, since a directory may have no record yet, or may last no longer than its container.
+    func checkMayBeNew(_ schema: DatabaseSchema, at location: DataLocation, called description: String) async throws {
+        try record.check([.inspected(schema.fileName(), at: description, mark: nil)])
+        guard schema.isRequired, !isGivenUp(schema.fileName()) else { return }
+        for witness in layout.schemas where witness.name != schema.name {
+            guard let table = witness.witnessTable, try await hasRows(in: table, of: witness, at: location) else {
+                continue
+            }
+            throw AppError(
+                "\(description) is missing or empty, although \(witness.name) has rows in \(table): \(layout.restoreAdvice); "
+                    + "or, to start afresh without it, create the empty file \(signal(for: schema.fileName()))")
+        }
+    }
+
+    /// Accepts the database as it is if the operator has given the recorded one up.
+    func adoptIfGivenUp(_ stored: StoredDatabase) async throws {
+        guard isGivenUp(stored.fileName) else { return }
+        let identity = try record.read()?.entries[stored.fileName]?.identity
+        try await stored.database.transaction { try stored.mark.succeed(identity, $0) }
+    }
+
+    /// Advances the generation of each database, and records it once it is committed.
+    func advance(_ databases: [ComponentDatabase]) async throws {
+        var parts: [Installation.Part] = []
+        var failure: (any Error)?
+        for database in databases {
+            do {
+                parts.append(.inspected(database.name, mark: try await database.transaction(database.mark.advance)))
+            } catch {
+                failure = error
+            }
+        }
+        if !parts.isEmpty { try record.add(parts) }
+        if let failure { throw failure }
+    }
+
+    private func hasRows(in table: String, of schema: DatabaseSchema, at location: DataLocation) async throws -> Bool {
+        do {
+            guard let stored = try await StoredDatabase.existing(schema, of: layout, at: location) else { return false }
+            defer { stored.close() }
+            return try await stored.database.read { connection in
+                try stored.tables(connection).contains(table)
+                    && connection.queryOne("SELECT 1 FROM \(quoted: table) LIMIT 1") != nil
+            }
+        } catch let error as SQLError where error.code == .permissionDenied {
+            // Each component may have a database user of its own.
+            return false
+        }
+    }
+}

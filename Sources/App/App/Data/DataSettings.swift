@@ -1,0 +1,25 @@
+public import ApusPostgres
+public import Foundation
+
+/// The operator's choice of where an application keeps its data.
+public struct DataSettings: Sendable, Equatable {
+    /// The data directory.
+    public var directory: URL
+    /// The PostgreSQL database. Nil means SQLite files in `directory`.
+    public var database: PostgresAddress?
+    /// The streaming replicas of `database` that serve reads.
+    public var replicas: [PostgresAddress] = []
+    /// The directory of the key files. Nil means `directory`.
+    public var keys: URL?
+    /// Whether existing databases get their `DatabaseSchema.formatMigrations`.
+    public var upgradesData: Bool = false
+
+    public init(directory: URL) {
+        self.directory = directory
+    }
+
+    /// The location of the databases, unless a move has taken them elsewhere.
+    public var location: DataLocation { database.map { .server($0, replicas: replicas) } ?? .directory(directory) }
+
+    var keyDirectory: URL { keys ?? directory }
+}

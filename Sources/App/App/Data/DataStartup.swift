@@ -1,0 +1,132 @@
+import ApusPostgres
+import ApusSQL
+import Foundation
+import Logging
+
+/// Finds, checks and migrates the databases of a process that starts.
+struct DataStartup {
+    let layout: DataLayout
+    let settings: DataSettings
+    let logger: Logger
+    private(set) var databases: [String: [ComponentDatabase]] = [:]
+    private(set) var keys: [String: [UInt8]] = [:]
+
+    var record: DataRecord { DataRecord(layout, in: settings.directory) }
+
+    /// Returns all databases in the order of `schemas`. After an error, none is open.
+    mutating func open(
+        _ schemas: [DatabaseSchema], prepare: (String, [ComponentDatabase]) async throws -> Void
+    ) async throws -> [ComponentDatabase] {
+        do {
+            // None is migrated until all are known to be there.
+            var found: [StoredDatabase] = []
+            for schema in schemas { found.append(try await find(schema)) }
+            for stored in found {
+                do { try await migrate(stored) } catch { throw explained(error, at: stored) }
+            }
+            for schema in schemas {
+                try await prepare(schema.name, databases[schema.name] ?? [])
+                try await handleDataLoss(of: schema)
+            }
+            let all = schemas.flatMap { databases[$0.name] ?? [] }
+            do {
+                try await record.advance(all)
+            } catch let error as SQLError where error.code == .readOnly || error.code == .full {
+                // The components serve reads, and become ready when writes succeed again.
+                logger.warning("a database takes no writes", metadata: ["error": "\(error)"])
+            }
+            for database in all { try await database.verifyIfSmall() }
+            return all
+        } catch {
+            for database in databases.values.joined() { database.close() }
+            guard let error = error as? SQLError else { throw error as? AppError ?? AppError("\(error)", cause: error) }
+            let setting =
+                settings.database == nil
+                ? "\(layout.terms.dataSetting) \(settings.location)" : layout.terms.databaseSetting
+            throw AppError("\(setting): \(error.message)", cause: error)
+        }
+    }
+
+    /// Opens the main database. Adding or forgetting the address of PostgreSQL must not begin a second, empty installation.
+    private mutating func find(_ schema: DatabaseSchema) async throws -> StoredDatabase {
+        let terms = layout.terms
+        let directory = settings.directory.path
+        let file = "\(directory)/\(schema.fileName())"
+        let note = settings.directory.appending(path: "on-postgresql")
+        let hasFile = FileManager.default.fileExists(atPath: file)
+        if settings.database == nil, !hasFile {
+            if let server = try? String(contentsOf: note, encoding: .utf8) {
+                throw AppError(
+                    "the \(terms.deployment) of \(directory) has its data in \(server); set \(terms.databaseSetting), or "
+                        + layout.directoryAdvice)
+            }
+            try await record.checkMayBeNew(schema, at: settings.location, called: file)
+        }
+        let stored = try await StoredDatabase(schema, of: layout, at: settings.location, for: .serving, creates: true)
+            .followingMoves()
+        add(stored)
+        do {
+            if stored.isOnServer, hasFile, try await stored.isVacant(),
+                let local = try await StoredDatabase.existing(schema, of: layout, at: .directory(settings.directory))
+            {
+                local.close()
+                throw AppError(
+                    "\(terms.databaseSetting): \(stored.location) is empty, and \(directory) has the data of a "
+                        + "\(terms.deployment); use `\(layout.application) move`, or \(layout.directoryAdvice)")
+            }
+            try await record.check(stored)
+            if stored.isOnServer, !hasFile { try Data(stored.location.description.utf8).write(to: note) }
+            return stored
+        } catch {
+            throw explained(error, at: stored)
+        }
+    }
+
+    private mutating func migrate(_ stored: StoredDatabase) async throws {
+        let schema = stored.schema
+        let isNew = try await stored.isVacant()
+        let keyFile = schema.hasKey ? KeyFile(schema, of: layout, in: settings.keyDirectory) : nil
+        let key = try await keyFile?.key(for: stored, in: record) ?? []
+        try await stored.migrate(adding: isNew || settings.upgradesData ? schema.formatMigrations : [])
+        try await stored.checkShards()
+        try await schema.afterMigration?(stored)
+        try await keyFile?.record(key, at: stored, in: record)
+        try await record.adoptIfGivenUp(stored)
+        keys[schema.name] = key
+
+        guard let sharding = schema.sharding, let shards = try await stored.shards() else { return }
+        // The first shard decides the formats of new shards too, which an earlier version may have to open.
+        let formats = try await stored.hasBegun(schema.formatMigrations) ? schema.formatMigrations : []
+        for number in stride(from: 2, through: shards.count, by: 1) {
+            let shard = try await stored.openShard(number, creates: !shards.isComplete)
+            add(shard)
+            if shards.isComplete { try await record.check(shard) }
+            try await shard.migrate(adding: sharding.migrations + formats)
+            try await record.adoptIfGivenUp(shard)
+        }
+    }
+
+    private mutating func add(_ stored: StoredDatabase) {
+        databases[stored.schema.name, default: []].append(ComponentDatabase(stored, logger: logger))
+    }
+
+    private func handleDataLoss(of schema: DatabaseSchema) async throws {
+        let sources = [schema] + layout.schemas.filter { schema.dependencies.contains($0.name) }
+        guard let hook = schema.afterDataLoss, sources.contains(where: { record.isGivenUp($0.fileName()) }) else {
+            return
+        }
+        for database in databases[schema.name] ?? [] { try await database.transaction(hook) }
+    }
+
+    private func explained(_ error: any Error, at stored: StoredDatabase) -> any Error {
+        guard let error = error as? SQLError else { return error }
+        let advice: String =
+            switch error.code {
+            case .permissionDenied:
+                "; the user of \(layout.terms.databaseSetting) needs CREATE on the database, or must own the schema"
+            case .corrupt, .notADatabase: "; \(layout.restoreAdvice)"
+            default: ""
+            }
+        return AppError("cannot open the database \(stored): \(error.code): \(error.message)\(advice)", cause: error)
+    }
+}

@@ -1,0 +1,49 @@
+public import ApusHosting
+import ApusJSON
+public import ApusRPC
+import ApusSQL
+public import Hummingbird
+public import Logging
+
+/// Maps database failures to responses: 503 if nothing was done, and 502 if the outcome is unknown.
+public struct DatabaseProblems: RouterMiddleware {
+    public typealias Context = ServiceContext
+
+    private let logger: Logger
+
+    public init(logger: Logger) {
+        self.logger = logger
+    }
+
+    public func handle(
+        _ request: Request, context: ServiceContext,
+        next: @concurrent (Request, ServiceContext) async throws -> Response
+    ) async throws -> Response {
+        do { return try await next(request, context) } catch { throw problem(for: error, context.logger) }
+    }
+
+    /// Returns `service` with the same responses to its calls.
+    public func around(_ service: RPCService) -> RPCService {
+        service.mappingErrors { problem(for: $0, logger) }
+    }
+
+    private func problem(for error: any Error, _ logger: Logger) -> any Error {
+        guard let failure = error as? SQLError, failure.retry != .never || failure.code == .outcomeUnknown else {
+            return error
+        }
+        logger.log(
+            level: failure.retry == .soon ? .warning : .error, "the database failed", metadata: ["error": "\(error)"])
+        return switch failure.retry {
+        case .soon:
+            Problem.unavailable(
+                "The database of this service is busy or unavailable.", policy: "database", retryAfter: .seconds(1))
+        case .afterRepair:
+            Problem.unavailable(
+                "The database of this service needs repair.", policy: "database", retryAfter: .seconds(5))
+        case .never:
+            Problem.badGateway(
+                "The database failed during a commit, which may have taken place. Retry with the same Idempotency-Key, or check first."
+            )
+        }
+    }
+}

@@ -1,0 +1,57 @@
+public import ApusSQL
+
+/// The database of one component: a SQLite file, or a schema on PostgreSQL.
+public struct DatabaseSchema: Sendable {
+    /// Describes how a component spreads its rows over several databases.
+    public struct Sharding: Sendable {
+        /// The number of shards, and whether all have been created. After that, a missing one is an error.
+        public typealias State = (count: Int, isComplete: Bool)
+
+        let migrations: [SQLMigration]
+        let state: @Sendable (any SQLConnection) throws -> State?
+
+        /// - Parameters:
+        ///   - migrations: the additional migrations of every shard. Apply them to the first database in `afterMigration`.
+        ///   - state: reads the state from the first database, once that has the migrations. Nil means one shard.
+        public init(migrations: [SQLMigration], state: @escaping @Sendable (any SQLConnection) throws -> State?) {
+            self.migrations = migrations
+            self.state = state
+        }
+    }
+
+    /// The component's name, which is part of the names of its file and its PostgreSQL schema.
+    public let name: String
+    /// The migrations that every start applies.
+    public let migrations: [SQLMigration]
+    /// The migrations to formats that earlier versions cannot read. A new database gets them immediately, and an existing
+    /// one with `DataSettings.upgradesData`.
+    public var formatMigrations: [SQLMigration] = []
+    /// Lists of migrations that the application applies itself. A database that has the first of a list also gets the rest.
+    public var optionalMigrations: [[SQLMigration]] = []
+    /// Nil for a component that always has one database.
+    public var sharding: Sharding?
+    /// Whether the component has a 32-byte key, which is stored outside the database in `NAME.key`.
+    public var hasKey: Bool = false
+    /// Whether every version of the application has had this database, so that data without it is incomplete.
+    public var isRequired: Bool = false
+    /// A table whose rows prove that all required databases have existed, even to a process with a new data directory.
+    public var witnessTable: String?
+    /// The columns, as `table.column`, that no migration creates and that backups and moves leave out.
+    public var transientColumns: Set<String> = []
+    /// Runs at each start, after the first database was migrated. An error ends the start.
+    public var afterMigration: (@Sendable (StoredDatabase) async throws -> Void)?
+    /// Runs in the transaction that fills the target of a move.
+    public var afterMove: (@Sendable (StoredDatabase, any SQLConnection) throws -> Void)?
+    /// Runs after a restore, and after the operator gave up this database or one of `dependencies`. Use it to end sessions.
+    public var afterDataLoss: (@Sendable (any SQLConnection) throws -> Void)?
+    /// The names of the other schemas whose loss also runs `afterDataLoss`.
+    public var dependencies: [String] = []
+
+    public init(_ name: String, migrations: [SQLMigration]) {
+        self.name = name
+        self.migrations = migrations
+    }
+
+    /// Returns the name of the SQLite file. Shards count from 1.
+    public func fileName(ofShard shard: Int = 1) -> String { name + (shard == 1 ? ".db" : "-\(shard).db") }
+}

@@ -1,0 +1,22 @@
+import ApusSQL
+
+extension SQLQuery.StringInterpolation {
+    /// Appends SQL that the database's own catalog has produced. It may contain question marks.
+    mutating func appendInterpolation(verbatim text: String) {
+        appendInterpolation(SQLQuery(stringLiteral: text))
+    }
+
+    /// Appends any name as a quoted identifier.
+    mutating func appendInterpolation(quoted name: String) { appendInterpolation(quoted: [name]) }
+
+    /// Appends quoted identifiers, separated by commas.
+    mutating func appendInterpolation(quoted names: [String]) {
+        let escaped: [String] = names.map { $0.unicodeScalars.map { $0 == "\"" ? "\"\"" : String($0) }.joined() }
+        appendInterpolation(verbatim: escaped.map { "\"\($0)\"" }.joined(separator: ", "))
+    }
+}
+
+extension SQLConnection {
+    /// Returns the first column of each row.
+    func strings(_ statement: SQLQuery) throws -> [String] { try query(statement).map { try $0.decode(at: 0) } }
+}

@@ -1,0 +1,57 @@
+public import ApusSQL
+
+extension StoredDatabase {
+    /// Applies the schema's migrations, completes the optional lists that the database has begun, and applies `additions`.
+    ///
+    /// - Throws: `SQLError`.
+    public func migrate(adding additions: [SQLMigration] = []) async throws {
+        try await database.migrate(database.read { try self.currentMigrations(adding: additions, $0) })
+    }
+
+    func currentMigrations(adding additions: [SQLMigration] = [], _ connection: any SQLConnection) throws
+        -> [SQLMigration]
+    {
+        let applied = try history(connection)
+        return migrations(with: optionalLists.filter { applied.contains($0.first?.historyRow ?? []) } + [additions])
+    }
+
+    /// Returns the migrations that reproduce this database's schema, which may be that of an earlier version.
+    func appliedMigrations(_ connection: any SQLConnection) throws -> [SQLMigration] {
+        let applied = try history(connection)
+        let known = migrations(with: optionalLists)
+        if let unknown = applied.first(where: { row in !known.contains { $0.historyRow == row } }) {
+            throw AppError(
+                "the schema of \(schema.name) is that of another version (it has the migration "
+                    + "\(unknown.joined(separator: "/"))); use the `\(layout.application)` that last ran on it")
+        }
+        return known.filter { applied.contains($0.historyRow) }
+    }
+
+    /// Returns whether the database has the first migration of `list`.
+    func hasBegun(_ list: [SQLMigration]) async throws -> Bool {
+        guard let first = list.first else { return false }
+        return try await database.read { try self.history($0) }.contains(first.historyRow)
+    }
+
+    /// The first fenced transaction applies `fences` by itself.
+    private var optionalLists: [[SQLMigration]] {
+        [schema.sharding?.migrations ?? [], schema.formatMigrations, [.fences]] + schema.optionalMigrations
+    }
+
+    private func migrations(with lists: [[SQLMigration]]) -> [SQLMigration] {
+        let required = schema.migrations + [mark.migration]
+        var seen = Set(required.map(\.historyRow))
+        return required + lists.joined().filter { seen.insert($0.historyRow).inserted }
+    }
+
+    private func history(_ connection: any SQLConnection) throws -> [[String]] {
+        guard try tables(connection).contains("apus_migrations") else { return [] }
+        return try connection.query(#"SELECT "group", name FROM apus_migrations ORDER BY 1, position"#).map {
+            try [$0.decode(at: 0), $0.decode(at: 1)]
+        }
+    }
+}
+
+extension SQLMigration {
+    fileprivate var historyRow: [String] { [group, name] }
+}

@@ -1,0 +1,132 @@
+import ApusSQL
+import TestSupport
+import Testing
+
+@testable import ApusApp
+
+/// Backups and moves of the schemas that users write.
+struct SchemaCopyTests {
+    private static let portable: DatabaseSchema = DatabaseSchema(
+        "order",
+        creating: [
+            #"CREATE TABLE "select" ("a ""b""?" TEXT, "from" BLOB, ok BOOLEAN, ratio REAL, price NUMERIC)"#,
+            "CREATE TABLE Cars (carID INTEGER PRIMARY KEY, tows INTEGER REFERENCES Cars ON DELETE RESTRICT)",
+            "CREATE TABLE parked_cars (car INTEGER REFERENCES Cars, twice INTEGER GENERATED ALWAYS AS (car * 2) STORED)",
+            "CREATE TABLE my_app_key (n INTEGER)",
+            "CREATE VIEW towing AS SELECT carID, tows FROM Cars",
+            "INSERT INTO Cars VALUES (8, NULL), (9, 8)",
+        ])
+    private static let writes: [SQLQuery] = [
+        #"INSERT INTO "select" VALUES (\#("é\t\\N"), \#([UInt8]([0, 255])), TRUE, 0.1, 1.25), ('', NULL, NULL, NULL, 3)"#,
+        "DELETE FROM Cars WHERE carID = 9", "INSERT INTO Cars VALUES (1, 2), (2, 1)",
+        "INSERT INTO parked_cars (car) VALUES (2), (2)",
+        """
+        WITH RECURSIVE c (n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM c WHERE n < \(CatalogTable.pageRows))
+        INSERT INTO my_app_key SELECT NULLIF(n % 3, 0) FROM c
+        """,
+    ]
+    private static let reads: [SQLQuery] = [
+        #"SELECT * FROM "select" ORDER BY 1"#, "SELECT * FROM towing ORDER BY 1", "SELECT * FROM parked_cars",
+        "SELECT COUNT(*), SUM(n) FROM my_app_key",
+    ]
+
+    @Test(arguments: [false, true])
+    func `a backup restores to the other engine`(onServer: Bool) async throws {
+        let source = try await DataFixture([Self.portable], onServer: onServer)
+        let target = try await DataFixture([Self.portable], onServer: !onServer)
+        try await source.query(Self.writes)
+        try await source.backup()
+        try await target.restore(from: source)
+        #expect(try await target.query(Self.reads) == source.query(Self.reads))
+        await target.expectError("foreignKeyViolation") { try await $0.query(["INSERT INTO Cars VALUES (5, 6)"]) }
+        await target.expectError("already has the data") { try await $0.restore(from: source) }
+    }
+
+    @Test func `a running component follows moves, even if it only reads a view`() async throws {
+        let files = try await DataFixture([Self.portable], onServer: false)
+        let server = try await DataFixture([Self.portable], onServer: true)
+        try await files.query(Self.writes)
+        try await files.run { database in
+            for (source, target, count) in [(files, server, 4), (server, files, 5), (files, server, 6)] {
+                try await files.layout.move(from: source.settings.location, to: target.settings.location) { _ in }
+                _ = try await target.layout.withDatabases(target.settings) {
+                    try await $0[0].database.execute("INSERT INTO Cars VALUES (\(count), 1)")
+                }
+                #expect(try await database.query("SELECT * FROM towing").count == count)
+            }
+        }
+    }
+
+    @Test func `a copy keeps SQLite's triggers, counters and NULL keys`() async throws {
+        let schema = DatabaseSchema(
+            "a",
+            creating: [
+                "CREATE TABLE items (id INTEGER PRIMARY KEY AUTOINCREMENT)",
+                "CREATE TABLE log (id TEXT PRIMARY KEY, what)",
+                "CREATE TABLE pairs (a, b, PRIMARY KEY (b, a)) WITHOUT ROWID",
+                "INSERT INTO pairs VALUES (1, 2), (2, 1)",
+                "CREATE TRIGGER logged AFTER INSERT ON items BEGIN INSERT INTO log VALUES (NULL, '?'); END",
+            ])
+        try await expectSameBehavior(schema, onServer: false, reading: "SELECT * FROM pairs")
+    }
+
+    @Test func `a copy keeps what only PostgreSQL understands`() async throws {
+        let schema = DatabaseSchema(
+            "a",
+            creating: [
+                "CREATE TYPE mood AS ENUM ('good')", "CREATE SEQUENCE numbers START 100",
+                """
+                CREATE TABLE items (
+                    id INT GENERATED ALWAYS AS IDENTITY, "user" JSONB DEFAULT '1.0', tags TEXT[] DEFAULT '{a,b}',
+                    mood mood DEFAULT 'good', amount NUMERIC DEFAULT 0.12345678901234567890123, odd REAL DEFAULT 'NaN',
+                    at TIMESTAMPTZ DEFAULT '2020-01-01', number BIGINT DEFAULT nextval('numbers'))
+                """,
+                "CREATE TABLE log (id SERIAL) PARTITION BY RANGE (id)",
+                "CREATE TABLE log_rest PARTITION OF log DEFAULT",
+                "CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO log DEFAULT VALUES; RETURN NEW; END'",
+                "CREATE TRIGGER logged AFTER INSERT ON items FOR EACH ROW EXECUTE FUNCTION note()",
+                "CREATE MATERIALIZED VIEW moods AS SELECT 1",
+            ])
+        let source = try await expectSameBehavior(schema, onServer: true, reading: "SELECT * FROM moods")
+        #expect(try await source.backup(to: "second").contains("a can be restored only to PostgreSQL"))
+        try await DataFixture([schema], onServer: false).expectError("fail on SQLite") {
+            try await $0.restore(from: source)
+        }
+    }
+
+    @Test func `PostgreSQL normalizes dates from SQLite, and continues its IDs`() async throws {
+        let schema = DatabaseSchema("a", creating: ["CREATE TABLE items (id BIGSERIAL PRIMARY KEY, at TIMESTAMP)"])
+        let source = try await DataFixture([schema], onServer: false)
+        let target = try await DataFixture([schema], onServer: true)
+        try await source.query(["INSERT INTO items VALUES (7, '2020-01-01T10:00')"])
+        try await source.backup()
+        try await target.restore(from: source)
+        let rows = try await target.query(["INSERT INTO items (at) SELECT at FROM items RETURNING *"])
+        #expect(rows[0] == [[.integer(8), .text("2020-01-01 10:00:00")]])
+    }
+
+    @Test(arguments: [false, true])
+    func `a table or column that no migration creates fails a backup`(onServer: Bool) async throws {
+        let data = try await DataFixture([DatabaseSchema("a")], onServer: onServer)
+        try await data.query(["CREATE TABLE extra (n INTEGER)"])
+        await data.expectError("cannot copy the table extra of a") { try await $0.backup() }
+        try await data.query(["DROP TABLE extra", "ALTER TABLE notes ADD COLUMN extra INTEGER"])
+        await data.expectError("cannot copy the column notes.extra of a") { try await $0.backup() }
+    }
+
+    /// Checks that an insert into `items` has the same effects in a restored copy as in the source, which it returns.
+    @discardableResult
+    private func expectSameBehavior(_ schema: DatabaseSchema, onServer: Bool, reading read: SQLQuery) async throws
+        -> DataFixture
+    {
+        let source = try await DataFixture([schema], onServer: onServer)
+        let target = try await DataFixture([schema], onServer: onServer)
+        let insert: SQLQuery = "INSERT INTO items DEFAULT VALUES"
+        try await source.query([insert, insert, "DELETE FROM items WHERE id = 2"])
+        try await source.backup()
+        try await target.restore(from: source)
+        let statements: [SQLQuery] = [insert, "SELECT * FROM items ORDER BY 1", "SELECT * FROM log ORDER BY 1", read]
+        #expect(try await target.query(statements) == source.query(statements))
+        return source
+    }
+}
