@@ -10,7 +10,7 @@ struct TableCopy: Sendable {
         var count: Int = 0
         var sum: Int = 0
 
-        mutating func add(_ rows: [[SQLValue]], of table: CatalogTable) {
+        mutating func add(_ rows: [[SQLValue]], of table: StoredTable) {
             count += rows.count
             for row in rows {
                 var hasher = Hasher()
@@ -25,7 +25,7 @@ struct TableCopy: Sendable {
     private let source: StoredDatabase
     private let snapshot: any SQLDatabase
     private let migrations: [SQLMigration]
-    private let tables: [CatalogTable]
+    private let tables: [StoredTable]
 
     /// - Throws: `AppError` if the source has a migration that this program does not know, or a table that it cannot copy.
     init(of source: StoredDatabase, in snapshot: any SQLDatabase) async throws {
@@ -34,7 +34,7 @@ struct TableCopy: Sendable {
         migrations = try await snapshot.read(source.appliedMigrations)
         tables = try await snapshot.read { connection in
             try source.checkCanPark(connection)
-            return try CatalogTable.all(in: source, connection)
+            return try StoredTable.all(in: source, connection)
         }
     }
 
@@ -98,7 +98,7 @@ struct TableCopy: Sendable {
         return count
     }
 
-    private func copyRows(of original: CatalogTable, to copy: CatalogTable, in transaction: HeldTransaction)
+    private func copyRows(of original: StoredTable, to copy: StoredTable, in transaction: HeldTransaction)
         async throws -> Int
     {
         var written = Checksum()
@@ -121,9 +121,9 @@ struct TableCopy: Sendable {
 
     /// Returns each table of the target with its original, whose columns are put in the same order.
     private func pairs(with target: StoredDatabase, in transaction: HeldTransaction) async throws -> [(
-        original: CatalogTable, copy: CatalogTable
+        original: StoredTable, copy: StoredTable
     )] {
-        let copies = try await transaction.read { try CatalogTable.all(in: target, $0) }
+        let copies = try await transaction.read { try StoredTable.all(in: target, $0) }
         return try zip(arrange(tables, like: copies, by: \.name, label: "table "), copies).map { original, copy in
             var original = original
             original.columns = try arrange(

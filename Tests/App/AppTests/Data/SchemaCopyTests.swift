@@ -21,7 +21,7 @@ struct SchemaCopyTests {
         "DELETE FROM Cars WHERE carID = 9", "INSERT INTO Cars VALUES (1, 2), (2, 1)",
         "INSERT INTO parked_cars (car) VALUES (2), (2)",
         """
-        WITH RECURSIVE c (n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM c WHERE n < \(CatalogTable.pageRows))
+        WITH RECURSIVE c (n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM c WHERE n < \(StoredTable.pageRows))
         INSERT INTO my_app_key SELECT NULLIF(n % 3, 0) FROM c
         """,
     ]

@@ -28,7 +28,7 @@ struct TransferTests {
             64, "begin a URL with", "move", "--from", data, "--to", url.replacing("://", with: "//"))
         let cart = try await site(.cart, data).database
         // One more than a page; SQLite stores a blob in any column, and PostgreSQL makes text of it.
-        let rows = (0...CatalogTable.pageRows).map { [SQLValue.text("user \($0)"), .integer(1)] }
+        let rows = (0...StoredTable.pageRows).map { [SQLValue.text("user \($0)"), .integer(1)] }
         try await cart.transaction {
             try $0.insert(rows + [[.blob([1]), .integer(0)]], into: "carts", columns: ["user_id", "version"])
         }

@@ -2,7 +2,7 @@ import ApusSQL
 import Foundation
 
 /// A table as its engine's catalog describes it, with the means to read and write all of its rows.
-struct CatalogTable: Sendable {
+struct StoredTable: Sendable {
     struct Column: Sendable {
         let name: String
         /// Whether the engine rewrites values in a canonical form, as PostgreSQL does with dates, UUIDs and JSON.
@@ -22,8 +22,8 @@ struct CatalogTable: Sendable {
     /// The columns by which SQLite pages, which are unique and never NULL.
     private var pageKey: [String] = []
 
-    static func all(in stored: StoredDatabase, _ connection: any SQLConnection) throws -> [CatalogTable] {
-        try stored.dataTables(connection).map { try CatalogTable($0, in: stored, connection) }
+    static func all(in stored: StoredDatabase, _ connection: any SQLConnection) throws -> [StoredTable] {
+        try stored.dataTables(connection).map { try StoredTable($0, in: stored, connection) }
     }
 
     private init(_ name: String, in stored: StoredDatabase, _ connection: any SQLConnection) throws {
