@@ -4,7 +4,7 @@ public import ApusPrimitives
 public struct TimeSource: Sendable {
     private let nowBody: @Sendable () -> MonotonicTime
     private let sleepBody: @Sendable (MonotonicTime) async throws -> Void
-    private let alarms: Alarms?
+    private let alarms: AlarmSource?
 
     /// - Parameters:
     ///   - now: the present moment; never goes back.
@@ -16,9 +16,9 @@ public struct TimeSource: Sendable {
         self.init(now: now, sleepUntil: sleepUntil, alarms: nil)
     }
 
-    private init(
+    init(
         now: @escaping @Sendable () -> MonotonicTime,
-        sleepUntil: @escaping @Sendable (MonotonicTime) async throws -> Void, alarms: Alarms?
+        sleepUntil: @escaping @Sendable (MonotonicTime) async throws -> Void, alarms: AlarmSource?
     ) {
         nowBody = now
         sleepBody = sleepUntil
@@ -50,7 +50,8 @@ public struct TimeSource: Sendable {
     /// Runs `action` at `moment` at the earliest, unless the alarm is cancelled before. On the machine's clock this allocates
     /// nothing, and wakes a thread only if no other alarm is due earlier.
     package func setAlarm(at moment: MonotonicTime, _ action: @escaping @Sendable () -> Void) -> Alarm {
-        if let alarms { return Alarm(kind: .shared(alarms, alarms.set(moment, action))) }
+        if case .shared(let alarms) = alarms { return Alarm(kind: .shared(alarms, alarms.set(moment, action))) }
+        if case .custom(let alarms) = alarms { return Alarm(kind: .custom(cancel: alarms.set(moment, action))) }
         let sleeper = Task {
             try await sleep(until: moment)
             action()
@@ -58,11 +59,30 @@ public struct TimeSource: Sendable {
         return Alarm(kind: .own(sleeper))
     }
 
+    /// Without one, each alarm is a task that sleeps.
+    enum AlarmSource: Sendable {
+        case shared(Alarms)
+        case custom(CustomAlarms)
+    }
+
+    /// It is a class, so that an `AlarmSource` is a single word.
+    final class CustomAlarms: Sendable {
+        typealias Action = @Sendable () -> Void
+
+        /// Sets an alarm, and returns the function that cancels it.
+        let set: @Sendable (MonotonicTime, @escaping Action) -> Action
+
+        init(set: @escaping @Sendable (MonotonicTime, @escaping Action) -> Action) {
+            self.set = set
+        }
+    }
+
     /// An alarm that has been set.
     package struct Alarm: Sendable {
         fileprivate enum Kind {
             case shared(Alarms, Alarms.Alarm)
             case own(Task<Void, any Error>)
+            case custom(cancel: @Sendable () -> Void)
         }
 
         fileprivate let kind: Kind
@@ -72,6 +92,7 @@ public struct TimeSource: Sendable {
             switch kind {
             case .shared(let alarms, let alarm): alarms.cancel(alarm)
             case .own(let sleeper): sleeper.cancel()
+            case .custom(let cancel): cancel()
             }
         }
     }
@@ -82,6 +103,6 @@ public struct TimeSource: Sendable {
         let origin = clock.origin
         let now: @Sendable () -> MonotonicTime = { MachineClock.now(since: origin) }
         let sleep: @Sendable (MonotonicTime) async throws -> Void = { try await clock.sleep(until: $0) }
-        return TimeSource(now: now, sleepUntil: sleep, alarms: Alarms(now: now, sleepUntil: sleep))
+        return TimeSource(now: now, sleepUntil: sleep, alarms: .shared(Alarms(now: now, sleepUntil: sleep)))
     }()
 }

@@ -1,0 +1,30 @@
+extension App {
+    /// Runs the application for the duration of `body`, without sockets, on databases in memory and a manual clock.
+    ///
+    /// Each call has its own data, so tests can run in parallel. Every job has made its first run when `body` begins.
+    ///
+    /// - Parameters:
+    ///   - fakes: replace the handlers of these methods for calls between components.
+    ///   - logLevel: the attempts of sagas are logged only from `notice` down.
+    /// - Throws: the error of `body`, a migration or `build`; `AppError` if the declarations are invalid, a service has
+    ///   ended, or a planned crash has not happened.
+    public static func test(
+        faking fakes: [Fake] = [], logLevel: Logger.Level = .warning, _ body: (TestApp) async throws -> Void
+    ) async throws {
+        try validate()
+        var logger = Logger(label: name)
+        logger.logLevel = logLevel
+        let harness = try Harness(components, logger: logger)
+        harness.script.replaceFakes(with: fakes)
+        do {
+            try await harness.start()
+            try await body(TestApp(harness: harness))
+            try harness.checkFailure()
+            try harness.script.checkCrashes()
+        } catch {
+            await harness.close()
+            throw error
+        }
+        await harness.close()
+    }
+}

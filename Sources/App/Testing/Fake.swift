@@ -1,0 +1,36 @@
+/// A replacement for the handler of a method. Its input, output and errors are converted as those of a real one.
+public struct Fake: Sendable {
+    let service: RPCService
+}
+
+extension RPCMethod {
+    /// Returns a fake that runs `handler`.
+    public func faked(_ handler: @escaping @Sendable (Input) async throws -> Output) -> Fake {
+        Fake(service: RPCService(signature.service) { $0.on(self, handler) })
+    }
+
+    /// Returns a fake that always responds with `output`.
+    public func returning(_ output: Output) -> Fake { faked { _ in output } }
+
+    /// Returns a fake that always throws `problem`.
+    public func failing(_ problem: Problem) -> Fake { faked { _ in throw problem } }
+}
+
+extension StepMethod {
+    /// Returns a fake without a barrier, so each attempt runs `action` or `undo`. A 4xx `Problem` rejects the step.
+    public func faked(
+        _ action: @escaping @Sendable (Input) async throws -> Void,
+        undo: @escaping @Sendable (Input) async throws -> Void = { _ in }
+    ) -> Fake {
+        method.faked { call in
+            try await (call.branch.operation == .action ? action : undo)(call.input)
+            return NoContent()
+        }
+    }
+
+    /// Returns a fake whose action and compensation succeed.
+    public func succeeding() -> Fake { faked { _ in } }
+
+    /// Returns a fake whose action always throws `problem`, and whose compensation succeeds.
+    public func failing(_ problem: Problem) -> Fake { faked { _ in throw problem } }
+}

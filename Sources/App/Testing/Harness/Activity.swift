@@ -1,0 +1,11 @@
+/// Work that keeps the clock from advancing, except while it waits on that clock.
+final class Activity: Identifiable, Sendable {
+    /// The owner of the current task's sleeps. The handler of a call belongs to the activity of its caller.
+    @TaskLocal static var current: Activity?
+
+    let name: String
+
+    init(_ name: String) {
+        self.name = name
+    }
+}

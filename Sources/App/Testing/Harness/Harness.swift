@@ -1,0 +1,111 @@
+import ApusChannels
+import ApusCoordination
+import ApusPrimitives
+
+/// The components of one test, and the resources that outlive their crashes.
+final class Harness: Sendable {
+    private struct State {
+        var processes: [TestProcess] = []
+        var failure: AppError?
+    }
+
+    let clock: TestClock = TestClock()
+    let script: CallScript = CallScript()
+    let broker: TestBroker
+    let logger: Logger
+    /// Keeps concurrent waits from relaying or delivering an event twice.
+    let dispatchLock: Semaphore = Semaphore(permits: 1)
+
+    private let components: [any Component.Type]
+    private let databases: [SQLiteDatabase]
+    /// It runs on real time, so that skipping time does not expire the lease of a held lock.
+    private let store: EmbeddedStore
+    private let storeLifetime: ProcessLifetime = ProcessLifetime()
+    private let state: Locked<State> = Locked(State())
+
+    init(_ components: [any Component.Type], logger: Logger) throws {
+        self.components = components
+        self.logger = logger
+        databases = try components.map { _ in try SQLiteDatabase.inMemory() }
+        broker = TestBroker(components.flatMap { $0.eventSubscriptions }, clock: clock, logger: logger)
+        store = EmbeddedStore(logger: logger)
+    }
+
+    /// The latest process of each component, whether or not it is alive.
+    var processes: [TestProcess] { state.withLock { $0.processes } }
+
+    func process(of component: String) throws -> TestProcess {
+        let processes = processes
+        guard !processes.isEmpty else {
+            throw AppError("\(component) is used in `build` or after the test, while nothing runs")
+        }
+        guard let process = processes.first(where: { $0.name == component }) else {
+            throw AppError("\(component) is missing from the `components` of the application")
+        }
+        return process
+    }
+
+    func environment(of component: String, database: (any SQLDatabase)?) -> ComponentEnvironment {
+        var environment = ComponentEnvironment(
+            instance: ComponentInstance(component), components: components.map { $0.name }, database: database,
+            store: store,
+            logger: logger)
+        environment.time = clock.time
+        environment.clock = clock.wall
+        return environment
+    }
+
+    func start() async throws {
+        Task.detached { [store, storeLifetime] in try await storeLifetime.run { try await store.run() } }
+        var built: [TestProcess] = []
+        for (component, database) in zip(components, databases) {
+            try await database.migrate(component.allMigrations)
+            built.append(try await TestProcess(component, on: database, in: self))
+        }
+        try PublicPort.checkDistinctRoutes(of: built.map(\.context))
+        state.withLock { $0.processes = built }
+        for process in built { process.start(fail: fail) }
+        try await advance(by: .zero)
+    }
+
+    /// Replaces the process of a component. The new one is built first, so that no call finds the component stopped.
+    func restart(_ component: String) async throws {
+        // The current task may be cancelled with the old process.
+        await clock.spawn("the start of \(component)") { [self] in
+            do {
+                let old = try process(of: component)
+                let new = try await TestProcess(old.component, on: old.database, in: self)
+                let replaced: TestProcess? = state.withLock { state in
+                    guard let index = state.processes.firstIndex(where: { $0.name == component }) else { return nil }
+                    return exchange(&state.processes[index], with: new)
+                }
+                guard let replaced else { return }
+                replaced.kill()
+                new.start(fail: fail)
+            } catch {
+                fail(AppError("cannot start \(component): \(error)", cause: error))
+            }
+        }.value
+        try checkFailure()
+    }
+
+    /// Throws the first error that would have stopped a process.
+    func checkFailure() throws {
+        if let failure = state.withLock({ $0.failure }) { throw failure }
+    }
+
+    func close() async {
+        for process in state.withLock({ exchange(&$0.processes, with: []) }) { process.kill() }
+        // Work that ignores its cancellation is abandoned, and can no longer reach a database.
+        try? await Deadline.within(Self.timeout) {
+            while clock.hasActivities { try await Task.sleep(for: Self.pollInterval) }
+        }
+        storeLifetime.end()
+        await store.close()
+        for database in databases { database.close() }
+    }
+
+    private func fail(_ error: AppError) {
+        state.withLock { $0.failure = $0.failure ?? error }
+    }
+}

@@ -1,0 +1,61 @@
+extension TestApp {
+    /// Calls a method as a client of the public port. The clock advances while the handler waits for a saga or sleeps.
+    ///
+    /// If the component crashes, a safe or idempotent method is called again, up to three times in all.
+    ///
+    /// - Parameter user: the subject of a valid token; nil for no token.
+    /// - Throws: the `Problem` that a client gets: 401 or 403 from the audience, 404 for a method that is not exposed, 500 for
+    ///   an error that is only logged, 502 after a crash, 503 from a stopped component, and 504 after the request timeout.
+    @discardableResult
+    public func call<Input, Output>(
+        _ method: RPCMethod<Input, Output>, _ input: Input, as user: String? = nil, scopes: [String]? = nil
+    ) async throws -> Output {
+        try await harness.perform("the call of \(method.signature.name)", as: user, scopes: scopes) {
+            try await harness.callExposed(method, input)
+        }
+    }
+
+    /// Calls an exposed method that has no input.
+    @discardableResult
+    public func call<Output>(
+        _ method: RPCMethod<NoContent, Output>, as user: String? = nil, scopes: [String]? = nil
+    ) async throws -> Output {
+        try await call(method, NoContent(), as: user, scopes: scopes)
+    }
+
+    /// Returns a client for the internal and exposed methods of a component, like the one that its peers have.
+    public func peer(_ component: any Component.Type, as user: String? = nil, scopes: [String]? = nil) -> Peer {
+        var environment = harness.environment(of: "test", database: nil)
+        environment.transport = TestTransport(harness: harness, user: user, scopes: scopes)
+        return ComponentContext(environment).peer(component)
+    }
+
+    /// Returns the input of each call that peers have made, including faked and failed calls.
+    public func calls<Input, Output>(to method: RPCMethod<Input, Output>) -> [Input] {
+        harness.script.inputs(of: method)
+    }
+
+    /// Returns the input of each attempt at the action of a step.
+    public func calls<Input>(to step: StepMethod<Input>) -> [Input] {
+        calls(to: step.method).filter { $0.branch.operation == .action }.map(\.input)
+    }
+
+    /// Returns the input of each attempt at the compensation of a step.
+    public func calls<Input>(undoing step: StepMethod<Input>) -> [Input] {
+        calls(to: step.method).filter { $0.branch.operation != .action }.map(\.input)
+    }
+}
+
+private struct TestTransport: PeerTransport {
+    let harness: Harness
+    let user: String?
+    let scopes: [String]?
+
+    func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, at component: String) async throws
+        -> Output
+    {
+        try await harness.perform("the call of \(method.signature.name)", as: user, scopes: scopes) {
+            try await harness.callPeer(method, input, at: component)
+        }
+    }
+}

@@ -1,0 +1,92 @@
+import ApusCoordination
+import ApusPrimitives
+
+/// An application that runs in a test. See `App.test`.
+///
+/// Its clock advances only while the test waits in one of these methods, and only when nothing can proceed otherwise. A wait
+/// throws `AppError` if work stays busy for a minute of real time. So does a method that gets a component of another application.
+public struct TestApp: Sendable {
+    let harness: Harness
+
+    /// The clock of the components, on which a fake can sleep.
+    public var time: TimeSource { harness.clock.time }
+
+    /// Waits until the running components have ended their sagas and handled their events, and skips backoffs and timers.
+    ///
+    /// - Parameters:
+    ///   - limit: how far the manual clock may advance. The default covers all retries of an event.
+    ///   - timeout: how long work may stay busy, in real time.
+    /// - Throws: `AppError`, which names the unfinished work and its last error.
+    @discardableResult
+    public func settled(within limit: Duration = .seconds(3_600), timeout: Duration = .seconds(60)) async throws
+        -> TestApp
+    {
+        let end = try harness.clock.moment(after: limit)
+        try await harness.wait(timeout: timeout) { backlog in
+            guard !backlog.items.isEmpty else { return nil }
+            guard time.now() < end, backlog.items.contains(where: { $0.due ?? end <= end }) else {
+                throw AppError("the application does not settle within \(limit)", naming: backlog.items.map(\.name))
+            }
+            return end
+        }
+        return self
+    }
+
+    /// Advances the clock. The jobs, retries and timers that become due have run when it returns, each at its own time.
+    ///
+    /// - Parameter duration: zero to 366 days.
+    public func advance(by duration: Duration) async throws {
+        try await harness.advance(by: duration)
+    }
+
+    /// Returns the database of a component, which is available while the component is stopped too.
+    public func database(of component: any Component.Type) throws -> any SQLDatabase {
+        TrackedDatabase(try harness.process(of: component.name).database, of: component.name, clock: harness.clock)
+    }
+
+    /// Returns the newest 1,000 sagas of a component, with the errors that `SagaOutcome` hides.
+    public func sagas(of component: any Component.Type) async throws -> [SagaStatus] {
+        try await SagaInspector(database: database(of: component)).list(unfinishedOnly: false, limit: .max)
+    }
+
+    /// Changes a setting. The value applies when this returns, and after restarts.
+    ///
+    /// - Parameter component: is needed only if several components declare the key.
+    /// - Throws: `AppError` if the value is out of range, or unless exactly one component matches.
+    public func set<Value>(_ setting: Setting<Value>, to value: Value, in component: (any Component.Type)? = nil)
+        async throws
+    {
+        let configs = harness.processes.filter { component == nil || $0.name == component?.name }
+            .compactMap(\.context.config).filter { $0.value(for: setting.key) != nil }
+        guard let config = configs.first else {
+            throw AppError("the setting '\(setting.key)' is not declared with `app.setting`")
+        }
+        guard configs.count == 1 else {
+            throw AppError("several components declare the setting '\(setting.key)'; choose one with `in:`")
+        }
+        guard setting.value(from: value.settingValue).settingValue == value.settingValue else {
+            throw AppError("\(value) is not valid for the setting '\(setting.key)' (\(setting.schema))")
+        }
+        try await config.set(setting.key, to: value.settingValue)
+        try await config.refresh()
+    }
+
+    /// Publishes an event as a component would. It has been handled after `settled`.
+    ///
+    /// - Throws: the error of encoding the payload.
+    public func publish<Payload>(_ event: Event<Payload>, _ payload: Payload, key: String? = nil) throws {
+        harness.broker.publish([Message(key: key, body: try JSONCoding.encode(payload))], to: event.name)
+    }
+
+    /// Returns the published events in order. The list is complete after `settled`.
+    ///
+    /// - Throws: `PoisonMessage` if one cannot be decoded.
+    public func events<Payload>(_ event: Event<Payload>) throws -> [Payload] {
+        try harness.broker.messages(of: event.name).map(event.payload)
+    }
+
+    /// Returns a message for each event that a subscriber has given up, with the error in `Message.reasonHeader`.
+    public func deadLetters(_ event: some AnyEvent) -> [Message] {
+        harness.broker.deadLetters(of: event.name)
+    }
+}

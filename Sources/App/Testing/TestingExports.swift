@@ -1,0 +1,2 @@
+// A test needs no other import of Apus.
+@_exported public import ApusApp

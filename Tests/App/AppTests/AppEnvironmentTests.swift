@@ -1,0 +1,101 @@
+import ApusRuntime
+import ApusSecurity
+import Crypto
+import Foundation
+import TestSupport
+import Testing
+
+@testable import ApusApp
+
+struct AppEnvironmentTests {
+    private let data: TemporaryDirectory
+
+    init() throws {
+        data = try TemporaryDirectory()
+    }
+
+    private func environment(_ variables: [String: String] = [:]) -> AppEnvironment {
+        AppEnvironment(of: "theater", variables.merging(["APUS_DATA": data.path]) { given, _ in given })
+    }
+
+    @Test func `the defaults are embedded engines on the loopback`() throws {
+        let blank = environment(["DATABASE_URL": "", "BROKER_URL": " ", "APUS_INSTANCE": "pod"])
+        let settings = try blank.runtime(for: ["seats"])
+        #expect(settings.instances == [ComponentInstance("seats")])
+        #expect(settings.data.database == nil)
+        #expect(settings.broker == nil)
+        #expect(try blank.publicHost.host == "127.0.0.1")
+        #expect(try blank.publicHost.port == 8080)
+        #expect(try environment(["PORT": "81"]).publicHost.port == 81)
+        #expect(try environment(["PORT": "81", "APUS_PORT": "82"]).publicHost.port == 82)
+    }
+
+    @Test(arguments: [
+        ("APUS_PORT", "many"), ("DATABASE_URL", "mysql://db"), ("BROKER_URL", "http://queue"),
+        ("APUS_INTERNAL_HOST", "0.0.0.0"), ("APUS_INSTANCE", "../x"), ("APUS_DEV_TOKENS", "maybe"),
+        ("APUS_JWKS", "keys.json"), ("APUS_JWT_AUDIENCE", "api"),
+    ])
+    func `an invalid variable is named`(name: String, value: String) async {
+        await expectAppError(name) {
+            _ = try environment([name: value]).runtime(for: ["seats"])
+            _ = try environment([name: value]).verifier
+        }
+    }
+
+    @Test(arguments: [
+        ("APUS_INSTANCE", "", "seats-1"), ("APUS_INSTANCE", "theater-2", "seats-2"),
+        ("APUS_INSTANCE", "seats-2", "seats-2"),
+        ("APUS_INSTANCE", "theater-seats-0", "seats-0"), ("APUS_INTERNAL_HOST", "192.0.2.7", "seats-192.0.2.7"),
+    ])
+    func `an instance is named after its process`(name: String, value: String, id: String) throws {
+        let settings = try environment([name: value, "APUS_ENDPOINTS": "127.0.0.1:2379"]).runtime(for: ["seats"])
+        #expect(settings.instances.map(\.id) == [id])
+    }
+
+    @Test func `development tokens are valid only for their data directory`() async throws {
+        let token = try environment().developmentTokens.issue(user: "ada", scopes: ["admin"])
+        _ = try environment().developmentTokens.issue(user: "bob", scopes: [])
+        let verifier = try #require(try environment().verifier)
+        let caller = try await verifier.caller(for: token)
+        #expect(caller.subject == "ada")
+        #expect(caller.scopes == ["admin"])
+        #expect(try await verifier.caller(for: "an-api-key") == .anonymous)
+
+        let foreign = try withExtendedLifetime(TemporaryDirectory()) {
+            try environment(["APUS_DATA": $0.path]).developmentTokens.issue(user: "ada", scopes: [])
+        }
+        await expectProblem(401) { _ = try await verifier.caller(for: foreign) }
+    }
+
+    @Test func `development tokens need the loopback or an explicit choice`() throws {
+        #expect(try environment(["APUS_HOST": "0.0.0.0"]).verifier == nil)
+        #expect(try environment(["APUS_DEV_TOKENS": "0"]).verifier == nil)
+        #expect(try environment(["APUS_HOST": "0.0.0.0", "APUS_DEV_TOKENS": "1"]).verifier != nil)
+    }
+
+    @Test func `an external issuer replaces development tokens`() async throws {
+        let key = P256.Signing.PrivateKey()
+        let file = data.file("keys.json")
+        try JSONEncoder().encode(JSONWebKeySet(keys: [.init(key.publicKey, keyID: "k")])).write(to: URL(filePath: file))
+        func token(issuer: String = "https://login.example", audience: String = "theater", age: Int64 = 0) throws
+            -> String
+        {
+            let start = WallClock.system.seconds - age
+            return try AccessToken(
+                issuer: issuer, audience: audience, subject: "ada", clientID: "web", sessionID: "s", issuedAt: start,
+                expiresAt: start + 3_600
+            ).signed(with: key, keyID: "k")
+        }
+        let external = environment([
+            "APUS_JWT_ISSUER": "https://login.example", "APUS_JWKS": file, "APUS_DEV_TOKENS": "1",
+        ])
+        let verifier = try #require(try external.verifier)
+        #expect(try await verifier.caller(for: token()).subject == "ada")
+
+        let development = try environment().developmentTokens.issue(user: "ada", scopes: [])
+        for rejected in try [development, token(issuer: "other"), token(audience: "other"), token(age: 7_200)] {
+            await expectProblem(401) { _ = try await verifier.caller(for: rejected) }
+        }
+        await expectAppError("APUS_JWT_ISSUER is set") { _ = try external.developmentTokens }
+    }
+}
