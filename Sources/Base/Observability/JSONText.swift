@@ -1,12 +1,16 @@
-/// Writes JSON text (RFC 8259) straight into bytes, for log lines, health reports, and bodies where `Codable` costs too much.
-package struct JSONText {
-    package private(set) var bytes: [UInt8] = []
+/// Writes JSON text (RFC 8259) straight into bytes, where `Codable` costs too much.
+///
+/// It escapes strings and cuts them after 16,384 Unicode scalars. It does not check that keys and values alternate.
+public struct JSONText {
+    /// The text so far, in UTF-8.
+    public private(set) var bytes: [UInt8] = []
     private var needsComma = false
 
     /// Strings longer than this are cut, so that one log line stays bounded.
     static let maxStringBytes = 16 * 1024
 
-    package init() {
+    /// Creates an empty text.
+    public init() {
         bytes.reserveCapacity(512)
     }
 
@@ -17,31 +21,36 @@ package struct JSONText {
         return String(decoding: json.bytes, as: UTF8.self)
     }
 
-    package mutating func object(_ body: (inout JSONText) -> Void) {
+    /// Writes an object, whose members `body` writes.
+    public mutating func object(_ body: (inout JSONText) -> Void) {
         open(UInt8(ascii: "{"))
         body(&self)
         close(UInt8(ascii: "}"))
     }
 
-    package mutating func array<Element>(_ elements: [Element], _ body: (inout JSONText, Element) -> Void) {
+    /// Writes an array; `body` writes one value for each element.
+    public mutating func array<Element>(_ elements: [Element], _ body: (inout JSONText, Element) -> Void) {
         open(UInt8(ascii: "["))
         for element in elements { body(&self, element) }
         close(UInt8(ascii: "]"))
     }
 
-    package mutating func key(_ name: String) {
+    /// Writes the name of a member, whose value must follow.
+    public mutating func key(_ name: String) {
         separate()
         quote(name)
         bytes.append(UInt8(ascii: ":"))
         needsComma = false
     }
 
-    package mutating func member(_ name: String, _ value: String) {
+    /// Writes a member that is a string.
+    public mutating func member(_ name: String, _ value: String) {
         key(name)
         string(value)
     }
 
-    package mutating func member(_ name: String, _ value: Int64) {
+    /// Writes a member that is an integer.
+    public mutating func member(_ name: String, _ value: Int64) {
         key(name)
         literal(String(value))
     }
@@ -52,8 +61,8 @@ package struct JSONText {
         needsComma = true
     }
 
-    /// A number, `true`, `false` or `null`.
-    package mutating func literal(_ value: String) {
+    /// Writes a number, `true`, `false` or `null`, without checking or escaping it.
+    public mutating func literal(_ value: String) {
         separate()
         var value = value
         value.withUTF8 { bytes.append(contentsOf: $0) }

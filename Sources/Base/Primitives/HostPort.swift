@@ -1,11 +1,12 @@
 /// A network address: `host:port`, `[::1]:80`, or `::1:80`, where the last colon begins the port.
-package struct HostPort: Hashable, Sendable, CustomStringConvertible {
+public struct HostPort: Hashable, Sendable, CustomStringConvertible {
     /// A name or an IP address, without brackets.
-    package var host: String
+    public var host: String
     /// 0 to 65535. Port 0 lets a listener choose a free port, and callers that connect reject it.
-    package var port: Int
+    public var port: Int
 
-    package init(host: String, port: Int) {
+    /// Creates an address without validating it.
+    public init(host: String, port: Int) {
         self.host = host
         self.port = port
     }
@@ -13,7 +14,7 @@ package struct HostPort: Hashable, Sendable, CustomStringConvertible {
     /// - Parameters:
     ///   - defaultHost: allows `80` and `:80`.
     ///   - defaultPort: allows `host` and `[::1]`.
-    package init?(_ text: String, defaultHost: String? = nil, defaultPort: Int? = nil) {
+    public init?(_ text: String, defaultHost: String? = nil, defaultPort: Int? = nil) {
         let (name, digits) = defaultHost != nil && UInt16(text) != nil ? ("", text[...]) : Self.split(text[...])
         let bare = Self.unbracketed(name)
         guard let host = bare.isEmpty ? defaultHost : String(bare),
@@ -24,10 +25,10 @@ package struct HostPort: Hashable, Sendable, CustomStringConvertible {
         self.init(host: host, port: port)
     }
 
-    package var description: String { "\(Self.bracketed(host)):\(port)" }
+    public var description: String { "\(Self.bracketed(host)):\(port)" }
 
     /// Returns whether `text` is an IP address, or a name of ASCII letters, digits, `-`, `_` and dots.
-    package static func isHost(_ text: String) -> Bool {
+    public static func isHost(_ text: String) -> Bool {
         let isIPv6 = text.contains(":")
         let signs = isIPv6 ? "-._:%" : "-._"
         guard text.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || signs.contains($0)) }) else {

@@ -1,5 +1,5 @@
 /// Lays out rows for a terminal, in columns as wide as their widest cell.
-package enum TextTable {
+public enum TextTable {
     /// - Parameter textColumns: the number of left-aligned columns. The others hold figures, and are right-aligned.
     package static func lines(_ rows: [[String]], textColumns: Int) -> [String] {
         let widths: [Int] = (0..<(rows.map(\.count).max() ?? 0)).map { column in
@@ -14,5 +14,5 @@ package enum TextTable {
     }
 
     /// Returns a table of a name and its figures in each row. Each line ends with a newline.
-    package static func text(_ rows: [[String]]) -> String { lines(rows, textColumns: 1).map { $0 + "\n" }.joined() }
+    public static func text(_ rows: [[String]]) -> String { lines(rows, textColumns: 1).map { $0 + "\n" }.joined() }
 }

@@ -1,4 +1,5 @@
 import ApusChannels
+import ApusObservability
 import ApusPrimitives
 public import ApusRaft
 public import Logging
@@ -54,7 +55,7 @@ public final class ReplicatedNode<Machine: StateMachine>: Service {
         self.storage = storage
         self.transport = transport
         self.eventLoop = eventLoop ?? MultiThreadedEventLoopGroup.singleton.next()
-        self.logger = logger
+        self.logger = logger.lateBound
         inbox = DriverInbox(settings: settings)
         shared = Locked(Shared())
     }

@@ -5,7 +5,7 @@ extension ConfigAccess {
     /// The schema of an application. All its environments have the same.
     public func schema(of scope: ConfigScope) async throws -> ConfigSchema? {
         try require([.read], in: scope.namespace)
-        return try await manager.store.get(ManagedKeys.schema(of: scope))?.decoded(as: ConfigSchema.self)
+        return try await manager.store.get(ConfigLayout.schemaKey(of: scope))?.decoded(as: ConfigSchema.self)
     }
 
     /// Sets or (nil) removes the schema of an application.
@@ -17,12 +17,12 @@ extension ConfigAccess {
         try require([.edit, .publish], in: scope.namespace)
         try Self.check(scope.application, as: "application")
         try await transact(.schema, "\(scope.namespace)/\(scope.application)", in: scope.namespace, write) {
-            guard let schema else { return $0.delete(.key(ManagedKeys.schema(of: scope))) }
+            guard let schema else { return $0.delete(.key(ConfigLayout.schemaKey(of: scope))) }
             try await manager.refresh()
             for release in try manager.contents[scope].releases.values.sorted(by: { $0.path < $1.path }) {
                 try check(release, against: schema)
             }
-            try $0.put(ManagedKeys.schema(of: scope), schema)
+            try $0.put(ConfigLayout.schemaKey(of: scope), schema)
         }
     }
 

@@ -1,6 +1,7 @@
 import ApusChannels
 public import ApusCoordination
 import ApusKV
+import ApusObservability
 import ApusPrimitives
 public import ApusResilience
 public import Logging
@@ -27,7 +28,7 @@ public final class ConfigManager: Service {
         self.store = store
         self.keyring = keyring
         self.time = time
-        mirror = ConfigMirror(store: store, time: time, logger: logger)
+        mirror = ConfigMirror(store: store, time: time, logger: logger.lateBound)
     }
 
     /// Follows the store until graceful shutdown or cancellation.

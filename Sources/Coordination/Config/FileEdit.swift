@@ -39,7 +39,7 @@ struct FileEdit {
             ?? ConfigRelease(path: path)
         isLost = known.serial > stored.serial
         release = isLost ? known : stored
-        schema = try await transaction.get(ManagedKeys.schema(of: path.scope))?.decoded(as: ConfigSchema.self)
+        schema = try await transaction.get(ConfigLayout.schemaKey(of: path.scope))?.decoded(as: ConfigSchema.self)
         wasSecret = release.isSecret
         self.access = access
         self.transaction = transaction

@@ -3,7 +3,7 @@ import ApusKV
 import ApusPrimitives
 import Foundation
 
-/// The keys of what no service watches: drafts, versions, schemas and the audit.
+/// The keys of what no service watches: drafts, versions and the audit.
 enum ManagedKeys {
     /// Each version has two keys, so that listing the history reads no content.
     enum Part: String, CaseIterable { case record, content }
@@ -17,8 +17,6 @@ enum ManagedKeys {
     static func versions(before end: Int, of path: ConfigPath, _ part: Part) -> KeyRange {
         .range(version(0, of: path, part), version(end, of: path, part))
     }
-
-    static func schema(of scope: ConfigScope) -> Bytes { key("schemas", [scope.namespace, scope.application]) }
 
     static func audit(of namespace: String) -> Bytes { key("audit", [namespace, ""]) }
 

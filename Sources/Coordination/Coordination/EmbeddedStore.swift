@@ -1,4 +1,5 @@
 public import ApusKV
+import ApusObservability
 import ApusPrimitives
 public import ApusResilience
 import ApusRuntime
@@ -31,7 +32,7 @@ public final class EmbeddedStore: CoordinationStore, Service {
         committer = MemoryCommitter(visible: visible, time: time)
         self.limits = limits
         self.time = time
-        self.logger = logger
+        self.logger = logger.lateBound
     }
 
     /// A store in a folder, which is created if necessary. Loads its contents before it returns.
@@ -43,7 +44,7 @@ public final class EmbeddedStore: CoordinationStore, Service {
         directory: String, limits: EmbeddedStoreLimits = EmbeddedStoreLimits(), time: TimeSource = .continuous,
         logger: Logger = Logger(label: "apus.coordination")
     ) throws {
-        try self.init(directory: directory, limits: limits, time: time, logger: logger, disk: .posix)
+        try self.init(directory: directory, limits: limits, time: time, logger: logger.lateBound, disk: .posix)
     }
 
     init(

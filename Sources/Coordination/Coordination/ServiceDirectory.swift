@@ -1,5 +1,6 @@
 import ApusChannels
 import ApusKV
+import ApusObservability
 import ApusPrimitives
 public import ApusResilience
 import ApusRuntime
@@ -50,7 +51,7 @@ public final class ServiceDirectory: Sendable, Service {
         follower = PrefixFollower(store: store, prefix: ServiceInstance.keyPrefix, time: time)
         grace = .seconds(graceSeconds)
         self.time = time
-        self.logger = logger
+        self.logger = logger.lateBound
     }
 
     /// The instances of a service to call, as last known and ordered by ID: the available ones of its subset.

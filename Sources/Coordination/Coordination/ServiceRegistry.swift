@@ -1,5 +1,6 @@
 import ApusChannels
 import ApusKV
+import ApusObservability
 import ApusPrimitives
 public import ApusResilience
 import ApusRuntime
@@ -32,7 +33,7 @@ public final class ServiceRegistry: Sendable, Service {
         self.store = store
         ttlSeconds = max(leaseTTLSeconds, 1)
         self.time = time
-        self.logger = logger
+        self.logger = logger.lateBound
         retry = RetryPolicy(
             maxAttempts: .max, baseDelay: .milliseconds(100), maxDelay: .seconds(ttlSeconds) / 3, jitter: .full)
     }

@@ -1,4 +1,5 @@
 import ApusKV
+import ApusObservability
 public import ApusPrimitives
 public import ApusResilience
 import ApusRuntime
@@ -61,7 +62,7 @@ public final class SharedQuota: Sendable, Service {
         ttlSeconds = max(leaseTTLSeconds, 1)
         self.interval = max(interval, .milliseconds(10))
         self.time = time
-        self.logger = logger
+        self.logger = logger.lateBound
         state = Locked(
             State(
                 shares: QuotaShares(

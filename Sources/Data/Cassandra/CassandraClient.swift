@@ -1,3 +1,4 @@
+import ApusObservability
 import ApusPrimitives
 import ApusResilience
 import ApusRuntime
@@ -39,7 +40,7 @@ public final class CassandraClient: Service, Sendable {
         self.settings = settings
         hedge = settings.speculation.map { Locked(Hedge("cassandra", configuration: $0)) }
         topology = CassandraTopology(
-            dialer: try CassandraDialer(address, settings: settings, group: eventLoopGroup), logger: logger)
+            dialer: try CassandraDialer(address, settings: settings, group: eventLoopGroup), logger: logger.lateBound)
     }
 
     /// With the default options.

@@ -1,3 +1,4 @@
+import ApusObservability
 import ApusPrimitives
 import ApusResilience
 import ApusRuntime
@@ -33,6 +34,7 @@ public final class RedisClient: Service, Sendable {
         eventLoopGroup: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
         logger: Logger = Logger(label: "apus.redis")
     ) throws(RedisError) {
+        let logger: Logger = logger.lateBound
         let variable = ProcessInfo.processInfo.environment["REDIS_URL"].flatMap { $0.isEmpty ? nil : $0 }
         let address = try RedisAddress(url ?? variable ?? "redis://127.0.0.1:6379")
         (self.settings, self.logger) = (settings, logger)

@@ -1,3 +1,4 @@
+import ApusObservability
 import ApusPrimitives
 public import ApusResilience
 public import ApusSQL
@@ -69,7 +70,7 @@ public final class ShardedDatabase: Sendable {
             return database
         }
         let charter = try await Self.firstCharter(among: names, within: settings.shardTimeout, once)
-        self.init(charter, settings: settings, logger: logger, open: once)
+        self.init(charter, settings: settings, logger: logger.lateBound, open: once)
         for name in names { _ = shard(name) }
         _ = await survey()
     }

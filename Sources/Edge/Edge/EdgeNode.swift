@@ -1,5 +1,6 @@
 public import ApusDevice
 import ApusFleet
+import ApusObservability
 import ApusPrimitives
 public import Logging
 public import ServiceLifecycle
@@ -43,7 +44,8 @@ public final class EdgeNode: Service {
                 credential, at: settings.listen, maxConnections: settings.maxDevices, perSecond: settings.admissionRate)
             : nil
         uplink = try EdgeUplink(
-            .edge, above: centers, credential: credential, folder: folder, settings: settings.uplink, logger: logger)
+            .edge, above: centers, credential: credential, folder: folder, settings: settings.uplink,
+            logger: logger.lateBound)
     }
 
     /// The port for devices, once it listens.

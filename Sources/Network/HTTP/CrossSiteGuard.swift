@@ -107,6 +107,11 @@ package struct CrossSiteGuard: Sendable {
 }
 
 extension SocketAddress {
+    /// Returns whether `host` is a loopback address or `localhost`, without resolving it.
+    package static func isLoopback(_ host: String) -> Bool {
+        (try? SocketAddress(ipAddress: host, port: 0))?.isLoopback ?? (host == "localhost")
+    }
+
     /// Whether this is an address of the loopback, including an IPv4 one as a dual-stack socket reports it.
     package var isLoopback: Bool {
         guard let text = ipAddress else { return false }

@@ -4,15 +4,16 @@ import Foundation
 /// The system's cryptographic generator, read in blocks: `SystemRandomNumberGenerator` makes a system call for every eight bytes.
 ///
 /// All instances share one block. A word is erased when it is handed out, so the block never reveals an earlier secret.
-package struct SecureRandom: RandomNumberGenerator, Sendable {
+public struct SecureRandom: RandomNumberGenerator, Sendable {
     /// 256 bytes, the maximum of one call of `getentropy`.
     static let blockWords = 32
 
     private static let block = Locked((words: [UInt64](repeating: 0, count: blockWords), left: 0))
 
-    package init() {}
+    /// Creates a generator.
+    public init() {}
 
-    package func next() -> UInt64 {
+    public func next() -> UInt64 {
         Self.block.withLock { block in
             if block.left == 0 {
                 Self.fill(&block.words)

@@ -1,3 +1,4 @@
+import ApusObservability
 import ApusPrimitives
 public import ApusPromQL
 import ApusRuntime
@@ -39,6 +40,7 @@ public final class AlertService: Sendable {
         settings: AlertSettings = AlertSettings(), logger: Logger, record: @escaping Record,
         changes: @escaping Changes = { _, _ in [] }
     ) throws(AlertingError) {
+        let logger: Logger = logger.lateBound
         let folder = try AlertFolder(path: folder)
         let silences = try folder.read(Self.silencesFile, logger: logger) ?? SilenceList()
         let saved: AlertState.Saved? = try folder.read(Self.stateFile, logger: logger)

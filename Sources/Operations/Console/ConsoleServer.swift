@@ -31,6 +31,7 @@ public struct ConsoleServer: Service {
 
     /// A console with the pages that its sources allow.
     public init(_ sources: ConsoleSources, settings: ConsoleSettings = ConsoleSettings(), logger: Logger) {
+        let logger: Logger = logger.lateBound
         let pages = ConsolePages(sources, settings: settings, logger: logger)
         var hosting = HostSettings()
         (hosting.host, hosting.port, hosting.maxBodyBytes) = (settings.host, settings.port, Self.maximumFormBytes)

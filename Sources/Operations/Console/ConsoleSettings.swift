@@ -1,3 +1,6 @@
+import ApusHTTP
+import NIOCore
+
 /// The settings of a `ConsoleServer`.
 public struct ConsoleSettings: Sendable {
     /// That of OTLP over HTTP, so that programs with OpenTelemetry find the console as they are.
@@ -30,5 +33,5 @@ public struct ConsoleSettings: Sendable {
     }
 
     /// Whether other machines can reach the console. A name is how a proxy in front of the loopback shows.
-    public var isOpen: Bool { !Gate.isLoopback(host) || !hostNames.isEmpty }
+    public var isOpen: Bool { !SocketAddress.isLoopback(host) || !hostNames.isEmpty }
 }

@@ -1,5 +1,6 @@
 public import ApusAlerting
 import ApusConfig
+import ApusObservability
 import ApusTelemetryStore
 import Foundation
 public import Logging
@@ -14,7 +15,7 @@ extension ConsoleSources {
         logger: Logger
     ) throws {
         guard let telemetry else { throw ConsoleError("alerts need a console with telemetry") }
-        let timeline = AuditTimeline(self, logger: logger)
+        let timeline = AuditTimeline(self, logger: logger.lateBound)
         alerts = try AlertService(
             rules: rules, routing: routing, source: telemetry, folder: folder, settings: settings, logger: logger,
             record: { telemetry.append($0) },

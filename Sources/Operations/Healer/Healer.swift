@@ -3,6 +3,7 @@ import ApusCoordination
 public import ApusDeployment
 public import ApusHealing
 import ApusKV
+import ApusObservability
 import ApusPrimitives
 import ApusStorage
 import ApusTelemetryStore
@@ -48,6 +49,7 @@ public final class Healer: Sendable {
         _ level: HealingLevel, playbooks: [Playbook] = Playbook.standard, joining sources: inout ConsoleSources,
         deployment: (any Deployment)? = nil, folder: String, logger: Logger
     ) throws(HealerError) {
+        let logger: Logger = logger.lateBound
         guard let telemetry = sources.telemetry else { throw HealerError("a healer needs a console with telemetry") }
         (self.level, self.playbooks, self.telemetry, self.logger) = (level, playbooks, telemetry, logger)
         log = try HealerLog(folder: folder, logger: logger)

@@ -47,7 +47,7 @@ public final class TelemetryStore: Service {
     public convenience init(
         folder: String, settings: Settings = Settings(), logger: Logger, now: (@Sendable () -> Int64)? = nil
     ) throws(TelemetryStoreError) {
-        try self.init(folder: folder, settings: settings, disk: .posix, logger: logger, now: now)
+        try self.init(folder: folder, settings: settings, disk: .posix, logger: logger.lateBound, now: now)
     }
 
     package init(

@@ -9,7 +9,9 @@ public struct HostSettings: Sendable {
     /// The address to listen on.
     public var host = "127.0.0.1"
     /// 0 takes any free port.
-    public var port = 0
+    public var port = 0 {
+        didSet { processVariables.providesPort = false }
+    }
     /// TLS for `port`, with HTTP/2 and HTTP/1.1 by ALPN; nil for cleartext, where HTTP/2 needs prior knowledge.
     public var tls: ServerTLS?
     /// A second port, for declared services alone: frames, gRPC, net/rpc, and JSON-RPC over TCP. 0 takes any free port; nil: none.
@@ -90,6 +92,9 @@ public struct HostSettings: Sendable {
 
     /// Set by `join`, of `ApusMesh`.
     package var mesh: HostMesh?
+
+    /// Set by `init(environment:)`.
+    var processVariables: ProcessVariables = ProcessVariables()
 
     /// Invalid values in the configuration; logged at startup.
     public internal(set) var complaints: [String] = []

@@ -1,5 +1,6 @@
 import ApusChannels
 import ApusNet
+import ApusObservability
 public import ApusRPC
 public import Logging
 import NIOCore
@@ -25,7 +26,7 @@ public struct JSONRPCServer: Service {
     ) {
         responder = JSONRPCResponder(services.map { $0.authenticating(by: settings.authenticate) })
         self.settings = settings.withinBounds
-        self.logger = logger
+        self.logger = logger.lateBound
     }
 
     /// Waits until the server listens.

@@ -1,6 +1,6 @@
 import ApusCoordination
 public import ApusRPC
-package import ApusResilience
+public import ApusResilience
 import Foundation
 import HTTPTypes
 public import Hummingbird
@@ -19,7 +19,7 @@ extension Problem {
     }
 
     /// What the caller is told of an error that a handler threw; nil for one that is nobody's business but the log's.
-    init?(thrown error: any Error) {
+    package init?(thrown error: any Error) {
         switch error {
         case let problem as Problem: self = problem
         case let error as ResilienceError: self.init(error)
@@ -36,9 +36,9 @@ extension Problem {
         }
     }
 
-    /// The answer to a request that the host's own policy did not let in; nil for another error. It was not begun, so it
-    /// may be sent elsewhere whatever its method.
-    package init?(refusal error: ResilienceError, of policy: ResiliencePolicy) {
+    /// Creates the response to a request that `policy` did not admit; nil for another error. The request was not begun, so
+    /// it may be sent elsewhere whatever its method.
+    public init?(refusal error: ResilienceError, of policy: ResiliencePolicy) {
         guard error.cause == nil, error.policy.hasPrefix(policy.name + " ") else { return nil }
         switch error.code {
         case .rateLimited:

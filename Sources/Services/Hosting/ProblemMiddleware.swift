@@ -1,13 +1,15 @@
 import ApusRPC
-import Hummingbird
+package import Hummingbird
 
 /// The first middleware of every router: takes the errors of Hummingbird and of the handlers before the router makes
 /// answers of its own format of them. It decodes the parameters too, since every further middleware costs copies of request
 /// and context.
-struct ProblemMiddleware: RouterMiddleware {
-    typealias Context = ServiceContext
+package struct ProblemMiddleware: RouterMiddleware {
+    package typealias Context = ServiceContext
 
-    func handle(
+    package init() {}
+
+    package func handle(
         _ request: Request, context: ServiceContext,
         next: @concurrent (Request, ServiceContext) async throws -> Response
     ) async throws -> Response {
@@ -25,6 +27,6 @@ struct ProblemMiddleware: RouterMiddleware {
 }
 
 /// Carries an error past the router, which would answer some kinds by itself.
-struct Thrown: Error {
-    let error: any Error
+package struct Thrown: Error {
+    package let error: any Error
 }

@@ -30,6 +30,7 @@ public struct ServiceHost: Service {
     /// changes them at run time. Health and metrics bypass it.
     public let policy: ResiliencePolicy
 
+    let claim: HostClaim
     let live: LiveSettings
     let store: any CoordinationStore
     let ownStore: EmbeddedStore?
@@ -49,7 +50,7 @@ public struct ServiceHost: Service {
 
     /// - Parameters:
     ///   - id: with the same ID after a restart, the instance replaces its predecessor in the registry at once; nil for
-    ///     a new one.
+    ///     `APUS_INSTANCE` if the settings come from the environment, or else a new one.
     ///   - store: where to register, and where the settings are; the caller runs it.
     ///     Nil for a private store in memory, which the host runs.
     ///   - settings: by default from the environment (`APUS_PORT` and so on).
@@ -83,7 +84,8 @@ public struct ServiceHost: Service {
         services: [any Service] = [], rpc: [RPCService], routes: (Router<ServiceContext>) throws -> Void
     ) rethrows {
         self.name = name
-        self.id = id ?? settings.configCenter?.instance ?? "\(name)-\(ULID.fresh())"
+        claim = HostClaim(service: name, id: id, settings: settings)
+        self.id = claim.id
         let settings = settings.withinBounds
         self.settings = settings
         self.health = health

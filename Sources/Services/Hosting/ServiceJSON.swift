@@ -74,8 +74,8 @@ extension Request {
         try await ServiceJSON.decode(type, from: self, limit: context.maxUploadSize, strictly: true)
     }
 
-    /// The same, several times as fast, for bodies of texts and whole numbers.
-    package func decodeQuickly<Value: Decodable>(as type: Value.Type, context: some RequestContext) async throws
+    /// Decodes the body like `decodeStrictly`, and several times as fast if it has only strings and integers.
+    public func decodeQuickly<Value: Decodable>(as type: Value.Type, context: some RequestContext) async throws
         -> Value
     {
         try ServiceJSON.checkMediaType(of: self)

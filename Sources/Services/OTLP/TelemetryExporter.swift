@@ -23,7 +23,7 @@ public struct TelemetryExporter: Service {
         settings: TelemetrySettings, logger: Logger = Logger(label: "apus.telemetry"),
         sink: (@Sendable (TelemetryBatch) async -> Void)? = nil
     ) {
-        (self.settings, self.logger, self.sink) = (settings, logger, sink)
+        (self.settings, self.logger, self.sink) = (settings, logger.lateBound, sink)
     }
 
     /// The exporter that the process's `OTEL_…` variables ask for, or none. Call it after `ApusObservability.bootstrap`.

@@ -69,7 +69,7 @@ final class Callee: Sendable {
             dimensions: [
                 ("service", caller ?? TelemetryRecorder.origin.service), ("peer", service),
                 ("outcome", hasFailed ? "error" : "ok"),
-            ])
+            ], factory: ApusObservability.lateBoundMetrics)
         edges.withLock { $0.append(Edge(caller: caller, hasFailed: hasFailed, timer: timer)) }
         return timer
     }
@@ -87,7 +87,9 @@ final class Callee: Sendable {
     }
 
     private static func timer(_ service: String, _ status: String) -> Timer {
-        Timer(label: "http_client_request_duration_seconds", dimensions: [("service", service), ("status", status)])
+        Timer(
+            label: "http_client_request_duration_seconds", dimensions: [("service", service), ("status", status)],
+            factory: ApusObservability.lateBoundMetrics)
     }
 }
 

@@ -182,7 +182,7 @@ extension ServiceClient {
     }
 
     /// Whether the error comes from making the connection.
-    private static func neverSent(_ error: any Error) -> Bool {
+    package static func neverSent(_ error: any Error) -> Bool {
         switch error {
         case is NIOConnectionError, is MutualTLS.Failure: true
         case ChannelError.connectTimeout: true

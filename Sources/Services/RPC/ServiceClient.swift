@@ -41,7 +41,7 @@ public final class ServiceClient: Sendable {
         self.http = http ?? Self.shared
         self.settings = settings
         self.time = time
-        self.logger = logger
+        self.logger = logger.lateBound
         let table = EndpointTable.Configuration(
             balancing: settings.balancing, zone: settings.zone, breaker: settings.breaker, outliers: settings.outliers)
         endpoints = Locked(ClientEndpoints(table, seed: .random(in: 0 ... .max)))

@@ -1,6 +1,7 @@
 import ApusConsistency
 public import ApusCoordination
 import ApusKV
+import ApusObservability
 import ApusPrimitives
 import ApusRPC
 import ApusResilience
@@ -51,7 +52,9 @@ public final class SiteDoor: Service {
         mirroring: SiteMirror = SiteMirror(), logger: Logger, report: @escaping @Sendable () async -> SiteReport
     ) {
         let site = network.local ?? ""
-        (self.network, self.store, exposed, self.logger, self.report) = (network, store, exposing, logger, report)
+        (self.network, self.store, exposed, self.logger, self.report) = (
+            network, store, exposing, logger.lateBound, report
+        )
         door = DoorID(site: site, index: index)
         settings =
             mirroring.namespaces.isEmpty

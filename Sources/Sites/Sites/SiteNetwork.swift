@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusObservability
 import ApusPrimitives
 import ApusResilience
 import ApusRuntime
@@ -40,6 +41,7 @@ public final class SiteNetwork: Service {
 
     /// - Parameter local: the site of this process; nil for one that belongs to none. `run` throws if the map lacks it.
     public init(_ map: SiteMap, local: String?, settings: SiteSettings = SiteSettings(), logger: Logger) {
+        let logger: Logger = logger.lateBound
         (self.map, self.local, self.settings, self.logger) = (map, local, settings, logger)
         legacy = LegacyHandshake(map, logger: logger)
         links = map.links(legacy)

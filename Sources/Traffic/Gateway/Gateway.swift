@@ -34,7 +34,7 @@ public final class Gateway: Service {
         health.register(directory)
         self.init(
             routes: routes, instances: { directory.instances(of: $0) }, settings: settings, metrics: metrics,
-            health: health, logger: logger)
+            health: health, logger: logger.lateBound)
     }
 
     convenience init(

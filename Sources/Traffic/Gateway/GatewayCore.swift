@@ -30,14 +30,14 @@ final class GatewayCore: Sendable {
         self.logger = logger
         self.sidecar = sidecar
         origin = sidecar?.origin ?? SharedOrigin(service: "gateway", instance: TelemetryRecorder.origin.instance)
-        let factory = registry ?? MetricsSystem.factory
+        let factory = registry ?? ApusObservability.lateBoundMetrics
         accessLog = AccessLogWriter(factory: factory)
         let direction = sidecar.map { [("direction", $0.isOutbound ? "outbound" : "inbound")] }
         active = Gauge(label: "apus_gateway_active_connections", dimensions: direction ?? [], factory: factory)
     }
 
     /// Where the metrics go.
-    var factory: any MetricsFactory { registry ?? MetricsSystem.factory }
+    var factory: any MetricsFactory { registry ?? ApusObservability.lateBoundMetrics }
 
     /// Where those of routes go. A sidecar has `SidecarMetrics` instead, or its calls would count as the gateway's.
     var routeFactory: any MetricsFactory { sidecar == nil ? factory : NOOPMetricsHandler.instance }

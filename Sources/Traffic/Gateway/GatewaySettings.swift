@@ -73,7 +73,7 @@ public struct GatewaySettings: Sendable {
     /// Whether plaintext HTTP/1 connections to a `ServiceHost` in this process that has `requestsOnEventLoop` pass
     /// through memory instead of a socket. It needs an `eventLoopGroup` that outlives the hosts, whose ends of the
     /// connections use the gateway's loops.
-    package var connectsInProcess = false
+    public var connectsInProcess = false
     /// How long to keep an idle connection to an instance.
     public var upstreamIdleTimeout: Duration = .seconds(30)
     /// A request that is unsafe to retry uses a connection only if it was idle for less than this, since the instance
@@ -113,7 +113,7 @@ public struct GatewaySettings: Sendable {
     public var accessLog: AccessLog?
     /// With it, an instance that is registered with an identity is called by mutual TLS, and must prove that identity.
     /// Set it before the gateway runs.
-    package var mutualTLS: MutualTLS?
+    public var mutualTLS: MutualTLS?
 
     public init() {}
 

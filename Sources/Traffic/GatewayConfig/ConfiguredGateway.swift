@@ -50,7 +50,7 @@ package final class ConfiguredGateway: Service {
         for warning in configuration.warnings { logger.warning("\(warning)") }
         (listeners, threads) = (configuration.settings.listeners, configuration.settings.threads)
         gateway = make(configuration)
-        isRefused = Gauge(label: "apus_gateway_policy_refused", factory: metrics ?? MetricsSystem.factory)
+        isRefused = Gauge(label: "apus_gateway_policy_refused", factory: metrics ?? ApusObservability.lateBoundMetrics)
         isRefused.record(0)
     }
 

@@ -2,12 +2,13 @@ import ApusStorage
 import Foundation
 
 /// A file with a secret: only its owner can read it, and it is whole or not there.
-package struct PrivateFile {
+public struct PrivateFile {
     private static let maxBytes = 1 << 20
 
     let path: String
 
-    package init(_ path: String) {
+    /// Names the file without opening it.
+    public init(_ path: String) {
         self.path = path
     }
 
@@ -30,8 +31,8 @@ package struct PrivateFile {
         return Self.trimmed(data)
     }
 
-    /// Its text, which is `new` when there was no file. Of several that come at once, all get the same.
-    package func text(creating new: String) throws(IdentityError) -> String {
+    /// Returns the text of the file, which is created with `new` if it is missing. Concurrent callers get the same text.
+    public func text(creating new: String) throws(IdentityError) -> String {
         if let data = try read() { return Self.trimmed(data) }
         try place(Data("\(new)\n".utf8), by: DiskFolder.create(fileAt:with:))
         return try text()

@@ -5,12 +5,14 @@ import SwiftASN1
 import X509
 
 /// A new self-signed certificate for servers and clients, with its key, both in PEM.
-package struct SelfSignedCertificate: Sendable {
-    package let certificate: String
-    package let key: String
+public struct SelfSignedCertificate: Sendable {
+    /// The certificate in PEM.
+    public let certificate: String
+    /// The private key in PEM.
+    public let key: String
 
     /// - Parameter names: the host names and addresses that it is valid for, besides those of the loopback.
-    package init(years: Int, names: [String]) throws {
+    public init(years: Int, names: [String]) throws {
         let key = Certificate.PrivateKey(P256.Signing.PrivateKey())
         certificate = try Self.make(key, years: years, names: names).serializeAsPEM().pemString
         self.key = try key.serializeAsPEM().pemString

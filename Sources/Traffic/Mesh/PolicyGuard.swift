@@ -1,6 +1,7 @@
 public import ApusAuthorization
 import ApusCoordination
 import ApusHTTP
+import ApusObservability
 import ApusPrimitives
 import ApusRPC
 public import ApusResilience
@@ -57,9 +58,10 @@ public final class PolicyGuard: Service {
         workload: MeshWorkload, source: MeshPolicySource, trustedProxies: Int = defaultTrustedProxies,
         metrics: (any MetricsFactory)? = nil, time: TimeSource = .continuous, clock: WallClock = .system, logger: Logger
     ) {
+        let logger: Logger = logger.lateBound
         (self.workload, self.source, self.trustedProxies) = (workload, source, trustedProxies)
         (self.time, self.clock, self.logger) = (time, clock, logger)
-        let metrics = metrics ?? MetricsSystem.factory
+        let metrics = metrics ?? ApusObservability.lateBoundMetrics
         ledger = WorkloadLedger(workload, followsStore: source.paths == nil, time: time, clock: clock)
         log = DecisionLog(workload, metrics: metrics, time: time, logger: logger)
         isRefused = Gauge(

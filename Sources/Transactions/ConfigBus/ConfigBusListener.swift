@@ -1,5 +1,6 @@
 public import ApusCoordination
 import ApusMessaging
+import ApusObservability
 import ApusPrimitives
 public import ApusRabbitMQ
 import ApusRuntime
@@ -25,7 +26,7 @@ public final class ConfigBusListener: Service {
     public init(_ center: ConfigCenter, broker: RabbitMQBroker, logger: Logger) {
         self.center = center
         self.broker = broker
-        self.logger = logger
+        self.logger = logger.lateBound
     }
 
     /// Listens until graceful shutdown or cancellation, and catches up after each loss of the broker.

@@ -2,6 +2,7 @@ import ApusChannels
 public import ApusConfig
 import ApusCoordination
 import ApusMessaging
+import ApusObservability
 import ApusPrimitives
 public import ApusRabbitMQ
 import ApusRuntime
@@ -30,7 +31,7 @@ public final class ConfigBusRelay: Service {
     public init(_ manager: ConfigManager, broker: RabbitMQBroker, logger: Logger) {
         self.manager = manager
         self.broker = broker
-        self.logger = logger
+        self.logger = logger.lateBound
     }
 
     /// Relays until graceful shutdown or cancellation. What changes while the broker is away is sent when it is back.

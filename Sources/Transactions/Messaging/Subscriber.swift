@@ -42,7 +42,7 @@ public struct Subscriber: Service {
         _ group: ConsumerGroup, on broker: any MessageBroker, maxBatchSize: Int,
         logger: Logger = Logger(label: "apus.messages"), batchHandler: @escaping BatchHandler
     ) {
-        var logger = logger
+        var logger = logger.lateBound
         (logger[metadataKey: "topic"], logger[metadataKey: "group"]) = ("\(group.topic)", "\(group.name)")
         (self.group, self.broker, credit) = (group, broker, maxBatchSize)
         (self.logger, handler) = (logger, batchHandler)

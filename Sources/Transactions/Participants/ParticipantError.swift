@@ -1,9 +1,7 @@
 import ApusGRPC
+import ApusRPC
 public import ApusResilience
-import AsyncHTTPClient
 import Foundation
-import NIOCore
-import NIOPosix
 
 /// Why a call of a participant did not succeed.
 public struct ParticipantError: Error, Sendable, CustomStringConvertible {
@@ -52,9 +50,7 @@ extension ParticipantError: SendingError {
         switch cause {
         case let error as any SendingError: error.wasNotSent
         case let error as GRPCError: error.code == .unavailable && error.mayRepeat
-        case let error as HTTPClientError: error == .connectTimeout
-        case let error as IOError: error.errnoCode == ECONNREFUSED
-        default: cause is NIOConnectionError
+        default: cause.map(ServiceClient.neverSent) == true
         }
     }
 }

@@ -1,4 +1,5 @@
 public import ApusMessaging
+import ApusObservability
 import ApusPrimitives
 import ApusResilience
 import Foundation
@@ -19,7 +20,7 @@ public struct RabbitMQBroker: MessageBroker, Service {
     ///   - maxPendingBytes: of messages that wait for their confirms.
     /// - Throws: `MessagingError`: `invalid`.
     public init(url: String, maxPendingBytes: Int = 8 << 20, logger: Logger = Logger(label: "apus.rabbitmq")) throws {
-        let dialer = try AMQPDialer(AMQPAddress(url), logger: logger)
+        let dialer = try AMQPDialer(AMQPAddress(url), logger: logger.lateBound)
         (control, publishing) = (RabbitLink(dialer), RabbitLink(dialer))
         window = PublishWindow(maxPendingBytes: maxPendingBytes)
     }

@@ -15,7 +15,7 @@ public struct Saga<State: Codable & Sendable>: Sendable {
     /// For steps that only read the state: it is not coded between them, and their changes to it are dropped.
     public var hasFixedState = false
     /// Replaces `JSONEncoder` for the state of a new saga with `hasFixedState`. The state must decode from its result.
-    package var encodeFixedState: (@Sendable (State) -> [UInt8])?
+    public var encodeFixedState: (@Sendable (State) -> [UInt8])?
     /// When the progress is saved. `decisions` requires `hasFixedState`; `SagaCoordinator.register` traps without it.
     public var checkpoints = SagaCheckpoints.everyStep
 

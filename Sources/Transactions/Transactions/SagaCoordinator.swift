@@ -1,4 +1,5 @@
 import ApusChannels
+import ApusObservability
 import ApusPrimitives
 public import ApusResilience
 package import ApusRuntime
@@ -95,7 +96,7 @@ public final class SagaCoordinator: Service {
         overdueAfter = Locked(settings.overdueAfter)
         self.time = time
         clock = SteadyClock(wallClock, table: SagaStore.clockTable)
-        self.logger = logger
+        self.logger = logger.lateBound
         var random = SystemRandomNumberGenerator()
         let run = ULID(unixMilliseconds: UInt64(max(0, wallClock())), using: &random)
         store = SagaStore(database: database, owner: owner, run: run.description, clock: clock)

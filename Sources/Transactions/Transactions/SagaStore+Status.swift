@@ -11,11 +11,11 @@ extension SagaStore {
     func recent(limit: Int, unfinishedOnly: Bool = false, known: Set<String>?, at now: Int64) async throws
         -> [SagaStatus]
     {
-        let filter = unfinishedOnly ? " WHERE ended_at_ms IS NULL" : ""
+        let filter: SQLQuery = unfinishedOnly ? " WHERE ended_at_ms IS NULL" : ""
         let limit = min(max(limit, 1), 1_000)
         return try await database.read { connection in
             try connection.query(
-                "SELECT * FROM apus_sagas\(raw: filter) ORDER BY created_at_ms DESC, id DESC LIMIT \(limit)"
+                "SELECT * FROM apus_sagas\(filter) ORDER BY created_at_ms DESC, id DESC LIMIT \(limit)"
             ).map {
                 try SagaStatus($0, known: known, at: now)
             }

@@ -5,6 +5,11 @@ import Testing
 
 /// The variables and the exit of a process that has hosts.
 struct ProcessTests {
+    @Test func `instances of the same name on two machines have different IDs`() {
+        let settings = HostSettings(environment: ["APUS_INSTANCE": "far-1", "APUS_ADVERTISED_HOST": "a.example"])
+        #expect(ServiceHost("far", settings: settings) { _ in }.id == "far-1-a.example")
+    }
+
     @Test func `a service follows the supervisor's variables, and a second one on its port ends with one line`()
         async throws
     {

@@ -22,7 +22,7 @@ public struct PolicyMetrics: Sendable {
     ///     hedged or degraded at `debug`; nil for no log lines.
     ///   - factory: nil for the one that the process was bootstrapped with.
     public init(_ policy: String, logger: Logger? = nil, factory: (any MetricsFactory)? = nil) {
-        recorder = PolicyRecorder(policy, logger: logger, factory: factory)
+        recorder = PolicyRecorder(policy, logger: logger?.lateBound, factory: factory)
     }
 
     /// To be given to the policy as `onEvent`.

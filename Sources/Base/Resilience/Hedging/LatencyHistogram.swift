@@ -4,22 +4,25 @@ import ApusPrimitives
 /// whatever the number of calls.
 ///
 /// The layout is that of HdrHistogram (G. Tene) with four significant bits; from 1 µs to 19 hours.
-package struct LatencyHistogram: Sendable {
+public struct LatencyHistogram: Sendable {
     private static let highestExponent = 35
     private static let bucketCount = (highestExponent - 3) * 16 + 16
 
     private var counts = [UInt32](repeating: 0, count: Self.bucketCount)
-    package private(set) var count = 0
+    /// The number of recorded latencies.
+    public private(set) var count = 0
 
-    package init() {}
+    /// Creates an empty histogram.
+    public init() {}
 
-    package mutating func record(_ latency: Duration) {
+    /// Adds one latency.
+    public mutating func record(_ latency: Duration) {
         counts[Self.bucket(of: latency)] += 1
         count += 1
     }
 
     /// The latency that a share `rank` (0 to 1) of the calls stayed under; nil when nothing was recorded.
-    package func quantile(_ rank: Double) -> Duration? {
+    public func quantile(_ rank: Double) -> Duration? {
         guard count > 0 else { return nil }
         let position = min(max(rank, 0), 1) * Double(count)
         var below = 0

@@ -1,14 +1,15 @@
-package import ApusChannels
+public import ApusChannels
 import ApusPrimitives
 
 /// Runs password checks under a `LoginThrottle`.
 ///
 /// An attempt that is blocked while others for its account are undecided waits for them, so that many clients with the right
 /// password can log in concurrently.
-package final class LoginGuard: Sendable {
+public final class LoginGuard: Sendable {
     /// The account has had too many wrong passwords.
-    package struct BlockedError: Error {
-        package let retryAfter: Duration
+    public struct BlockedError: Error {
+        /// The time until the next attempt is allowed.
+        public let retryAfter: Duration
     }
 
     /// The maximum number of attempts that wait; further ones are rejected.
@@ -23,7 +24,8 @@ package final class LoginGuard: Sendable {
     private let time: TimeSource
     private let state = Locked(State())
 
-    package init(time: TimeSource = .continuous) {
+    /// Creates a guard that knows no failures.
+    public init(time: TimeSource = .continuous) {
         self.time = time
     }
 
@@ -31,7 +33,7 @@ package final class LoginGuard: Sendable {
     ///
     /// - Parameter account: one spelling for each account, of bounded length.
     /// - Throws: `BlockedError`, `CancellationError`, or what `check` throws.
-    package func attempt<Value>(
+    public func attempt<Value>(
         _ account: String, limits: LoginThrottle.Limits = .init(), _ check: () async throws -> Value?
     ) async throws -> Value? {
         while let change = try begin(account, limits) {

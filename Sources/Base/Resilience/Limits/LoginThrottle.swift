@@ -4,17 +4,20 @@ package import ApusPrimitives
 ///
 /// An attempt counts as failed from its beginning, so that many at once get no more guesses than many in turn. A pure
 /// value: the caller passes the time.
-package struct LoginThrottle: Sendable {
-    package struct Limits: Hashable, Sendable {
-        /// Failures without a pause.
-        package var freeFailures = 5
+public struct LoginThrottle: Sendable {
+    /// The number of failures that an account may have, and the backoff after further ones.
+    public struct Limits: Hashable, Sendable {
+        /// The number of failures that cause no backoff.
+        public var freeFailures = 5
         /// The pause after one failure more; it doubles from there.
         var firstPause = Duration.seconds(1)
-        package var maxPause = Duration.seconds(300)
+        /// The longest backoff.
+        public var maxPause = Duration.seconds(300)
         /// Failures are forgotten when there has been none for this long.
         var memory = Duration.seconds(900)
 
-        package init() {}
+        /// Creates limits of five failures and five minutes.
+        public init() {}
     }
 
     /// The most accounts that are remembered; beyond it the one that failed longest ago is forgotten.

@@ -1,14 +1,14 @@
 import ApusPrimitives
 
 /// Exponential backoff: `initial × multiplier^(failures - 1)`, up to a maximum.
-package struct Backoff: Sendable {
+public struct Backoff: Sendable {
     private let initial: Duration
     private let maxDelay: Duration
     private let multiplier: Double
     private var failures: Int = 0
 
     /// - Parameter multiplier: at least 1.
-    package init(from initial: Duration, to maxDelay: Duration, multiplier: Double = 2) {
+    public init(from initial: Duration, to maxDelay: Duration, multiplier: Double = 2) {
         self.initial = initial
         self.maxDelay = maxDelay
         self.multiplier = multiplier
@@ -28,7 +28,7 @@ package struct Backoff: Sendable {
     }
 
     /// Counts one more failure and returns its delay.
-    package mutating func next() -> Duration {
+    public mutating func next() -> Duration {
         failures += 1
         return delay(afterFailures: failures)
     }

@@ -1,4 +1,5 @@
 import ApusGRPC
+import ApusObservability
 import ApusPrimitives
 import Metrics
 
@@ -13,7 +14,8 @@ final class CallDurations: GRPCServerMiddleware {
             for method in service.methodNames where methods.isStream("\(service.name)/\(method)") == false {
                 timers["\(service.name)/\(method)"] = Timer(
                     label: "grpc_server_handling_seconds",
-                    dimensions: [("grpc_method", method), ("grpc_service", service.name), ("grpc_type", "unary")])
+                    dimensions: [("grpc_method", method), ("grpc_service", service.name), ("grpc_type", "unary")],
+                    factory: ApusObservability.lateBoundMetrics)
             }
         }
         self.timers = timers

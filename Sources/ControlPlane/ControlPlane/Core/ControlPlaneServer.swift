@@ -1,5 +1,6 @@
 import ApusChannels
 import ApusNode
+import ApusObservability
 import ApusRaft
 public import Logging
 public import NIOCore
@@ -27,7 +28,7 @@ public final class ControlPlaneServer: Service {
     ) throws(ControlPlaneError) {
         try settings.check()
         self.settings = settings
-        self.logger = logger
+        self.logger = logger.lateBound
         signer = try settings.signedTokens.map { tokens throws(ControlPlaneError) in try TokenSigner(tokens) }
         clientURLs = try settings.listenClientURLs.map { url throws(ControlPlaneError) in try ServiceURL(url) }
         metricsURLs = try settings.listenMetricsURLs.map { url throws(ControlPlaneError) in try ServiceURL(url) }

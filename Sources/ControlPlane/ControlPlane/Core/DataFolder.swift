@@ -1,4 +1,5 @@
 package import ApusStorage
+import ApusText
 import Foundation
 
 /// Checks a data folder before a member starts in it. The member must not start with an empty store if there may be data: clients
@@ -213,17 +214,5 @@ extension ControlPlaneError {
                 // Those of two members may differ by the last changes, and nobody would notice.
                 + (settings.initialCluster.count > 1 ? ", using the same database for all members" : "")
                 + ", with etcd stopped: \(command)")
-    }
-}
-
-extension String {
-    fileprivate var quotedForShell: String {
-        let isPlain =
-            !isEmpty
-            && utf8.allSatisfy { byte in
-                byte >= 0x80 || Character(Unicode.Scalar(byte)).isLetter || (48...57).contains(byte)
-                    || "/._-=:,+@%".utf8.contains(byte)
-            }
-        return isPlain ? self : "'\(replacing("'", with: "'\\''"))'"
     }
 }

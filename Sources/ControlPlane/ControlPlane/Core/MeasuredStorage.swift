@@ -1,4 +1,5 @@
 import ApusNode
+import ApusObservability
 import ApusPrimitives
 import ApusRaft
 import Metrics
@@ -14,8 +15,8 @@ final class MeasuredStorage: NodeStorage {
 
     private let base: any NodeStorage
     private let durations = [
-        Timer(label: "etcd_disk_wal_fsync_duration_seconds"),
-        Timer(label: "etcd_disk_backend_commit_duration_seconds"),
+        Timer(label: "etcd_disk_wal_fsync_duration_seconds", factory: ApusObservability.lateBoundMetrics),
+        Timer(label: "etcd_disk_backend_commit_duration_seconds", factory: ApusObservability.lateBoundMetrics),
     ]
     /// In the order of their sequence; the node bounds how many there are.
     private let pending = Locked<[Pending]>([])

@@ -1,4 +1,5 @@
 import ApusNode
+import ApusObservability
 import ApusPrimitives
 import ApusRaft
 import Metrics
@@ -16,10 +17,18 @@ final class MeasuredTransport: NodeTransport {
 
         init(_ id: NodeID) {
             let name = id.rawValue.hex
-            sent = Counter(label: "etcd_network_peer_sent_bytes_total", dimensions: [("To", name)])
-            received = Counter(label: "etcd_network_peer_received_bytes_total", dimensions: [("From", name)])
-            failures = Counter(label: "etcd_network_peer_sent_failures_total", dimensions: [("To", name)])
-            roundTrip = Timer(label: "etcd_network_peer_round_trip_time_seconds", dimensions: [("To", name)])
+            sent = Counter(
+                label: "etcd_network_peer_sent_bytes_total", dimensions: [("To", name)],
+                factory: ApusObservability.lateBoundMetrics)
+            received = Counter(
+                label: "etcd_network_peer_received_bytes_total", dimensions: [("From", name)],
+                factory: ApusObservability.lateBoundMetrics)
+            failures = Counter(
+                label: "etcd_network_peer_sent_failures_total", dimensions: [("To", name)],
+                factory: ApusObservability.lateBoundMetrics)
+            roundTrip = Timer(
+                label: "etcd_network_peer_round_trip_time_seconds", dimensions: [("To", name)],
+                factory: ApusObservability.lateBoundMetrics)
         }
     }
 

@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusObservability
 import ApusPrimitives
 import ApusResilience
 import ApusRuntime
@@ -14,7 +15,8 @@ final class HealthMonitor: Service {
     private let context: DialectContext
     private let serverID: String
     private let judge: Locked<HealthJudge>
-    private let preserved = Gauge(label: "apus_registry_preserved_instances")
+    private let preserved = Gauge(
+        label: "apus_registry_preserved_instances", factory: ApusObservability.lateBoundMetrics)
 
     /// - Parameter serverID: sorts by the time of the server's start.
     init(_ context: DialectContext, serverID: String) {

@@ -38,7 +38,7 @@ public struct ExternalRegistration: Service {
         self.metadata = metadata
         self.heartbeat = min(max(heartbeat, Self.heartbeats.lowerBound), Self.heartbeats.upperBound)
         self.time = time
-        self.logger = logger
+        self.logger = logger.lateBound
     }
 
     /// Runs until graceful shutdown, which deregisters, or cancellation, after which the registration expires.

@@ -29,6 +29,7 @@ public struct DialectServer: Service {
         time: TimeSource = .continuous,
         logger: Logger
     ) {
+        let logger: Logger = logger.lateBound
         let limited = TimeLimitedStore(base: store)
         let catalog = ServiceCatalog(store: limited, time: time, logger: logger)
         let context = DialectContext(

@@ -55,7 +55,7 @@ extension ConfigCenter {
     package var instance: String? { options.read(\.audience.instance) }
 
     /// The stored text of every key, declared or not.
-    package var texts: [String: String] { table.read(\.texts) }
+    public var texts: [String: String] { table.read(\.texts) }
 
     package func waitForFirstAttempt() async throws { try await mirror.tried.value }
 

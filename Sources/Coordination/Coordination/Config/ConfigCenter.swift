@@ -1,5 +1,6 @@
 import ApusChannels
 public import ApusKV
+import ApusObservability
 import ApusPrimitives
 public import ApusResilience
 import ApusRuntime
@@ -77,7 +78,7 @@ public final class ConfigCenter: Sendable, Service {
         store: (any CoordinationStore)?, scope: ConfigScope, defaults: [String: SettingValue],
         options: Options = Options(), time: TimeSource = .continuous, logger: Logger
     ) {
-        var logger = logger
+        var logger = logger.lateBound
         logger[metadataKey: "namespace"] = "\(ConfigLayout.folder(of: scope))"
         namespace = scope.application
         givenStore = store

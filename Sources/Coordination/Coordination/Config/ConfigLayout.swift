@@ -31,6 +31,11 @@ package enum ConfigLayout {
 
     package static func key(of path: ConfigPath) -> Bytes { prefix(of: path.scope) + Bytes(entry(of: path)) }
 
+    /// The key of an application's `ConfigSchema`, which is outside its folder, since no service watches it.
+    package static func schemaKey(of scope: ConfigScope) -> Bytes {
+        Bytes("apus/config-schemas/\(escaped(scope.namespace))/\(escaped(scope.application))")
+    }
+
     /// A file's key within its folder.
     static func entry(of path: ConfigPath) -> String {
         "\(files)\(escaped(path.scope.environment))/\(escaped(path.name))"

@@ -1,3 +1,4 @@
+import ApusObservability
 public import ApusResilience
 public import Logging
 
@@ -35,7 +36,7 @@ public struct LockClient: Sendable {
         self.store = store
         self.holder = holder
         ttlSeconds = max(leaseTTLSeconds, 1)
-        calls = LockCalls(ttl: .seconds(ttlSeconds), time: time, logger: logger)
+        calls = LockCalls(ttl: .seconds(ttlSeconds), time: time, logger: logger.lateBound)
     }
 
     public func mutex(_ name: String) -> DistributedMutex {

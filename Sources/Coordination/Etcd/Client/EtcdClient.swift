@@ -1,6 +1,7 @@
 import ApusChannels
 import ApusEtcdAPI
 import ApusGRPC
+import ApusObservability
 import ApusPrimitives
 public import Logging
 
@@ -30,6 +31,7 @@ public final class EtcdClient: Sendable {
         _ endpoints: [String], settings: EtcdClientSettings = EtcdClientSettings(),
         logger: Logger = Logger(label: "apus.etcd.client")
     ) throws {
+        let logger: Logger = logger.lateBound
         let endpoints = try endpoints.map { text in
             guard let endpoint = EtcdEndpoint(text, usesTLS: settings.tls != nil) else {
                 throw GRPCError(notSent: "'\(text)' is not an endpoint: it is written http://host:port")

@@ -2,6 +2,7 @@ public import ApusCoordination
 import ApusEtcdAPI
 import ApusGRPC
 public import ApusKV
+import ApusObservability
 import ApusPrimitives
 import ApusRuntime
 public import Logging
@@ -27,6 +28,7 @@ public final class EtcdStore: CoordinationStore, Service {
     private let monitor: PartMonitor = PartMonitor("EtcdStore", mustRun: false)
 
     public init(_ client: EtcdClient, logger: Logger = Logger(label: "apus.etcd.store")) {
+        let logger: Logger = logger.lateBound
         self.client = client
         self.logger = logger
         watches = WatchMultiplexer(client: client, logger: logger)
@@ -37,6 +39,7 @@ public final class EtcdStore: CoordinationStore, Service {
         _ endpoints: [String], settings: EtcdClientSettings = EtcdClientSettings(),
         logger: Logger = Logger(label: "apus.etcd.store")
     ) throws {
+        let logger: Logger = logger.lateBound
         do {
             self.init(try EtcdClient(endpoints, settings: settings, logger: logger), logger: logger)
         } catch let error as GRPCError {

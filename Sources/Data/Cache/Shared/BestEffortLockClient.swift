@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusObservability
 public import ApusResilience
 public import Logging
 
@@ -27,7 +28,7 @@ public struct BestEffortLockClient: Sendable {
         logger: Logger = Logger(label: "apus.locks")
     ) {
         (self.store, self.holder) = (store, holder)
-        calls = LockCalls(ttl: .seconds(max(leaseTTLSeconds, 1)), time: time, logger: logger)
+        calls = LockCalls(ttl: .seconds(max(leaseTTLSeconds, 1)), time: time, logger: logger.lateBound)
     }
 
     /// - Parameter name: 1...256 bytes, without "#" and control characters.

@@ -1,3 +1,4 @@
+import ApusObservability
 import ApusPrimitives
 public import ApusResilience
 public import Logging
@@ -34,7 +35,7 @@ public final class SharedRateLimiter: Sendable {
     ) {
         configuration = .init(permits: permits, per: per, burst: burst, maxWait: maxWait)
         (self.name, self.store, self.time) = (name, store, time)
-        guardian = StoreGuard(timeout: storeTimeout, time: time, logger: logger)
+        guardian = StoreGuard(timeout: storeTimeout, time: time, logger: logger.lateBound)
         let shares = min(max(instances, 1), 1_000_000)
         let share = RateLimiter.Configuration(
             algorithm: .gcra, permits: permits, per: configuration.per * shares,

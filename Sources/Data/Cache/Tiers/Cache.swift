@@ -1,4 +1,5 @@
 import ApusChannels
+import ApusObservability
 import ApusPrimitives
 public import ApusResilience
 public import Logging
@@ -62,7 +63,7 @@ public final class Cache<Value: Codable & Sendable>: Service, Sendable {
         _ name: String, store: (any CacheStore)? = nil, settings: CacheSettings = CacheSettings(),
         origin: CacheOrigin<Value>, time: TimeSource = .continuous, logger: Logger = Logger(label: "apus.cache")
     ) {
-        var logger = logger
+        var logger = logger.lateBound
         logger[metadataKey: "cache"] = "\(name)"
         (self.name, self.store, self.settings, self.origin) = (name, store, settings, origin)
         (self.time, self.logger, refreshWindow) = (time, logger, settings.refreshWindow)

@@ -1,4 +1,4 @@
-package import ApusHTTP
+public import ApusHTTP
 import ApusPrimitives
 public import ApusRPC
 import NIOCore
@@ -24,7 +24,8 @@ public struct CRDTPeer: Sendable {
         self.init(name, addresses: addresses, certificate: nil)
     }
 
-    package init(_ name: String, addresses: [(host: String, port: Int)], certificate: SharedCertificate?) {
+    /// Creates a peer that is called with mutual TLS, or in plaintext if `certificate` is nil.
+    public init(_ name: String, addresses: [(host: String, port: Int)], certificate: SharedCertificate?) {
         precondition(!addresses.isEmpty, "the peer \(name) has no address")
         let link = FrameLink(addresses, certificate: certificate)
         self.init(name) { try await link.call($0, $1) }

@@ -1,4 +1,5 @@
 public import ApusCRDT
+import ApusObservability
 public import ApusPrimitives
 public import ApusResilience
 import ApusRuntime
@@ -71,7 +72,7 @@ public final class CRDTStore<Value: CRDT>: Sendable {
         precondition(settings.grace >= .seconds(3 * WriterIdentity.lifeSeconds), "grace must be at least three days")
         (self.name, self.database, self.peers, self.settings) = (name, database, peers, settings)
         self.merging = merging ?? { _, value, incoming, _ in value.merge(incoming) }
-        self.logger = logger
+        self.logger = logger.lateBound
         identity = WriterIdentity(
             time: time, milliseconds: milliseconds ?? { WallClock.system.milliseconds })
     }

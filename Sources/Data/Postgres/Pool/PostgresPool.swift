@@ -1,3 +1,4 @@
+import ApusObservability
 import ApusPrimitives
 import ApusResilience
 import ApusSQL
@@ -35,8 +36,8 @@ final class PostgresPool: Sendable {
     init(_ target: PostgresTarget) {
         self.target = target
         waits = CoreMetrics.Timer(
-            label: "db_client_connection_wait_time_seconds", dimensions: [("pool", target.settings.schema ?? "default")]
-        )
+            label: "db_client_connection_wait_time_seconds",
+            dimensions: [("pool", target.settings.schema ?? "default")], factory: ApusObservability.lateBoundMetrics)
     }
 
     var isClosed: Bool { state.withLock { $0.isClosed } }

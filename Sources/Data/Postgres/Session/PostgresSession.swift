@@ -1,3 +1,4 @@
+import ApusObservability
 import ApusSQL
 import CoreMetrics
 import Foundation
@@ -27,8 +28,12 @@ final class PostgresSession {
     var failure: SQLError?
     private(set) var isBroken = false
     private var pending: [PostgresReply] = []
-    let commits = Counter(label: "apus_sql_commits_total", dimensions: [("system", "postgresql")])
-    private let roundTrips = Counter(label: "apus_sql_round_trips_total", dimensions: [("system", "postgresql")])
+    let commits = Counter(
+        label: "apus_sql_commits_total", dimensions: [("system", "postgresql")],
+        factory: ApusObservability.lateBoundMetrics)
+    private let roundTrips = Counter(
+        label: "apus_sql_round_trips_total", dimensions: [("system", "postgresql")],
+        factory: ApusObservability.lateBoundMetrics)
 
     /// - Throws: `SQLError`: `unavailable`, or `cannotOpen` for what needs a person.
     init(_ target: PostgresTarget) throws {

@@ -48,6 +48,10 @@ public final class SQLiteDatabase: SQLDatabase {
             try pool.unsafeReentrantWrite { database in
                 // GRDB turned it down to NORMAL, which may forget the last commits when the machine stops.
                 try database.execute(sql: "PRAGMA synchronous = FULL")
+                #if canImport(Darwin)
+                    // There, fsync leaves the data in the cache of the drive.
+                    try database.execute(sql: "PRAGMA fullfsync = ON")
+                #endif
                 try database.execute(sql: "PRAGMA journal_size_limit = \(SQLiteLog.maxIdleBytes)")
             }
             return (pool, log)

@@ -3,6 +3,7 @@ public import ApusCoordination
 public import ApusDevice
 import ApusFleet
 import ApusKV
+import ApusObservability
 import ApusPrimitives
 import ApusResilience
 public import Logging
@@ -41,7 +42,7 @@ public final class EdgeCenter: Service {
     ) throws {
         try credential.require(.center)
         try settings.check()
-        (self.store, self.credential, self.settings, self.logger) = (store, credential, settings, logger)
+        (self.store, self.credential, self.settings, self.logger) = (store, credential, settings, logger.lateBound)
         listener = try EdgeListener(
             credential, at: settings.listen, maxConnections: settings.maxNodes, perSecond: settings.admissionRate)
         ledger = FleetLedger(store: store, prefix: settings.prefix, credential: credential)

@@ -1,3 +1,4 @@
+import ApusObservability
 import ApusPrimitives
 import ApusResilience
 public import Logging
@@ -30,7 +31,7 @@ public final class GRPCClient: Service {
             settings: settings, group: settings.eventLoopGroup ?? MultiThreadedEventLoopGroup.singleton)
         self.resolver = resolver
         self.interceptors = interceptors
-        self.logger = logger
+        self.logger = logger.lateBound
     }
 
     /// A client of endpoints that do not change.

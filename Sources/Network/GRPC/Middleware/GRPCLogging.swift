@@ -7,7 +7,7 @@ public struct GRPCLogging: GRPCServerMiddleware, GRPCClientInterceptor {
     private let logger: Logger
 
     public init(_ logger: Logger) {
-        self.logger = logger
+        self.logger = logger.lateBound
     }
 
     public func began(_ head: inout GRPCRequestHead) throws {}

@@ -1,4 +1,5 @@
 import ApusHTTP
+import ApusObservability
 import ApusPrimitives
 import ApusResilience
 public import Logging
@@ -38,7 +39,7 @@ public final class GRPCServer: Service {
         self.settings = settings
         self.middleware = middleware
         self.otherwise = otherwise
-        self.logger = logger
+        self.logger = logger.lateBound
     }
 
     /// Where the server listens; waits until it does.

@@ -7,7 +7,7 @@ import NIOSSL
 ///
 /// It lies below all other handlers of a channel, which see a connection in clear text: so it serves every protocol whose client
 /// speaks first. Certificates and roots can be replaced at any time; that applies to new connections.
-package final class MutualTLS: Sendable {
+public final class MutualTLS: Sendable {
     /// No connection was made, and nothing was sent.
     package struct Failure: Error, CustomStringConvertible {
         package let description: String

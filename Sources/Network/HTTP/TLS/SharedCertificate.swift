@@ -3,12 +3,12 @@ package import NIOCore
 import NIOSSL
 
 /// Mutual TLS between processes that hold the same self-signed certificate, and accept no other.
-package struct SharedCertificate: Sendable {
+public struct SharedCertificate: Sendable {
     private let server: NIOSSLContext
     private let client: NIOSSLContext
 
     /// - Parameter file: a PEM file with the certificate and its key.
-    package init(file: String) throws {
+    public init(file: String) throws {
         let pem = try PEMFile(file)
         let certificates = try pem.certificates()
         var tls = TLSConfiguration.makeServerConfiguration(

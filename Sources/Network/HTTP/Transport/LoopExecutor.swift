@@ -1,14 +1,15 @@
-package import NIOCore
+public import NIOCore
 
 /// Runs tasks on an event loop, so that a handler and its connection meet without a hop between threads.
-package final class LoopExecutor: TaskExecutor {
+public final class LoopExecutor: TaskExecutor {
     private let loop: any EventLoop
 
-    package init(_ loop: any EventLoop) {
+    /// Creates an executor for a loop that outlives its tasks.
+    public init(_ loop: any EventLoop) {
         self.loop = loop
     }
 
-    package func enqueue(_ job: consuming ExecutorJob) {
+    public func enqueue(_ job: consuming ExecutorJob) {
         let job = UnownedJob(job)
         loop.execute { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
     }

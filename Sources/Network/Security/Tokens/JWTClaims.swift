@@ -12,7 +12,8 @@ public struct JWTClaims: Sendable {
     public let expiresAt: Int64
     public let notBefore: Int64?
     public let issuedAt: Int64?
-    private let texts: [String: String]
+    /// All claims that the subscript returns, by name.
+    public let texts: [String: String]
 
     /// A top-level claim that is a text, an integer, a Boolean or a list of texts (joined by commas).
     public subscript(name: String) -> String? { texts[name] }

@@ -123,8 +123,4 @@ struct Gate: Sendable {
     }
 
     static func digest(_ token: String) -> SHA256.Digest { SHA256.hash(data: Array(token.utf8)) }
-
-    static func isLoopback(_ host: String) -> Bool {
-        (try? SocketAddress(ipAddress: host, port: 0))?.isLoopback ?? (host == "localhost")
-    }
 }

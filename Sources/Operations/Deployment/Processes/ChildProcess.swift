@@ -3,14 +3,15 @@ import ApusPrimitives
 import Foundation
 
 /// A process that was started, in a process group of its own. The group ends with it, and with this process.
-package final class ChildProcess: Sendable {
-    package struct End: Hashable, Sendable, CustomStringConvertible {
+public final class ChildProcess: Sendable {
+    /// The exit status of a process, or the signal that killed it.
+    public struct End: Hashable, Sendable, CustomStringConvertible {
         let status: Int32
         let bySignal: Bool
 
-        /// As a shell reports it.
-        package var exitStatus: Int32 { bySignal ? 128 + status : status }
-        package var description: String { bySignal ? "was killed by signal \(status)" : "ended with status \(status)" }
+        /// The status as a shell reports it.
+        public var exitStatus: Int32 { bySignal ? 128 + status : status }
+        public var description: String { bySignal ? "was killed by signal \(status)" : "ended with status \(status)" }
     }
 
     package let id: Int32
@@ -19,7 +20,7 @@ package final class ChildProcess: Sendable {
 
     /// - Parameter log: where its output and its errors are added; nil leaves them where those of this process go.
     /// - Throws: `DeploymentError`.
-    package static func start(_ command: ProcessCommand, log: String?) async throws -> ChildProcess {
+    public static func start(_ command: ProcessCommand, log: String?) async throws -> ChildProcess {
         let child = ChildProcess(id: try await Spawner.shared.start(command, log: log))
         let thread = Thread { child.wait() }
         thread.name = "apus.child"
@@ -31,7 +32,8 @@ package final class ChildProcess: Sendable {
         self.id = id
     }
 
-    package var isRunning: Bool { !isOver.withLock { $0 } }
+    /// Whether the process has not ended yet.
+    public var isRunning: Bool { !isOver.withLock { $0 } }
 
     #if os(Linux)
         /// Whether SIGSTOP has stopped the process, whoever sent it.
@@ -54,13 +56,13 @@ package final class ChildProcess: Sendable {
         func hasLoaded(_ library: String) -> Bool { false }
     #endif
 
-    /// To all of its group. Without effect once it has ended.
-    package func signal(_ number: Int32) {
+    /// Sends a signal to the process group, unless the process has ended.
+    public func signal(_ number: Int32) {
         isOver.withLock { if !$0 { _ = kill(-id, number) } }
     }
 
-    /// How it ended, when it has, whether the caller is cancelled or not.
-    package func end() async -> End {
+    /// Waits until the process has ended, even if the task is cancelled.
+    public func end() async -> End {
         let ended = ended
         return await Task { (try? await ended.value) ?? End(status: 0, bySignal: false) }.value
     }

@@ -3,7 +3,7 @@ import Foundation
 import NIOCore
 
 /// Finds ports that nobody listens on.
-package enum LoopbackPorts {
+public enum LoopbackPorts {
     /// Below the range of ephemeral ports: an outgoing connection could take the port of a process that is about to restart,
     /// and a client that connects to a dead process there could connect to itself.
     private static let range = 20_000..<32_000
@@ -12,7 +12,7 @@ package enum LoopbackPorts {
     /// All different.
     ///
     /// - Parameter taken: ports that are promised to somebody who may not listen yet.
-    package static func free(_ count: Int, but taken: Set<Int> = []) throws(DeploymentError) -> [Int] {
+    public static func free(_ count: Int, but taken: Set<Int> = []) throws(DeploymentError) -> [Int] {
         var ports: [Int] = []
         for _ in 0..<(maxMisses + count) where ports.count < count {
             let port = Int.random(in: range)

@@ -1,5 +1,7 @@
 import ApusCoordination
+import ApusHTTP
 import ApusPrimitives
+import NIOCore
 
 /// A host's claim on the `PORT` and `APUS_INSTANCE` of its process, which keeps several hosts from colliding. It lasts as
 /// long as the host.
@@ -24,12 +26,16 @@ final class HostClaim: Sendable {
         let token: ULID = ULID.fresh()
         let given: String? = id ?? settings.configCenter?.instance
         let variables: ProcessVariables = settings.processVariables
+        // The supervisors of two machines give their instances the same names.
+        let address: String = settings.advertisedHost ?? settings.host
+        let isLocal: Bool = SocketAddress.isLoopback(address) || ["0.0.0.0", "::"].contains(address)
+        let instance: String? = variables.instance.map { isLocal ? $0 : "\($0)-\(address.replacing(":", with: "."))" }
         self.token = token
         self.id = Self.entries.withLock { entries in
-            let isTaken: Bool = entries.contains { $0.service == service && $0.id == variables.instance }
+            let isTaken: Bool = entries.contains { $0.service == service && $0.id == instance }
             let entry: Entry = Entry(
                 token: token, service: service,
-                id: given ?? (isTaken ? nil : variables.instance) ?? "\(service)-\(token)",
+                id: given ?? (isTaken ? nil : instance) ?? "\(service)-\(token)",
                 ownPorts: [variables.providesPort ? nil : settings.port, settings.rpcPort],
                 processPort: variables.providesPort ? settings.port : nil)
             entries.append(entry)

@@ -1,4 +1,5 @@
 public import ApusCoordination
+import ApusObservability
 import ApusPlacement
 import ApusPrimitives
 public import ApusResilience
@@ -37,7 +38,7 @@ public final class ServiceActorSystem: DistributedActorSystem {
     ) {
         var settings = settings
         settings.balancing = .consistentHash
-        client = ServiceClient(directory: directory, settings: settings, time: time, logger: logger)
+        client = ServiceClient(directory: directory, settings: settings, time: time, logger: logger.lateBound)
         self.errors = Dictionary(errors.map { (String(reflecting: $0), $0) }) { first, _ in first }
     }
 

@@ -1,5 +1,6 @@
 import ApusHTTP
 import ApusNet
+import ApusObservability
 public import Logging
 public import NIOCore
 public import NIOPosix
@@ -18,7 +19,7 @@ public struct FrameServer: Sendable {
     ) {
         methods = RPCMethodTable(services)
         self.settings = settings
-        self.logger = logger
+        self.logger = logger.lateBound
     }
 
     /// Takes calls on a channel from now on. Call it on the channel's event loop.

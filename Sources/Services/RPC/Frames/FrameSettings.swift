@@ -1,4 +1,4 @@
-package import ApusHTTP
+public import ApusHTTP
 package import NIOCore
 
 /// The limits of frames, for each connection.
@@ -23,7 +23,7 @@ public struct FrameSettings: Sendable {
     /// Of a client whose server is in the mesh.
     var mesh: MutualTLS.Dialing?
     /// The certificate that both ends must have; nil for plaintext.
-    package var certificate: SharedCertificate?
+    public var certificate: SharedCertificate?
     /// Adds a client's handlers between the socket and the frames, such as TLS. It runs on the event loop.
     package var prepareChannel: (@Sendable (any Channel) throws -> Void)?
     /// Whether calls carry deadline, priority, trace and token. False for frames that are not authenticated: a client then sends none of

@@ -1,4 +1,5 @@
 import ApusNet
+import ApusObservability
 public import Logging
 public import NIOCore
 public import NIOPosix
@@ -17,7 +18,7 @@ public struct NetRPCServer: Sendable {
     ) {
         methods = NetRPCMethods(services)
         self.settings = settings
-        self.logger = logger
+        self.logger = logger.lateBound
     }
 
     /// Takes calls on a channel from now on. Call it on the channel's event loop.

@@ -1,6 +1,7 @@
 import ApusChannels
 public import ApusCoordination
 import ApusGRPC
+import ApusObservability
 import ApusPrimitives
 import ApusResilience
 import ApusRuntime
@@ -40,7 +41,7 @@ public final class MeshAuthority: Service {
         store: any CoordinationStore, settings: AuthoritySettings, logger: Logger = Logger(label: "apus.mesh.authority")
     ) {
         domain = TrustDomain(store: store, clock: settings.clock)
-        (self.settings, self.logger) = (settings, logger)
+        (self.settings, self.logger) = (settings, logger.lateBound)
     }
 
     /// For workloads in this process: it listens nowhere, and creates the trust domain when the store has none.

@@ -1,6 +1,7 @@
 import ApusChannels
 import ApusCoordination
 import ApusGRPC
+import ApusObservability
 import ApusSecurity
 import Foundation
 public import Logging
@@ -37,7 +38,7 @@ public final class WorkloadAPIServer: Service {
         (settings.unixSocketPath, settings.eventLoopGroup) = (socket, MultiThreadedEventLoopGroup.singleton)
         // Its streams never end by themselves.
         (settings.drainTimeout, settings.maxReceiveBytes) = (.zero, AuthorityProtocol.maxMessageBytes)
-        server = GRPCServer(services: [service], settings: settings, logger: logger)
+        server = GRPCServer(services: [service], settings: settings, logger: logger.lateBound)
         (self.socket, isShared) = (socket, allowed.count > 1)
     }
 

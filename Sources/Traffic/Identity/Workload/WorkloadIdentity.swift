@@ -1,5 +1,6 @@
 import ApusChannels
 import ApusCoordination
+import ApusObservability
 import ApusPrimitives
 import ApusResilience
 import ApusRuntime
@@ -42,6 +43,7 @@ public final class WorkloadIdentity: Service {
     public convenience init(
         _ settings: IdentitySettings, logger: Logger = Logger(label: "apus.mesh.identity")
     ) throws(IdentityError) {
+        let logger: Logger = logger.lateBound
         let client = try AuthorityClient(settings)
         let saved = try Self.read(settings.folder, origin: client.origin, logger: logger)
         guard saved != nil || settings.proof != .savedCertificate else {
@@ -58,7 +60,8 @@ public final class WorkloadIdentity: Service {
         namespace: String, account: String, authority: MeshAuthority,
         logger: Logger = Logger(label: "apus.mesh.identity")
     ) {
-        self.init(clock: authority.settings.clock, time: authority.settings.time, logger: logger) { request, _ in
+        self.init(clock: authority.settings.clock, time: authority.settings.time, logger: logger.lateBound) {
+            request, _ in
             _ = try SPIFFEID(namespace: namespace, account: account)
             return try await authority.issue(
                 AuthorityProtocol.Request(signingRequest: request),

@@ -1,6 +1,7 @@
 import ApusAuthorization
 public import ApusCoordination
 import ApusIdentity
+import ApusObservability
 public import Foundation
 public import Logging
 
@@ -14,6 +15,7 @@ extension MeshMember {
         _ name: String, namespace: String = "default", labels: [String: String] = [:], store: any CoordinationStore,
         environment: [String: String] = ProcessInfo.processInfo.environment, logger: Logger = Logger(label: "apus.mesh")
     ) throws {
+        let logger: Logger = logger.lateBound
         guard let settings = try IdentitySettings(environment: environment) else {
             throw MeshError("\(name) has no proof of who it is: set APUS_MESH_TOKEN to what `apus mesh token` prints")
         }

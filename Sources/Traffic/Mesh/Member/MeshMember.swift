@@ -1,6 +1,7 @@
 import ApusAuthorization
-package import ApusHTTP
+public import ApusHTTP
 public import ApusIdentity
+import ApusObservability
 import ApusPrimitives
 public import Logging
 public import ServiceLifecycle
@@ -15,7 +16,8 @@ public import ServiceLifecycle
 public final class MeshMember: Service {
     public let identity: WorkloadIdentity
     public let policy: PolicyGuard
-    package let tls: MutualTLS
+    /// The TLS identity of this member, for `GatewaySettings.mutualTLS`.
+    public let tls: MutualTLS
     private let otherAccount = Locked(false)
 
     /// Whether the workload may register as a service whose name is not the account of its identity; otherwise its host
@@ -26,6 +28,7 @@ public final class MeshMember: Service {
     }
 
     public init(identity: WorkloadIdentity, policy: PolicyGuard, logger: Logger = Logger(label: "apus.mesh")) {
+        let logger: Logger = logger.lateBound
         (self.identity, self.policy, tls) = (identity, policy, MutualTLS(logger: logger))
         identity.onChange { [tls] certificate in
             guard Self.mismatch(certificate.id, policy.workload) == nil else {

@@ -1,4 +1,5 @@
 import ApusChannels
+import ApusObservability
 import ApusPrimitives
 package import ApusStorage
 import Foundation
@@ -24,7 +25,7 @@ public final class EmbeddedBroker: ReplayableBroker, Service {
         directory: String, limits: EmbeddedBrokerLimits = EmbeddedBrokerLimits(),
         logger: Logger = Logger(label: "apus.messages")
     ) throws {
-        try self.init(directory: directory, limits: limits, logger: logger, disk: .posix)
+        try self.init(directory: directory, limits: limits, logger: logger.lateBound, disk: .posix)
     }
 
     package init(directory: String, limits: EmbeddedBrokerLimits, logger: Logger, disk: Disk) throws {

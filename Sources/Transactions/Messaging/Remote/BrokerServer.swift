@@ -1,5 +1,6 @@
 import ApusChannels
 package import ApusHTTP
+import ApusObservability
 import ApusPrimitives
 import ApusRPC
 public import Logging
@@ -36,7 +37,7 @@ public struct BrokerServer: Service {
         _ broker: any ReplayableBroker, host: String = "127.0.0.1", port: Int = RemoteBroker.defaultPort,
         logger: Logger = Logger(label: "apus.messages")
     ) {
-        (self.broker, address, self.logger) = (broker, (host, port), logger)
+        (self.broker, address, self.logger) = (broker, (host, port), logger.lateBound)
     }
 
     /// Waits until `run` listens.

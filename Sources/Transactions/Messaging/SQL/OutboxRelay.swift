@@ -1,3 +1,4 @@
+import ApusObservability
 package import ApusRuntime
 public import ApusSQL
 public import Logging
@@ -30,7 +31,7 @@ public struct OutboxRelay: Service {
 
     /// A relay for a broker that has to be found first, or for any other destination.
     public init(from database: any SQLDatabase, interval: Duration, logger: Logger, publish: @escaping Publish) {
-        (self.database, self.interval, self.logger, self.publish) = (database, interval, logger, publish)
+        (self.database, self.interval, self.logger, self.publish) = (database, interval, logger.lateBound, publish)
         // A program may run its relay only while it is the leader.
         monitor = PartMonitor("OutboxRelay", mustRun: false) {
             try await database.missingMigrations(Outbox.migrations, named: "Outbox.migrations")

@@ -1,4 +1,5 @@
 import ApusChannels
+import ApusObservability
 import ApusPrimitives
 public import ApusResilience
 package import ApusRuntime
@@ -96,7 +97,7 @@ public final class TwoPhaseCoordinator: Service {
         monitor = PartMonitor("TwoPhaseCoordinator", mustRun: true) {
             try await log.missingMigrations(TwoPhaseLog.migrations, named: "TwoPhaseCoordinator.migrations")
         }
-        (self.owner, self.settings, self.time, self.logger) = (owner, settings, time, logger)
+        (self.owner, self.settings, self.time, self.logger) = (owner, settings, time, logger.lateBound)
     }
 
     /// Recovers each database by itself, until a graceful shutdown or until cancelled. Failures are shown by `status`, not thrown.

@@ -1,4 +1,5 @@
 import ApusChannels
+import ApusObservability
 import ApusPrimitives
 public import ApusResilience
 package import ApusRuntime
@@ -83,7 +84,7 @@ public final class WorkflowWorker: Service {
         logger: Logger = Logger(label: "apus.workflow")
     ) throws {
         try settings.check()
-        (self.settings, self.time, self.logger) = (settings, time, logger)
+        (self.settings, self.time, self.logger) = (settings, time, logger.lateBound)
         clock = SteadyClock(wallClock, table: WorkflowStore.clockTable)
         store = WorkflowStore(database: database, owner: owner, clock: clock)
         monitor = WorkerEvidence(

@@ -1,5 +1,6 @@
 import ApusChannels
 import ApusNet
+import ApusObservability
 import ApusPrimitives
 public import ApusRaft
 public import Logging
@@ -43,7 +44,7 @@ public final class TCPTransport: NodeTransport {
         self.advertised = advertised
         self.cluster = cluster
         self.settings = settings
-        self.logger = logger
+        self.logger = logger.lateBound
     }
 
     /// Where it listens, as soon as it does; of several addresses the first.
