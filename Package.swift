@@ -18,6 +18,12 @@ let settings: [SwiftSetting] = [
 /// The settings of single modules. Channels needs `Builtin` for Task+Immediate.swift.
 let moreSettings: [String: [SwiftSetting]] = ["Channels": [.enableExperimentalFeature("BuiltinModule")]]
 
+/// Hosting replaces the trap after an error in `main`; see ErrorInMain.swift. Since tools version 6.2, a dependency may
+/// have such flags.
+let linkerSettings: [String: [LinkerSetting]] = [
+    "Hosting": [.unsafeFlags(["-Xlinker", "--wrap=swift_errorInMain"], .when(platforms: [.linux]))]
+]
+
 /// A product of a package that Apus uses; docs/internals/dependencies.md says why each is there.
 struct Library {
     let dependency: Target.Dependency
@@ -85,13 +91,16 @@ struct House {
         systems.insert(name)
     }
 
-    /// An app: a module, and the executable `product` that starts it.
-    mutating func app(_ name: String, product: String, on modules: [String], using libraries: [Library] = []) {
+    /// An app: a module, and the executable `product` that starts it. Without `packageAccess`, it sees only public API.
+    mutating func app(
+        _ name: String, product: String, packageAccess: Bool = true, on modules: [String],
+        using libraries: [Library] = []
+    ) {
         check(name, in: .apps, on: modules)
         targets.append(
             .executableTarget(
                 name: product, dependencies: dependencies(modules, libraries), path: "\(directory)/\(name)",
-                swiftSettings: settings))
+                packageAccess: packageAccess, swiftSettings: settings))
         products.append(.executable(name: product, targets: [product]))
     }
 
@@ -160,7 +169,8 @@ struct House {
         targets.append(
             .target(
                 name: "Apus\(name)", dependencies: dependencies(modules, libraries),
-                path: "\(directory)/\(name)", swiftSettings: settings + moreSettings[name, default: []]))
+                path: "\(directory)/\(name)", swiftSettings: settings + moreSettings[name, default: []],
+                linkerSettings: linkerSettings[name]))
     }
 
     private func check(_ name: String, in layer: Layer, on modules: [String]) {
@@ -213,15 +223,20 @@ house.enter("Sources/Coordination")
 house.core("KV", on: ["Primitives"], using: [.deque])
 house.platform("EtcdAPI", on: ["Primitives", "KV", "GRPC"], using: [.protobuf])
 house.platform(
-    "Coordination", on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Storage", "Runtime"],
+    "Coordination", on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Storage", "Runtime", "Observability"],
     using: [.configuration, .lifecycle, .logging])
 house.platform(
     "Config",
-    on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Storage", "Coordination", "Documents", "Runtime"],
-    using: [.crypto, .lifecycle, .logging])
+    on: [
+        "Primitives", "Channels", "Resilience", "KV", "Text", "Storage", "Coordination", "Documents", "Runtime",
+        "Observability",
+    ], using: [.crypto, .lifecycle, .logging])
 house.adapter(
-    "Etcd", on: ["Primitives", "Channels", "Resilience", "KV", "GRPC", "EtcdAPI", "Coordination", "Net"],
-    using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf])
+    "Etcd",
+    on: [
+        "Primitives", "Channels", "Resilience", "KV", "GRPC", "EtcdAPI", "Coordination", "Net", "Observability",
+        "Runtime",
+    ], using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf])
 
 house.enter("Sources/Services")
 house.platform(
@@ -237,6 +252,7 @@ house.platform(
     "Hosting",
     on: [
         "Primitives", "Channels", "Resilience", "Observability", "HTTP", "GRPC", "Coordination", "RPC", "OTLP", "Net",
+        "Runtime",
     ],
     using: [
         .configuration, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioHTTPTypes,
@@ -246,23 +262,28 @@ house.platform(
 house.enter("Sources/Data")
 house.core("CRDT", on: ["Primitives"])
 house.platform(
-    "SQL", on: ["Primitives", "Channels", "Resilience", "Observability"], using: [.deque, .grdb, .metrics, .sqlite])
+    "SQL", on: ["Primitives", "Channels", "Resilience", "Observability", "Storage"],
+    using: [.deque, .grdb, .metrics, .sqlite])
 house.platform(
-    "Sharding", on: ["Primitives", "Channels", "Resilience", "Placement", "KV", "SQL", "Coordination", "Runtime"],
+    "Sharding",
+    on: ["Primitives", "Channels", "Resilience", "Placement", "KV", "SQL", "Coordination", "Runtime", "Observability"],
     using: [.lifecycle, .logging])
 house.platform(
-    "Cache", on: ["Primitives", "Channels", "Resilience", "Placement", "KV", "Coordination", "Runtime"],
+    "Cache",
+    on: ["Primitives", "Channels", "Resilience", "Placement", "KV", "Coordination", "Runtime", "Observability"],
     using: [.deque, .lifecycle, .logging, .metrics])
 house.platform(
     "Consistency",
-    on: ["Primitives", "Resilience", "KV", "CRDT", "SQL", "Coordination", "RPC", "Cache", "HTTP", "Runtime"],
-    using: [.lifecycle, .logging, .nioCore, .nioPosix])
-house.adapter("Postgres", on: ["Primitives", "Resilience", "SQL"], using: [.deque, .metrics])
+    on: [
+        "Primitives", "Resilience", "KV", "CRDT", "SQL", "Coordination", "RPC", "Cache", "HTTP", "Runtime",
+        "Observability",
+    ], using: [.lifecycle, .logging, .nioCore, .nioPosix])
+house.adapter("Postgres", on: ["Primitives", "Resilience", "SQL", "Observability"], using: [.deque, .metrics])
 house.adapter(
-    "Redis", on: ["Primitives", "Channels", "Resilience", "Cache", "Net", "Runtime"],
+    "Redis", on: ["Primitives", "Channels", "Resilience", "Cache", "Net", "Runtime", "Observability"],
     using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
 house.adapter(
-    "Cassandra", on: ["Primitives", "Resilience", "Consistency", "Net", "Runtime"],
+    "Cassandra", on: ["Primitives", "Resilience", "Consistency", "Net", "Runtime", "Observability"],
     using: [.lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
 
 house.enter("Sources/Transactions")
@@ -270,9 +291,8 @@ house.platform(
     "Messaging",
     on: [
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Storage", "Coordination", "RPC",
-        "HTTP",
-    ],
-    using: [.deque, .heap, .lifecycle, .logging, .metrics, .nioCore])
+        "HTTP", "Runtime",
+    ], using: [.deque, .heap, .lifecycle, .logging, .metrics, .nioCore])
 house.platform(
     "Transactions", on: ["Primitives", "Channels", "Resilience", "Observability", "SQL", "Storage", "Runtime"],
     using: [.deque, .lifecycle, .logging, .metrics])
@@ -280,10 +300,11 @@ house.platform(
     "Participants", on: ["Primitives", "Channels", "Resilience", "GRPC", "RPC", "Transactions", "Net"],
     using: [.asyncHTTPClient, .httpTypes, .hummingbird, .nioCore, .nioHTTP1, .protobuf])
 house.adapter(
-    "RabbitMQ", on: ["Primitives", "Channels", "Resilience", "Messaging", "Net"],
+    "RabbitMQ", on: ["Primitives", "Channels", "Resilience", "Messaging", "Net", "Observability"],
     using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
 house.adapter(
-    "ConfigBus", on: ["Primitives", "Channels", "Coordination", "Messaging", "Config", "RabbitMQ", "Runtime"],
+    "ConfigBus",
+    on: ["Primitives", "Channels", "Coordination", "Messaging", "Config", "RabbitMQ", "Runtime", "Observability"],
     using: [.lifecycle, .logging])
 
 house.enter("Sources/Sites")
@@ -292,7 +313,7 @@ house.platform(
     "Sites",
     on: [
         "Primitives", "Channels", "Resilience", "KV", "SiteHealth", "Text", "Coordination", "RPC", "Consistency", "PSK",
-        "Documents", "Net", "Runtime", "Storage",
+        "Documents", "Net", "Runtime", "Storage", "Observability",
     ], using: [.asyncHTTPClient, .crypto, .lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .nioTLS])
 house.system("CDatagrams")
 house.platform(
@@ -305,7 +326,7 @@ house.core("Agreement", on: ["Primitives"])
 house.core("Bcrypt", on: ["Primitives"])
 house.platform("Bolt", on: ["Primitives"])
 house.platform(
-    "Node", on: ["Primitives", "Channels", "Raft", "Storage", "Net", "Resilience"],
+    "Node", on: ["Primitives", "Channels", "Raft", "Storage", "Net", "Resilience", "Observability"],
     using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL])
 house.platform(
     "ControlPlane",
@@ -339,8 +360,10 @@ house.platform(
     using: [.asyncHTTPClient, .configuration, .lifecycle, .nioCore, .nioHTTP1, .nioPosix])
 house.platform(
     "Alerting",
-    on: ["Primitives", "Resilience", "Patterns", "PromQL", "Storage", "Documents", "Net", "Runtime", "Text"],
-    using: [.asyncHTTPClient, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL])
+    on: [
+        "Primitives", "Resilience", "Patterns", "PromQL", "Storage", "Documents", "Net", "Runtime", "Text",
+        "Observability",
+    ], using: [.asyncHTTPClient, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL])
 house.platform(
     "TelemetryStore", on: ["Primitives", "PromQL", "Observability", "Storage", "Runtime"],
     using: [.lifecycle, .logging])
@@ -368,6 +391,7 @@ house.platform(
     "Identity",
     on: [
         "Primitives", "Channels", "Resilience", "KV", "Security", "GRPC", "Storage", "Coordination", "Net", "Runtime",
+        "Observability",
     ], using: [.crypto, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL, .swiftASN1, .x509])
 house.platform(
     "Gateway",
@@ -385,7 +409,7 @@ house.platform(
     "Mesh",
     on: [
         "Primitives", "Resilience", "KV", "Patterns", "Authorization", "Security", "Coordination", "HTTP", "RPC",
-        "Hosting", "Identity", "Documents", "Runtime",
+        "Hosting", "Identity", "Documents", "Runtime", "Observability",
     ], using: [.lifecycle, .logging, .metrics, .nioCore, .nioPosix])
 house.platform(
     "Sidecar",
@@ -401,17 +425,34 @@ house.platform(
     "Device", on: ["Primitives", "Channels", "Resilience", "Fleet", "Storage", "PSK", "Runtime"],
     using: [.crypto, .deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
 house.platform(
-    "Edge", on: ["Primitives", "Channels", "Resilience", "KV", "Fleet", "Coordination", "Device", "Runtime"],
+    "Edge",
+    on: ["Primitives", "Channels", "Resilience", "KV", "Fleet", "Coordination", "Device", "Runtime", "Observability"],
     using: [.lifecycle, .logging, .nioPosix])
+
+house.enter("Sources/App")
+house.adapter(
+    "App",
+    on: [
+        "Primitives", "Channels", "Coordination", "Etcd", "HTTP", "Hosting", "JSON", "KV", "Messaging", "Net", "OTLP",
+        "Observability", "Postgres", "RPC", "RabbitMQ", "Resilience", "Runtime", "SQL", "Security", "Storage", "Text",
+        "Transactions",
+    ],
+    using: [
+        .argumentParser, .asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .nioCore, .nioHTTP1,
+        .nioPosix, .nioSSL,
+    ])
+house.adapter(
+    "Testing", on: ["App", "Channels", "Coordination", "Primitives", "Runtime"],
+    using: [.httpTypes, .lifecycle, .nioCore, .nioEmbedded])
 
 house.enter("Sources/Apps")
 house.app(
-    "Shop", product: "shop",
+    "Shop", product: "shop", packageAccess: false,
     on: [
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
-        "Gateway", "Transactions", "Storage", "Etcd", "Postgres", "Messaging", "RabbitMQ", "Security", "HTTP", "Cache",
-        "Redis", "OTLP", "Config", "Alerting", "TelemetryStore", "Console", "Deployment", "Healing", "Healer",
-        "Authorization", "Identity", "Mesh", "Sharding", "CRDT", "Consistency", "SiteHealth", "Sites", "Net", "Runtime",
+        "Gateway", "Transactions", "Etcd", "Postgres", "Messaging", "Security", "HTTP", "Cache", "Redis", "OTLP",
+        "Config", "Alerting", "TelemetryStore", "Console", "Deployment", "Healing", "Healer", "Authorization",
+        "Identity", "Mesh", "Sharding", "CRDT", "Consistency", "SiteHealth", "Sites", "Runtime", "App",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore,
@@ -425,7 +466,7 @@ house.app(
         "Gateway", "GatewayConfig", "Raft", "Agreement", "Patterns", "Alerting", "OTLP", "TelemetryStore", "Anomaly",
         "Deployment", "Kubernetes", "Healing", "Healer", "Security", "Identity", "Authorization", "Mesh", "Sidecar",
         "SQL", "Postgres", "Sharding", "Consistency", "SiteHealth", "Sites", "DNS", "Edge", "Storage", "Documents",
-        "Net", "Runtime",
+        "Net", "Runtime", "App", "Traffic",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,
@@ -437,6 +478,7 @@ house.example("Hello", product: "hello", on: ["Hosting"], using: [.hummingbird])
 house.example(
     "Meshed", product: "meshed", on: ["Coordination", "RPC", "Hosting", "Mesh", "Etcd"],
     using: [.hummingbird, .logging])
+house.example("Tickets", product: "tickets", on: ["App"])
 house.example("Arith", product: "arith", on: ["RPC", "Hosting"])
 house.example(
     "Counter", product: "counter", on: ["Primitives", "Raft", "Node", "RPC", "Hosting"],
@@ -529,7 +571,7 @@ house.tests(
     support: ["TestSupport"], using: [.logging, .nioCore, .nioHTTP1, .nioPosix, .protobuf])
 house.tests(
     "Hosting",
-    on: ["Primitives", "Resilience", "KV", "Coordination", "Observability", "GRPC", "RPC", "Hosting", "HTTP"],
+    on: ["hello", "Primitives", "Resilience", "KV", "Coordination", "Observability", "GRPC", "RPC", "Hosting", "HTTP"],
     support: ["TestSupport"], using: [.configuration, .hummingbird, .lifecycle, .logging, .nioCore, .nioPosix])
 house.tests(
     "OTLP",
@@ -585,8 +627,10 @@ house.tests(
     using: [.logging, .metrics])
 house.tests(
     "Participants",
-    on: ["Primitives", "Resilience", "SQL", "Coordination", "GRPC", "RPC", "Hosting", "Transactions", "Participants"],
-    support: ["TestSupport"], using: [.httpTypes, .hummingbird, .logging, .nioCore, .protobuf])
+    on: [
+        "Primitives", "Resilience", "SQL", "Coordination", "GRPC", "RPC", "Hosting", "Transactions", "Participants",
+        "Channels", "Messaging", "Observability", "Postgres", "Runtime",
+    ], support: ["TestSupport"], using: [.httpTypes, .hummingbird, .logging, .nioCore, .protobuf])
 house.tests(
     "Workflow", on: ["Primitives", "Resilience", "SQL", "Transactions", "Postgres", "Observability"],
     support: ["TestSupport"], using: [.lifecycle, .logging, .metrics], except: ["Histories"])
@@ -672,7 +716,18 @@ house.tests(
     "Edge", on: ["Primitives", "Resilience", "Storage", "Coordination", "Device", "Edge"],
     support: ["EdgeSimulation", "DiskSimulation", "TestSupport"], using: [.logging])
 
+house.enter("Tests/App")
+house.tests(
+    "App",
+    on: [
+        "App", "Config", "Coordination", "Messaging", "Postgres", "Primitives", "RPC", "Runtime", "SQL", "Security",
+        "Testing", "Channels",
+    ], support: ["TestSupport"], using: [.argumentParser, .crypto, .httpTypes, .lifecycle, .logging])
+
 house.enter("Tests/System")
+house.tests(
+    "Tutorial", on: ["tickets", "apus", "Testing", "App", "Coordination", "Primitives"], support: ["TestSupport"])
+house.tests("Dev", on: ["tickets", "apus", "Patterns", "Storage"], support: ["TestSupport"])
 house.tests(
     "Etcd", on: ["apus", "Primitives", "KV", "GRPC", "EtcdAPI", "Coordination", "Etcd"],
     support: ["CoordinationConformance", "TestSupport"], using: [.logging, .protobuf])
@@ -687,7 +742,7 @@ house.tests(
     on: [
         "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
         "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Console", "Deployment", "Consistency", "Sites",
-        "Storage", "Postgres", "Runtime",
+        "Storage", "Postgres", "Runtime", "App", "Etcd",
     ], support: ["TestSupport"],
     using: [.argumentParser, .asyncHTTPClient, .crypto, .jwtKit, .lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix],
     except: ["Install/manifests.py"])
@@ -736,6 +791,7 @@ house.tests(
 
 house.enter("Tests/Repository")
 house.tests("ParserWork", on: ["parser-work"], support: ["TestSupport"])
+house.tests("Sample", on: ["apus", "shop", "notes", "Participants", "Testing"], support: ["TestSupport"])
 house.tests("Tidy", on: [], support: ["TestSupport"])
 
 if let names = Context.environment["APUS_ONLY"], !names.isEmpty {
@@ -746,6 +802,7 @@ let package = Package(
     name: "apus",
     platforms: [.macOS(.v26)],
     products: house.products,
+    // Each has at most one trait. SwiftPM passes several in a random order, and recompiles the package when that changes.
     dependencies: [
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
         .package(url: "https://github.com/apple/swift-asn1", from: "1.7.4"),
@@ -760,9 +817,10 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
         .package(url: "https://github.com/apple/swift-nio-extras", from: "1.35.2"),
         .package(url: "https://github.com/apple/swift-nio-ssl", from: "2.37.6"),
-        .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0"),
+        .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0", traits: []),
         .package(url: "https://github.com/groue/GRDB.swift", from: "7.10.0"),
-        .package(url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.1"),
+        .package(
+            url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.1", traits: ["ConfigurationSupport"]),
         .package(url: "https://github.com/jpsim/Yams", from: "6.2.2"),
         .package(url: "https://github.com/swift-server/async-http-client", from: "1.37.0"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),

@@ -30,7 +30,7 @@ extension TestApp {
         return ComponentContext(environment).peer(component)
     }
 
-    /// Returns the input of each call that peers have made, including faked and failed calls.
+    /// Returns the input of each call of a peer that has reached the component, including faked and failed calls.
     public func calls<Input, Output>(to method: RPCMethod<Input, Output>) -> [Input] {
         harness.script.inputs(of: method)
     }

@@ -48,9 +48,13 @@ extension TestApp {
 
     private func handle(_ head: HTTPRequest, body: String, in process: TestProcess) async throws -> TestResponse {
         let router = Router(context: ServiceContext.self, options: .autoGenerateHeadEndpoints)
-        router.group().add(middleware: HostMiddleware()).add(middleware: harness.peerProblems)
+        router.group().add(middleware: ProblemMiddleware()).add(middleware: harness.peerProblems)
             .add(middleware: DatabaseProblems(logger: harness.logger)).addRoutes(process.context.router)
-        return try await TestResponse(respond(to: head, body: body, with: router))
+        do {
+            return try await TestResponse(respond(to: head, body: body, with: router))
+        } catch let thrown as Thrown {
+            throw thrown.error
+        }
     }
 
     private func respond(to head: HTTPRequest, body: String, with router: Router<ServiceContext>) async throws
@@ -77,24 +81,5 @@ private struct RouteOwner: RouterMiddleware, Error {
         next: @concurrent (Request, ServiceContext) async throws -> Response
     ) async throws -> Response {
         throw self
-    }
-}
-
-/// Decodes the parameters, and converts errors before Hummingbird gives them its own format.
-private struct HostMiddleware: RouterMiddleware {
-    typealias Context = ServiceContext
-
-    func handle(
-        _ request: Request, context: ServiceContext,
-        next: @concurrent (Request, ServiceContext) async throws -> Response
-    ) async throws -> Response {
-        var context = context
-        context.coreContext.parameters = Parameters(
-            context.parameters.map { ($0.key, $0.value.removingPercentEncoding?[...] ?? $0.value) })
-        do {
-            return try await next(request, context)
-        } catch let error as any HTTPResponseError {
-            throw Problem.sent(for: error, logger: context.logger)
-        }
     }
 }

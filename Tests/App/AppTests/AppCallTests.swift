@@ -30,7 +30,8 @@ struct AppCallTests {
             app.expose(caller, to: .anyone) { _ in try await back.call(Back.caller) }
             app.expose(admin, to: .scope("admin")) { _ in true }
             app.expose(pay, to: .users) { payment in
-                try await app.once(key: payment.key, for: payment) { sql in
+                try await app.once("pay", key: payment.key, for: payment) { sql in
+                    #expect(Caller.current != .anonymous)
                     guard payment.cents > 0 else { throw Problem.conflict("There is nothing to pay.") }
                     try sql.note("paid")
                     return try sql.queryValue("SELECT COUNT(*) FROM journal", as: Int.self) ?? 0

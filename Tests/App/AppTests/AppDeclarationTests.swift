@@ -46,6 +46,9 @@ struct AppDeclarationTests {
         await expectDuplicate("the setting 'maxCents'") { _ = $0.setting(Bookings.maxCents) }
         await expectDuplicate("the saga 's'") { _ = $0.saga("s", of: Int.self, steps: [.task("t") { _, _ in }]) }
         await expectDuplicate("a handler of the event 'booked'") { $0.on(Bookings.booked) { _, _ in } }
+        await expect(
+            "two handlers for GET /a/*",
+            Declaration { $0.router.get("/a/{x}") { _, _ in "x" }.get("/a/:y") { _, _ in "y" } })
         await expect("two handlers for GET /readyz", Declaration { $0.router.get("/readyz") { _, _ in "up" } })
     }
 

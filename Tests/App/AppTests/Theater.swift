@@ -87,7 +87,7 @@ struct Bookings: Journaling {
         let limit = app.setting(maxCents)
         let open = SagaStep<Booking>.transaction("open") { booking, sql in
             try sql.note("open")
-            if booking.seat == "closed" { throw Problem.conflict("The sale is closed.") }
+            if booking.seat == "closed" { throw SagaAbort("The sale is closed.") }
         } undo: { _, sql in
             try sql.note("cancel")
         }

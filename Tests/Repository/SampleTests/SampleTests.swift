@@ -7,7 +7,7 @@ struct SampleTests {
     /// Samples with a fault in their last line, and a part of the expected error message.
     private static let faults: [(code: String, message: String)] = [
         ("let hits = Locked(0)", "cannot find 'Locked'"),
-        ("import ApusPrimitives\nlet address: HostPort? = nil", "cannot find type 'HostPort'"),
+        ("import ApusPrimitives\nlet address: IPAddress? = nil", "cannot find type 'IPAddress'"),
         ("import CNIOAtomics", "CNIOAtomics is not a product"),
         ("@testable import ApusPrimitives", "only the public API"),
         ("func number() -> Int { let value: Int; return value }", "before being initialized"),

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Builds and runs programs outside the checkout that depend on Apus as it is committed: by the README's line, then by the source archive.
+"""Builds and runs programs outside the checkout that depend on Apus as it is committed: by the line of docs/start/install.md, then by the source archive.
 
 usage: Tests/System/Packaging/dependency.py [Channels] [Etcd] [Hosting]
 
@@ -109,7 +109,7 @@ def main(names):
         run("git", "checkout", "-B", "main", cwd=clone)
         run("swift", "package", "archive-source", "--output", work / "apus.zip", cwd=clone)
         run("unzip", work / "apus.zip", "-d", work)
-        printed = re.search(r'\.package\(url: "([^"]*)"[^)]*\)', (ROOT / "README.md").read_text())
+        printed = re.search(r'\.package\(url: "([^"]*)"[^)]*\)', (ROOT / "docs/start/install.md").read_text())
         outsider = Outsider(work / "outsider")
         for line in printed[0].replace(printed[1], clone.as_uri()), '.package(path: "../apus")':
             outsider.depend(line)

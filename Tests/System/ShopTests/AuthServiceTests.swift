@@ -1,3 +1,4 @@
+import ApusApp
 import ApusCoordination
 import ApusKV
 import ApusPrimitives
@@ -20,7 +21,7 @@ import Testing
 
     static let login = AuthAPI.LoginRequest(email: "ada@example.org", password: "correct horse")
 
-    func service(database: SQLiteDatabase? = nil, tunables: Tunables = .defaults) async throws -> AuthService {
+    func service(database: SQLiteDatabase? = nil, tunables: SettingValues = .defaults) async throws -> AuthService {
         let database = try await database.asyncOr { try await Fixtures.database(AuthService.migrations) }
         return AuthService(
             database: database, revocations: store, tunables: tunables, clock: clock.clock, time: time.source
@@ -33,7 +34,8 @@ import Testing
     func verifier(_ service: AuthService) -> TokenVerifier {
         TokenVerifier(
             keys: PublishedKeys(time: time.source) { try await service.signingKeys.published() },
-            revocations: Revocations(store: store, logger: Logger(label: "test")), clock: clock.clock)
+            revocations: Revocations(store: store, prefix: ShopTokens.revocationPrefix, logger: Logger(label: "test")),
+            clock: clock.clock)
     }
 
     static func problem(_ body: () async throws -> Void) async throws -> Problem {
@@ -46,7 +48,7 @@ import Testing
         #expect(tokens.tokenType == "Bearer")
         #expect(tokens.expiresIn == 900)
         let caller = try await verifier(service).caller(token: tokens.accessToken)
-        #expect(caller.userID == "user-1")
+        #expect(caller.subject == "user-1")
     }
 
     @Test func `another implementation accepts them too`() async throws {
@@ -242,7 +244,7 @@ import Testing
         let second = try await instances[1].current().id
         #expect(second != first)
         #expect(try await instances[0].current().id == second)
-        clock.advance(seconds: AuthTunable.accessTokenSeconds.range.upperBound)
+        clock.advance(seconds: AuthTunable.accessTokenSeconds.value(from: .int(.max)))
         try await instances[0].maintain()
         #expect(try await instances[0].published().keys.count == 2)
         clock.advance(seconds: JSONWebKeySet.maxAgeSeconds)
@@ -275,7 +277,7 @@ import Testing
             let instance = instances[Int(now / step) % 2]
             if now % 30 == 0 { try await instance.maintain() }
             let signing = try await instance.current().id
-            endOfLastToken[signing] = now + AuthTunable.accessTokenSeconds.range.upperBound
+            endOfLastToken[signing] = now + AuthTunable.accessTokenSeconds.value(from: .int(.max))
             let published = try await instances[Int(now / step + 1) % 2].published().keys.compactMap(\.keyID)
             #expect(published.count < JSONWebKeySet.maxKeys)
             let needed = endOfLastToken.filter { $0.value > now }.keys

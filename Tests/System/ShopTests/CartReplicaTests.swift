@@ -1,3 +1,4 @@
+import ApusApp
 import ApusConsistency
 import ApusPrimitives
 import ApusRPC
@@ -141,7 +142,7 @@ struct CartReplicaTests {
             settings, programs: .init(shop: "shop", apus: "apus"), nodePorts: nil, gatewayPorts: [], environment: [:])
         #expect(try CartReplication(.init(), cluster.member(.cart, 1).environment) == settings.carts)
         #expect(settings.carts?.peers.map(\.addresses.count) == [2, 1])
-        #expect(settings.cartAddress(of: ShopInstance(part: .cart, id: "cart-2"))?.description == "[::1]:7401")
+        #expect(settings.cartAddress(of: ComponentInstance("cart", suffix: "2"))?.description == "[::1]:7401")
         #expect(try RunSettings(flags: .init(), environment: [:]).carts == nil)
     }
 }

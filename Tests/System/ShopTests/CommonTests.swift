@@ -1,3 +1,5 @@
+import ApusApp
+import ApusCoordination
 import ApusPrimitives
 import ApusRPC
 import ApusSecurity
@@ -41,16 +43,17 @@ import Testing
 
 @Suite struct TunableTests {
     @Test func `what is stored is clamped`() {
-        let tunable = Tunable("n", 5, in: 1...10)
-        #expect(Tunables.defaults[tunable] == 5)
-        #expect(Tunables { _ in 7 }[tunable] == 7)
-        #expect(Tunables { _ in -3 }[tunable] == 1)
-        #expect(Tunables { _ in .max }[tunable] == 10)
+        let tunable = Setting<Int64>("n", default: 5, in: 1...10)
+        #expect(SettingValues.defaults[tunable] == 5)
+        #expect(SettingValues { _ in .int(7) }[tunable] == 7)
+        #expect(SettingValues { _ in .int(-3) }[tunable] == 1)
+        #expect(SettingValues { _ in .int(.max) }[tunable] == 10)
     }
 
-    @Test func `every default is in its range`() {
+    @Test func `every default is in its range`() throws {
         for tunable in UserTunable.all + AuthTunable.all + InventoryTunable.all + PaymentTunable.all {
-            #expect(tunable.range.contains(tunable.defaultValue))
+            let setting = try #require(tunable as? Setting<Int64>)
+            #expect(setting.value(from: setting.storedDefault) == setting.defaultValue)
         }
     }
 }

@@ -1,3 +1,5 @@
+import ApusApp
+import ApusCoordination
 import ApusPrimitives
 import ApusRPC
 import ApusResilience
@@ -13,7 +15,7 @@ import Testing
     let clock = MovableClock()
     let time = ManualTime()
 
-    func service(tunables: Tunables = .defaults, time: TimeSource? = nil) async throws -> PaymentService {
+    func service(tunables: SettingValues = .defaults, time: TimeSource? = nil) async throws -> PaymentService {
         PaymentService(
             database: try await Fixtures.database(PaymentService.migrations), vault: Fixtures.vault,
             tunables: tunables, clock: clock.clock, time: time ?? .continuous)
@@ -139,7 +141,7 @@ import Testing
     }
 
     @Test func `the bank's line is bounded`() async throws {
-        let tunables = Tunables { $0 == PaymentTunable.bankMaxInFlight.key ? 1 : nil }
+        let tunables = SettingValues { $0 == PaymentTunable.bankMaxInFlight.key ? .int(1) : nil }
         let service = try await service(tunables: tunables, time: time.source)
         let slow = try await Self.request(service, .isSlow)
         let other = try await Self.request(service, .approves, order: "o2")

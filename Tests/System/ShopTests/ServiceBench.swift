@@ -1,3 +1,4 @@
+import ApusApp
 import ApusCoordination
 import ApusHosting
 import ApusKV
@@ -15,7 +16,7 @@ import TestSupport
 
 @testable import shop
 
-/// Instances of the shop's services, each on a loopback port of its own, over a store in memory.
+/// Instances of the shop's services, each on a loopback port of its own, with an embedded store.
 struct ServiceBench: Sendable {
     struct Answer: Sendable {
         let status: Int
@@ -34,7 +35,7 @@ struct ServiceBench: Sendable {
         var slug: String? { try? decode(as: Problem.self).slug }
     }
 
-    let store: EmbeddedStore
+    let store: any CoordinationStore
     let addresses: [ShopPart: ServiceAddress]
     let clock: MovableClock
     let data: [ShopPart: ServiceData]
@@ -44,47 +45,34 @@ struct ServiceBench: Sendable {
         async throws
     {
         let folder = try TemporaryDirectory()
-        let store = EmbeddedStore()
-        // The cost of a hash is not what these tests are about.
-        try await store.put("apus/config/user/scrypt_log2_n", "10")
-        try await store.put("apus/config/user/scrypt_p", "1")
         let clock = MovableClock(milliseconds: WallClock.system.milliseconds)
         var logger = Logger(label: "test")
         logger.logLevel = .critical
-        let directory = ServiceDirectory(store: store, logger: logger)
-        let controls = ShopControls(store: store, allowsFaults: true, logger: logger)
-        let client = PeerClient(ServiceClient(directory: directory), controls: controls)
         var settings = RunSettings()
         (settings.parts, settings.data, settings.carts) = (Set(parts), folder.url, carts)
-        let data = try await ServiceData.open(settings, logger: logger).parts
-        var hosts: [ShopPart: ServiceHost] = [:]
-        for part in parts {
-            let platform = ShopPlatform(
-                instance: ShopInstance(part: part, id: "\(part.rawValue)-1"), store: store, directory: directory,
-                client: client, stored: data[part], clock: clock.clock, logger: logger,
-                controls: controls, settings: settings, publicURL: PublicURL(settings))
-            hosts[part] = try await part.makeHost(platform)
-        }
+        settings.allowsFaults = true
+        let shop = try await ShopApplication(settings, clock: clock.clock, logger: logger)
+        let store = shop.runtime.store
+        // The cost of a hash is not what these tests are about.
+        try await store.put("apus/config/user/scrypt_log2_n", "10")
+        try await store.put("apus/config/user/scrypt_p", "1")
         try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask { try await store.run() }
-            group.addTask { try await directory.run() }
-            for service in controls.services { group.addTask { try await service.run() } }
-            for host in hosts.values { group.addTask { try await host.run() } }
+            for service in shop.services { group.addTask { try await service.run() } }
+            try await shop.waitUntilReady()
             var addresses: [ShopPart: ServiceAddress] = [:]
-            for (part, host) in hosts {
-                try await host.waitUntilReady()
-                addresses[part] = try await host.boundAddress
+            for part in parts {
+                addresses[part] = try await shop.runtime.hosts.first { $0.name == part.rawValue }?.boundAddress
             }
-            try await eventually { parts.allSatisfy { !directory.instances(of: $0.rawValue).isEmpty } }
             let outcome: Result<Void, any Error>
             do {
                 outcome = .success(
-                    try await body(ServiceBench(store: store, addresses: addresses, clock: clock, data: data)))
+                    try await body(ServiceBench(store: store, addresses: addresses, clock: clock, data: shop.data)))
             } catch {
                 outcome = .failure(error)
             }
             group.cancelAll()
             while let result = await group.nextResult() { _ = result }
+            await shop.runtime.close()
             try outcome.get()
         }
         withExtendedLifetime(folder) {}

@@ -1,4 +1,5 @@
 import ApusPrimitives
+import ApusRPC
 import ApusSQL
 import ApusSecurity
 import Crypto
@@ -34,4 +35,15 @@ enum Fixtures {
     }
 
     static let vault = CardVault(key: SymmetricKey(data: [UInt8](repeating: 7, count: 32)))
+}
+
+extension Problem {
+    /// The shop's response to a rejected token.
+    static func invalidToken(_ detail: String) -> Problem {
+        Problem(
+            "invalid-token", status: 401, title: "Invalid Token", detail: "The access token was rejected: \(detail).",
+            headers: [
+                "WWW-Authenticate": #"Bearer realm="shop", error="invalid_token", error_description="\#(detail)""#
+            ])
+    }
 }

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusCoordination
 import ApusKV
 import ApusPrimitives
@@ -21,7 +22,9 @@ import Testing
         let set = JSONWebKeySet(keys: [JSONWebKeySet.Key(key.publicKey, keyID: "k1")])
         return TokenVerifier(
             keys: PublishedKeys { set },
-            revocations: Revocations(store: store ?? self.store, logger: Logger(label: "test")), clock: clock.clock)
+            revocations: Revocations(
+                store: store ?? self.store, prefix: ShopTokens.revocationPrefix, logger: Logger(label: "test")),
+            clock: clock.clock)
     }
 
     func claims(
@@ -45,6 +48,12 @@ import Testing
         String(decoding: try JSONCoding.encode(claims()), as: UTF8.self)
     }
 
+    func expectOwnLogin(_ caller: Caller) {
+        #expect(caller.subject == "user-1")
+        #expect(caller.sessionID == "s1")
+        #expect(caller.scopes == nil)
+    }
+
     func refusal(_ token: String) async throws -> Problem {
         let problem = try await #require(throws: Problem.self) { try await verifier().caller(token: token) }
         #expect(problem.status == 401)
@@ -56,7 +65,7 @@ import Testing
     @Test func `accepts its own`() async throws {
         let token = try claims().signed(with: key, keyID: "k1")
         let caller = try await verifier().caller(authorization: ["Bearer \(token)"])
-        #expect(caller == Caller(userID: "user-1", sessionID: "s1"))
+        expectOwnLogin(caller)
         #expect(try await verifier().caller(authorization: ["bearer  \(token)"]) == caller)
         #expect(try await verifier().caller(authorization: ["BEARER \(token)"]) == caller)
     }
@@ -100,7 +109,7 @@ import Testing
         let end = Double(clock.milliseconds / 1000) + 0.5
         let payload = #"{"iss":"apus-shop","sub":"user-1","sid":"s1","jti":"t1","iat":1.25,"exp":\#(end),\#(claims)}"#
         let token = try token(header: #"{"alg":"ES256","kid":"k1","typ":"\#(type)"}"#, payload: payload)
-        #expect(try await verifier().caller(token: token) == Caller(userID: "user-1", sessionID: "s1"))
+        expectOwnLogin(try await verifier().caller(token: token))
         clock.advance(seconds: 1)
         #expect(try await refusal(token).detail?.contains("expired") == true)
     }
@@ -186,9 +195,11 @@ import Testing
         let verifier = TokenVerifier(
             keys: PublishedKeys(time: time.source) { [key] in
                 JSONWebKeySet(keys: [JSONWebKeySet.Key(key.publicKey, keyID: published.withLock { $0 })])
-            }, revocations: Revocations(store: store, logger: Logger(label: "test")), clock: clock.clock)
+            },
+            revocations: Revocations(store: store, prefix: ShopTokens.revocationPrefix, logger: Logger(label: "test")),
+            clock: clock.clock)
         let tokens = try [10, 900].map { try claims(lifetime: $0).signed(with: key, keyID: "k1") }
-        for token in tokens + tokens { #expect(try await verifier.caller(token: token).userID == "user-1") }
+        for token in tokens + tokens { #expect(try await verifier.caller(token: token).subject == "user-1") }
         clock.advance(seconds: 10)
         await #expect(throws: Problem.invalidToken(TokenRefusal.expired.detail)) {
             try await verifier.caller(token: tokens[0])
@@ -204,7 +215,7 @@ import Testing
         let token = try claims().signed(with: key, keyID: "k1")
         let verifier = verifier()
         _ = try await verifier.caller(token: token)
-        try await Revocations.publish(sessionID: "s1", seconds: 60, to: store)
+        try await Revocations.publish(sessionID: "s1", seconds: 60, to: store, prefix: ShopTokens.revocationPrefix)
         #expect(try await refusal(token).detail?.contains("revoked") == true)
     }
 
@@ -217,13 +228,13 @@ import Testing
         }
         #expect(blind.status == 503)
 
-        let revocations = Revocations(store: store, logger: Logger(label: "test"))
+        let revocations = Revocations(store: store, prefix: ShopTokens.revocationPrefix, logger: Logger(label: "test"))
         let set = JSONWebKeySet(keys: [JSONWebKeySet.Key(key.publicKey, keyID: "k1")])
         let verifier = TokenVerifier(keys: PublishedKeys { set }, revocations: revocations, clock: clock.clock)
         let follower = Task { try await revocations.run() }
-        try await Revocations.publish(sessionID: "other", seconds: 60, to: store)
+        try await Revocations.publish(sessionID: "other", seconds: 60, to: store, prefix: ShopTokens.revocationPrefix)
         try await eventually { revocations.remembers("other") }
-        try await Revocations.publish(sessionID: "s2", seconds: 60, to: store)
+        try await Revocations.publish(sessionID: "s2", seconds: 60, to: store, prefix: ShopTokens.revocationPrefix)
         try await eventually { revocations.remembers("s2") }
         await store.close()
         _ = try await verifier.caller(token: token)

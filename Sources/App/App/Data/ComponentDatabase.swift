@@ -83,7 +83,7 @@ public final class ComponentDatabase: SQLDatabase {
     }
 
     /// Bodies run on the database's threads, which do not inherit task-local values.
-    private static func bindingCaller<T: Sendable>(
+    package static func bindingCaller<T: Sendable>(
         _ body: @escaping @Sendable (any SQLConnection) throws -> T
     ) -> @Sendable (any SQLConnection) throws -> T {
         let caller = Caller.current

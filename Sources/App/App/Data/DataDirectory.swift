@@ -49,6 +49,15 @@ public struct DataDirectory: Sendable {
         try withRecord(directories, files) { try $0.add($1) }
     }
 
+    /// Creates or replaces a file in this directory, atomically and durably. Only its owner can read it.
+    public func write(_ bytes: [UInt8], to name: String) throws {
+        do {
+            try DiskFolder.replace(fileAt: url.appending(path: name).path, with: bytes)
+        } catch {
+            throw AppError("\(error)", cause: error)
+        }
+    }
+
     /// Opens the embedded store, which locks the directory against all other processes.
     public func openStore() throws -> EmbeddedStore {
         do {
@@ -112,7 +121,7 @@ public struct DataDirectory: Sendable {
     }
 
     /// Returns the system's error message without Foundation's wrapping.
-    private static func reason(_ error: any Error) -> String {
+    static func reason(_ error: any Error) -> String {
         let outer = error as NSError
         let inner = (outer.userInfo[NSUnderlyingErrorKey] as? any Error).map { $0 as NSError } ?? outer
         guard inner.domain == NSPOSIXErrorDomain else { return outer.localizedDescription }

@@ -58,7 +58,8 @@ struct DataRecord: Sendable {
     /// The witness tables count too, since a directory may have no record yet, or may last no longer than its container.
     func checkMayBeNew(_ schema: DatabaseSchema, at location: DataLocation, called description: String) async throws {
         try record.check([.inspected(schema.fileName(), at: description, mark: nil)])
-        guard schema.isRequired, !isGivenUp(schema.fileName()) else { return }
+        guard !isGivenUp(schema.fileName()) else { return }
+        guard schema.isRequired else { return try checkIsNotRenamed(schema) }
         for witness in layout.schemas where witness.name != schema.name {
             guard let table = witness.witnessTable, try await hasRows(in: table, of: witness, at: location) else {
                 continue
@@ -89,6 +90,18 @@ struct DataRecord: Sendable {
         }
         if !parts.isEmpty { try record.add(parts) }
         if let failure { throw failure }
+    }
+
+    /// A new database beside one without a component suggests that a type was renamed, and would start empty.
+    private func checkIsNotRenamed(_ schema: DatabaseSchema) throws {
+        let orphan = try record.read()?.entries.keys.sorted().first { file in
+            file.hasSuffix(".db") && !layout.schemas.contains { file == $0.fileName() || file.hasPrefix("\($0.name)-") }
+        }
+        guard let name = orphan?.dropLast(".db".count) else { return }
+        throw AppError(
+            "\(schema.name) has no data, and the data of \(name) has no component; if it was renamed, set its `name` to "
+                + "\"\(name)\"; or, to start \(schema.name) empty, create the empty file \(signal(for: schema.fileName()))"
+        )
     }
 
     private func hasRows(in table: String, of schema: DatabaseSchema, at location: DataLocation) async throws -> Bool {

@@ -16,9 +16,11 @@ extension Harness {
     func callPeer<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, at component: String) async throws
         -> Output
     {
-        script.record(method, input)
         do {
-            return try await call(method, input, at: component) { [script] in $0.methods + script.fakeServices }
+            return try await call(method, input, at: component) { [script] parts in
+                script.record(method, input)
+                return parts.methods + script.fakeServices
+            }
         } catch var problem as Problem {
             if problem.status >= 500 { problem.failedService = problem.failedService ?? component }
             throw problem

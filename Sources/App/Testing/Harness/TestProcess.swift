@@ -64,12 +64,8 @@ struct TestProcess: Sendable {
 
     /// Returns the name of periodic work on the manual clock. Other services never become idle, so they are no activities.
     private static func jobName(of service: any Service) -> String? {
-        guard let work = service as? PeriodicWork else { return nil }
-        let mirror = Mirror(reflecting: work)
-        guard let time = mirror.descendant("task", "time") as? TimeSource, time.now() >= TestClock.origin else {
-            return nil
-        }
-        return mirror.descendant("task", "name") as? String
+        guard let work = service as? PeriodicWork, work.time.now() >= TestClock.origin else { return nil }
+        return work.name
     }
 
     /// Returns a coordinator that neither polls nor renews its claims, so that the clock can skip hours in one step.

@@ -13,12 +13,12 @@ final class TrackedDatabase: SQLDatabase {
     }
 
     func read<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
-        try await track { try await base.read(body) }
+        try await track { try await base.read(ComponentDatabase.bindingCaller(body)) }
     }
 
     func transaction<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
         try await track {
-            try await base.transaction { [lifetime] connection in
+            try await base.transaction { [lifetime, body = ComponentDatabase.bindingCaller(body)] connection in
                 let value = try body(connection)
                 // A crash rolls back the transaction that it interrupts.
                 try lifetime?.check()

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusSQL
 
 /// What each service has written down about some orders, for the `LiveAuditor`.

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusHosting
 import ApusRPC
 import ApusSecurity

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusCache
 import ApusCoordination
 import ApusPrimitives
@@ -17,7 +18,7 @@ struct AuthService: Sendable {
     let store: AuthStore
     let signingKeys: SigningKeys
     let clock: WallClock
-    private let tunables: Tunables
+    private let tunables: SettingValues
     private let revocationStore: any CoordinationStore
     private let cache: Cache<Bool>?
     private let verifyPassword: @Sendable (UserAPI.VerifyRequest) async throws -> String
@@ -30,7 +31,7 @@ struct AuthService: Sendable {
     ///   - verifyPassword: asks the user service; answers the user, or throws its `Problem`.
     init(
         database: any SQLDatabase, revocations: any CoordinationStore, cache: Cache<Bool>? = nil,
-        tunables: Tunables = .defaults,
+        tunables: SettingValues = .defaults,
         clock: WallClock = .system, time: TimeSource = .continuous, sites: SiteSessions? = nil,
         verifyPassword: @escaping @Sendable (UserAPI.VerifyRequest) async throws -> String
     ) {
@@ -110,10 +111,10 @@ struct AuthService: Sendable {
     ///
     /// - Throws: `Problem` 503 when the revocation cannot be published now. It is published as soon as possible.
     func logout(_ caller: Caller, refreshToken: String?) async throws {
-        var sessions = [caller.sessionID]
+        var sessions = caller.sessionID.map { [$0] } ?? []
         if let token = refreshToken.flatMap(Self.refreshToken) {
             let other = try await store.session(ofRefreshToken: Secrets.digest(token))
-            if let other, other.userID == caller.userID, other.id != caller.sessionID { sessions.append(other.id) }
+            if let other, other.userID == caller.subject, other.id != caller.sessionID { sessions.append(other.id) }
         }
         for id in sessions { try await end(sessionID: id) }
     }
@@ -146,7 +147,10 @@ struct AuthService: Sendable {
         try await sites?.end(session.id, until: session.accessExpiresAt)
         // A little longer than the tokens live, for clocks that are apart.
         let seconds = (session.accessExpiresAt - clock.milliseconds) / 1000 + 60
-        if seconds > 0 { try await Revocations.publish(sessionID: session.id, seconds: seconds, to: revocationStore) }
+        if seconds > 0 {
+            try await Revocations.publish(
+                sessionID: session.id, seconds: seconds, to: revocationStore, prefix: ShopTokens.revocationPrefix)
+        }
         // If this fails, the services learn of it by their watch.
         try? await cache?.invalidate(session.id)
         try await store.markPublished(session.id)

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusRPC
 import ApusResilience
 
@@ -6,7 +7,8 @@ extension LoginGuard {
     ///
     /// - Parameter tunables: those of the auth service.
     /// - Throws: `Problem`: 401 `invalid-credentials`, 429 `too-many-failed-logins`; what `check` throws.
-    func user(with email: EmailAddress, tunables: Tunables, _ check: () async throws -> String?) async throws -> String
+    func user(with email: EmailAddress, tunables: SettingValues, _ check: () async throws -> String?) async throws
+        -> String
     {
         do {
             guard let id = try await attempt(email.text, limits: AuthTunable.loginLimits(tunables), check) else {

@@ -1,11 +1,11 @@
+import ApusHTTP
 import ApusRPC
 import Foundation
 
 /// What a shop answered.
-struct BenchAnswer: Sendable {
-    let status: Int
-    let body: [UInt8]
+typealias BenchAnswer = HTTP1ClientHandler.Response
 
+extension BenchAnswer {
     var text: String { String(decoding: body.prefix(500), as: UTF8.self) }
 
     /// The first member of this name, at any depth: a number, or a string without escapes. Decoding all of the JSON would cost a

@@ -1,4 +1,5 @@
 import ApusChannels
+import ApusHTTP
 import ApusPrimitives
 import ApusResilience
 import ApusSecurity

@@ -1,4 +1,5 @@
 import ApusChannels
+import ApusHTTP
 import ApusPrimitives
 import ArgumentParser
 import NIOCore
@@ -25,7 +26,7 @@ final class BenchClient: Sendable {
 
     private struct Link: Sendable {
         let channel: any NIOCore.Channel
-        let connection: NIOLoopBound<BenchConnection>
+        let connection: NIOLoopBound<HTTP1ClientHandler>
         let host: String
     }
 
@@ -59,7 +60,7 @@ final class BenchClient: Sendable {
             bytes.writeString("\r\n")
             bytes.writeString(body)
             let answer = try await withCheckedThrowingContinuation { [bytes] continuation in
-                loop.execute { link.connection.value.send(bytes, on: link.channel, answering: continuation) }
+                loop.execute { link.connection.value.send(bytes, on: link.channel, resuming: continuation) }
             }
             state.withLock { $0.idle.append(link) }
             return answer
@@ -102,7 +103,7 @@ final class BenchClient: Sendable {
         }
         return try await ClientBootstrap(group: loop).connect(host: address.host, port: address.port) { channel in
             channel.eventLoop.makeCompletedFuture {
-                let connection = BenchConnection()
+                let connection = HTTP1ClientHandler()
                 try channel.pipeline.syncOperations.addHandlers(IdleStateHandler(allTimeout: Self.silence), connection)
                 return Link(
                     channel: channel, connection: NIOLoopBound(connection, eventLoop: channel.eventLoop),

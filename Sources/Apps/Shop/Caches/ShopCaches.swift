@@ -1,3 +1,4 @@
+import ApusApp
 import ApusCache
 import ApusCoordination
 import ApusRedis
@@ -24,19 +25,21 @@ struct ShopCaches: Sendable {
         redis = place == RunSettings.cacheInMemory ? nil : try RedisClient(url: place, logger: logger)
         shared =
             redis.map { RedisStore($0, prefix: "shop:") } ?? (settings.controlPlane == nil ? EmbeddedCacheStore() : nil)
-        revokedSessions = exact("revoked") { try await Revocations.isPublished($0, in: coordination) }
+        revokedSessions = exact("revoked") {
+            try await Revocations.isPublished($0, in: coordination, prefix: ShopTokens.revocationPrefix)
+        }
     }
 
     /// What runs as long as the process does.
     var services: [any Service] { ([redis, revokedSessions] as [(any Service)?]).compactMap { $0 } }
 
-    /// It is a `Service`: hand it to `host`.
+    /// It is a `Service`: hand it to `serve`.
     func carts(in store: CartStore) -> Cache<Cart>? {
         exact("carts") { try await store.cart(of: $0) }
     }
 
     /// By the ID of one product, or "" for all. Stock changes with each order, so entries expire and are not invalidated.
-    /// It is a `Service`: hand it to `host`.
+    /// It is a `Service`: hand it to `serve`.
     func catalogue(of inventory: InventoryService) -> Cache<[Product]>? {
         guard isOn else { return nil }
         var settings = CacheSettings(ttl: .seconds(1))

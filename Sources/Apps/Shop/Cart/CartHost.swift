@@ -9,8 +9,8 @@ import ServiceLifecycle
 
 /// Builds an instance of the cart service.
 enum CartHost {
-    static func make(_ platform: ShopPlatform) -> ServiceHost {
-        let verifier = TokenVerifier.make(platform)
+    static func build(_ platform: ShopPlatform) {
+        let verifier = platform.verifier()
         let client = platform.client
         let certificate = platform.credentials?.certificate
         let peers =
@@ -30,13 +30,13 @@ enum CartHost {
             try await client.call(InventoryRPC.products, ids, of: .inventory).products
         }
         let routes = CartRoutes(service: service, verifier: verifier, door: platform.waitingRoom())
-        var services = ([verifier.revocations, service.cache] as [(any Service)?]).compactMap { $0 }
+        var services: [any Service] = service.cache.map { [$0] } ?? []
         services +=
             replica?.services(
                 listeningAt: platform.settings.cartAddress(of: platform.instance), certificate: certificate) ?? []
         let site = platform.site.flatMap { site in
             replica.map { SiteCarts.part($0, at: site, logger: platform.logger) }
         }
-        return platform.host(services: services, rpc: CartRPC.serving(service), site: site) { routes.add(to: $0) }
+        platform.serve(services: services, rpc: CartRPC.serving(service), site: site) { routes.add(to: $0) }
     }
 }

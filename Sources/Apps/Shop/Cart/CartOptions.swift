@@ -1,3 +1,4 @@
+import ApusApp
 import ApusConsistency
 import ApusHTTP
 import ApusPrimitives
@@ -101,7 +102,7 @@ struct CartReplication: Sendable, Equatable {
 
 extension RunSettings {
     /// Where an instance of the cart service answers other places.
-    func cartAddress(of instance: ShopInstance) -> HostPort? {
+    func cartAddress(of instance: ComponentInstance) -> HostPort? {
         var address = carts?.listen
         address?.port += firstNumber - 1 + (names(of: .cart).firstIndex(of: instance.id) ?? 0)
         return address

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusHosting
 import ApusRPC
 import HTTPTypes
@@ -11,19 +12,21 @@ struct CartRoutes: Sendable {
 
     func add(to router: Router<ServiceContext>) {
         router.get("/cart") { request, _ in
-            Self.tagged(try await service.cart(of: try await verifier.caller(of: request, needing: .cart).userID))
+            Self.tagged(
+                try await service.cart(
+                    of: try await verifier.caller(of: request, needing: ShopScope.cart.rawValue).user))
         }
         router.post("/cart") { request, context in
-            let caller = try await verifier.caller(of: request, needing: .cart)
+            let caller = try await verifier.caller(of: request, needing: ShopScope.cart.rawValue)
             let body = try await request.decodeQuickly(as: CartAPI.AddRequest.self, context: context)
-            return Self.tagged(try await door.admit { try await service.add(body, to: caller.userID) })
+            return Self.tagged(try await door.admit { try await service.add(body, to: caller.user) })
         }
         router.delete("/cart/:product_id") { request, context in
-            let caller = try await verifier.caller(of: request, needing: .cart)
-            try await service.remove(try context.identifier("product_id"), from: caller.userID)
+            let caller = try await verifier.caller(of: request, needing: ShopScope.cart.rawValue)
+            try await service.remove(try context.identifier("product_id"), from: caller.user)
             var response = Response.noContent
             // The line is removed even if the rest of the cart cannot be priced now.
-            response.headers[.eTag] = try? await CartTag.of(service.cart(of: caller.userID))
+            response.headers[.eTag] = try? await CartTag.of(service.cart(of: caller.user))
             return response
         }
         addInternal(to: router)

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusCache
 import ApusRPC
 import ApusResilience
@@ -52,7 +53,7 @@ final class CartService: Sendable {
         errors.check(productID != nil, "product_id", "must be a product identifier")
         errors.check(
             (1...Cart.maxQuantity).contains(request.quantity), "quantity", "must be 1 to \(Cart.maxQuantity)")
-        guard let productID, errors.list.isEmpty else { throw Problem.invalidFields(errors.list) }
+        guard let productID, errors.isEmpty else { throw errors.problem }
         let found = try await prices.shown([productID])
         guard found.value.products.contains(where: { $0.id == productID }) else {
             throw Self.unknownProduct(productID)

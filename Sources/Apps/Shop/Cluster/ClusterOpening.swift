@@ -1,6 +1,7 @@
 import ApusApp
 import ApusCoordination
 import ApusDeployment
+import ApusEtcd
 import Foundation
 import ServiceLifecycle
 

@@ -1,6 +1,5 @@
 import ApusApp
 import ApusDeployment
-import ApusStorage
 import Foundation
 
 /// The ports of the control plane's nodes. They are chosen once: a node is known to the others by its address.
@@ -21,10 +20,9 @@ struct ClusterPorts: Codable, Sendable, Equatable {
                 }
                 return ports
             }
-            try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
             let free = try LoopbackPorts.free(2 * count)
             let ports = ClusterPorts(clients: Array(free[..<count]), peers: Array(free[count...]))
-            try DiskFolder.replace(fileAt: file.path(percentEncoded: false), with: Array(JSONEncoder().encode(ports)))
+            try DataDirectory(.shop, at: folder).write(Array(JSONEncoder().encode(ports)), to: file.lastPathComponent)
             return ports
         } catch let failure as DeploymentError {
             throw failure

@@ -36,7 +36,7 @@ enum ClusterProcess {
         let credentials = try MeshCredentials(common, isCluster: true)
         let plan = try await plan(settings, consolePort: consolePort, token: credentials?.token)
         // A mistake is reported here once, and not in twelve logs.
-        try await ServiceData.open(common, logger: logger).all.close()
+        try await ServiceData.migrate(common, logger: logger)
         let store = try plan.controlPlane.openStore(logger: logger)
         let directory = ServiceDirectory(store: store, logger: logger)
         let supervisor = try LocalSupervisor(
@@ -68,7 +68,7 @@ enum ClusterProcess {
             common.port == 0
             ? try LoopbackPorts.free(ShopCluster.instanceCount)
             : (0..<ShopCluster.instanceCount).map { common.port + $0 }
-        for port in ports { try await ShopProcess.checkAddress(common.host, port) }
+        for port in ports { try await AppProcess.checkAddress(common.host, port, names: ("--host", "--port")) }
         let shop = ProcessCommand.ownProgram
         let apus =
             settings.apus

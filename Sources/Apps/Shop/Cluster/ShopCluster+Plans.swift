@@ -1,5 +1,7 @@
+import ApusApp
 import ApusCoordination
 import ApusDeployment
+import ApusEtcd
 import AsyncHTTPClient
 import Foundation
 import NIOCore
@@ -38,7 +40,7 @@ extension ShopCluster {
         return (ground + services + [Self.fixed(ShopPart.gateway.rawValue, gateways, after: after)]).map { plan in
             var plan = plan
             plan.probeInterval = Self.probeInterval
-            if plan.name != Self.nodeService { plan.grace = ShopProcess.shutdownLimit + .seconds(3) }
+            if plan.name != Self.nodeService { plan.grace = AppProcess.shutdownTimeout + .seconds(3) }
             return plan
         }
     }

@@ -1,4 +1,6 @@
+import ApusApp
 import ApusDeployment
+import ApusEtcd
 import Foundation
 import Logging
 
@@ -62,10 +64,10 @@ struct ShopCluster: Sendable, Equatable {
         own.key = certificate
         controlPlane = settings.controlPlane ?? own
 
-        inherited.merge(controlPlane.environment) { $1 }
+        inherited.merge(controlPlane.environment(prefix: "SHOP_")) { $1 }
         inherited.merge(settings.databaseEnvironment) { $1 }
         inherited["SHOP_PUBLIC_URL"] =
-            settings.publicURL ?? gatewayPorts.first.map { OpeningMessage.url(host: settings.host, port: $0) }
+            settings.publicURL ?? gatewayPorts.first.map { AppProcess.url(host: settings.host, port: $0) }
         inherited["SHOP_BROKER"] = settings.broker
         inherited["SHOP_CACHE"] = settings.cache
         inherited["SHOP_MESH"] = settings.isInMesh ? "1" : nil
@@ -80,7 +82,7 @@ struct ShopCluster: Sendable, Equatable {
         gateways = gatewayPorts.enumerated().map { index, port in
             Self.member(
                 .gateway, index + 1, of: run, ["--host", settings.host, "--port", String(port)] + origins,
-                url: OpeningMessage.url(host: settings.host, port: port))
+                url: AppProcess.url(host: settings.host, port: port))
         }
     }
 

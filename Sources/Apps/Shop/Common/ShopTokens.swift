@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 /// The fixed claims of the shop's access tokens.
 enum ShopTokens {
     static let audience = "shop"
@@ -5,4 +7,6 @@ enum ShopTokens {
     static let issuer = "apus-shop"
     /// The client of those tokens: the shop itself.
     static let clientID = "shop-app"
+    /// The prefix of revoked sessions in the store.
+    static let revocationPrefix: Bytes = "shop/revoked/"
 }

@@ -1,15 +1,15 @@
+import ApusApp
 import ApusConsole
 import ApusHosting
 import Hummingbird
-import ServiceLifecycle
 
 /// Builds an instance of the dashboard.
 enum DashboardHost {
     /// The path of the operator's pages. The gateway leads only to `/` and `/sale`, which anybody may see.
     static let path = "/internal/dashboard"
 
-    static func make(_ platform: ShopPlatform) throws -> ServiceHost {
-        let pages = try platform.pages ?? ShopPages(platform)
+    static func build(_ platform: ShopPlatform) {
+        let pages = platform.pages ?? ShopPages(platform)
         let site = PublicPages(
             name: "Apus Shop", tabs: [ConsoleTab(title: "Shop", path: "/"), ConsoleTab(title: "Sale", path: "/sale")])
         let operators = PublicPages(
@@ -20,7 +20,7 @@ enum DashboardHost {
         }
         let settings = SettingsRoutes(desk: platform.controls.settings)
         // It is built after the services of this process.
-        return platform.host(services: platform.configsOfOthers() + [pages.brokers as any Service]) { router in
+        platform.serve(services: platform.configsOfOthers()) { router in
             settings.add(to: router)
             OverdueRoutes(client: platform.client).add(to: router)
             router.get("/") { _, _ in site.response(await front.value, at: "/") }

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusChannels
 import ApusCoordination
 import ApusPrimitives
@@ -26,10 +27,10 @@ struct DashboardSource: Sendable {
     let policy: ResiliencePolicy
     private let lastOrders = Locked<[RecentOrder]?>(nil)
 
-    init(_ platform: ShopPlatform) throws {
-        directory = platform.directory
+    init(_ platform: ShopPlatform) {
+        directory = platform.runtime.directory
         client = platform.client
-        brokers = try platform.eventBrokers()
+        brokers = platform.runtime.events
         clock = platform.clock
         policy = platform.policy(ShopPolicies.dashboardOrders, ShopPolicies.display)
     }
@@ -107,11 +108,11 @@ struct DashboardSource: Sendable {
     }
 
     private static func health(of instance: ServiceInstance) async -> DashboardSnapshot.Health {
-        let host = HostPort.bracketed(instance.host)
+        let address = HostPort(host: instance.host, port: instance.port)
         let start = ContinuousClock.now
         do {
             let answer = try await HTTPClient.shared.execute(
-                HTTPClientRequest(url: "http://\(host):\(instance.port)/readyz"),
+                HTTPClientRequest(url: "http://\(address)/readyz"),
                 timeout: .nanoseconds(healthTimeout.nanoseconds))
             let body = try await answer.body.collect(upTo: 16 << 10)
             guard answer.status == .ok else {
@@ -122,7 +123,7 @@ struct DashboardSource: Sendable {
             let took = start.duration(to: .now)
             let isLate = took >= healthTimeout
             return .unreachable(
-                detail: isLate ? "no response in \(healthTimeout.milliseconds) ms" : "no connection")
+                detail: isLate ? "no response in \(Int(healthTimeout / .milliseconds(1))) ms" : "no connection")
         }
     }
 

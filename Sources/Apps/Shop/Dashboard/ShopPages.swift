@@ -4,14 +4,12 @@ import ApusSecurity
 /// The operator's two pages: a section of the console, and the same on the dashboard's own port.
 struct ShopPages: ConsoleSection {
     let tab = ConsoleTab(title: "Shop", path: "/shop")
-    let brokers: any EventBrokers
     let overview: FreshValue<ConsolePage>
     private let status: FreshValue<SaleStatus>
     private let clock: WallClock
 
-    init(_ platform: ShopPlatform) throws {
-        let source = try DashboardSource(platform)
-        brokers = source.brokers
+    init(_ platform: ShopPlatform) {
+        let source = DashboardSource(platform)
         overview = FreshValue(maxAge: .seconds(1)) { await source.snapshot().page }
         clock = platform.clock
         status = FreshValue(maxAge: .milliseconds(250)) { [client = platform.client] in await SaleStatus(asking: client)

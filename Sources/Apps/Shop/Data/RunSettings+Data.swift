@@ -16,13 +16,17 @@ extension RunSettings {
 
     var location: DataLocation { dataSettings.location }
 
-    /// The subdirectories that this process keeps state in.
-    var stateDirectories: [String] {
-        var paths: [String] = controlPlane == nil ? ["coordination"] : []
-        if parts.contains(.mail), hasEventLog { paths += names(of: .mail).map { "messages/\($0)" } }
-        if isInMesh { paths.append("mesh") }
-        if console != nil { paths.append("console") }
-        return paths
+    var runtimeSettings: RuntimeSettings {
+        // The gateway is among the instances, so that its name is locked too.
+        var settings = RuntimeSettings(instances: ShopPart.allCases.flatMap(componentInstances), data: dataSettings)
+        settings.broker = broker
+        settings.controlPlane = controlPlane
+        if isInMesh { settings.directories.append("mesh") }
+        if console != nil { settings.directories.append("console") }
+        // Services would take a preserved instance for one that is ready, and the dashboard would show it.
+        if parts == [.gateway] { settings.selfPreservation = SelfPreservation() }
+        settings.eventLogCertificate = { try MeshCredentials(self)?.certificate }
+        return settings
     }
 
     /// The same for another process; not as flags, which would show the passwords to every user.

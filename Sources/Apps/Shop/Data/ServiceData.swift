@@ -11,10 +11,30 @@ struct ServiceData: Sendable {
 
     var database: ComponentDatabase { databases[0] }
 
-    /// - Throws: `AppError`.
-    static func open(_ settings: RunSettings, logger: Logger) async throws -> (
-        all: AppData, parts: [ShopPart: ServiceData]
-    ) {
+    /// Opens the runtime of a process, and returns it with the data of each part.
+    static func open(_ settings: RunSettings, logger: Logger) async throws -> (AppRuntime, [ShopPart: ServiceData]) {
+        var shards: [String: OrderShards] = [:]
+        let runtime = try await AppRuntime(
+            layout(settings), subscriptions: [OrderEvent.mail], settings: settings.runtimeSettings, logger: logger
+        ) { shards[$0] = try await prepare($0, $1, settings, logger) }
+        var parts: [ShopPart: ServiceData] = [:]
+        for part in settings.parts.intersection(ShopPart.stored) {
+            let name = part.rawValue
+            parts[part] = ServiceData(
+                databases: runtime.data.databases(of: name), key: runtime.data.key(of: name), shards: shards[name])
+        }
+        return (runtime, parts)
+    }
+
+    /// Checks and migrates the databases as `open` does, and closes them again.
+    static func migrate(_ settings: RunSettings, logger: Logger) async throws {
+        let data = try await AppData(
+            layout(settings), settings: settings.dataSettings, opening: settings.parts.map(\.rawValue), logger: logger
+        ) { _ = try await prepare($0, $1, settings, logger) }
+        await data.close()
+    }
+
+    private static func layout(_ settings: RunSettings) -> DataLayout {
         let schemas: [DatabaseSchema] = ShopPart.stored.map { part in
             var schema = part.schema
             schema.afterMigration = { stored in
@@ -23,22 +43,16 @@ struct ServiceData: Sendable {
             }
             return schema
         }
-        var shards: [String: OrderShards] = [:]
-        let data = try await AppData(
-            DataLayout(shopSchemas: schemas), settings: settings.dataSettings, opening: settings.parts.map(\.rawValue),
-            logger: logger
-        ) { name, databases in
-            shards[name] = try await OrderShards(databases, logger: logger)
-            if let site = settings.site, let part = ShopPart(rawValue: name) {
-                try await SiteMark.write(site, of: part, to: databases[0])
-            }
+        return DataLayout(shopSchemas: schemas)
+    }
+
+    private static func prepare(
+        _ name: String, _ databases: [ComponentDatabase], _ settings: RunSettings, _ logger: Logger
+    ) async throws -> OrderShards? {
+        let shards = try await OrderShards(databases, logger: logger)
+        if let site = settings.site, let part = ShopPart(rawValue: name) {
+            try await SiteMark.write(site, of: part, to: databases[0])
         }
-        var parts: [ShopPart: ServiceData] = [:]
-        for part in settings.parts.intersection(ShopPart.stored) {
-            let name = part.rawValue
-            parts[part] = ServiceData(
-                databases: data.databases(of: name), key: data.key(of: name), shards: shards[name])
-        }
-        return (data, parts)
+        return shards
     }
 }

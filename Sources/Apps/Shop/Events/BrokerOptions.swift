@@ -1,5 +1,4 @@
-import ApusMessaging
-import ApusRabbitMQ
+import ApusApp
 import ArgumentParser
 
 /// The flag that puts the events of orders on RabbitMQ.
@@ -21,12 +20,6 @@ extension RunSettings {
     /// - Throws: `ValidationError`, which never quotes the text: it may hold a password.
     mutating func readBroker(_ flag: String?, _ environment: [String: String]) throws {
         guard let (text, name) = Self.pick(flag, "--broker", environment, "SHOP_BROKER") else { return }
-        do {
-            // It does not connect before it is used.
-            _ = try RabbitMQBroker(url: text)
-        } catch let error as MessagingError {
-            throw ValidationError("\(name): \(error.message)")
-        }
-        broker = text
+        do { broker = try RuntimeSettings.broker(text, from: name) } catch { throw ValidationError("\(error)") }
     }
 }

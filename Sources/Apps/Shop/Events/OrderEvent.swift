@@ -1,6 +1,6 @@
+import ApusApp
 import ApusMessaging
 import ApusObservability
-import ApusResilience
 import ApusSQL
 import Foundation
 
@@ -10,13 +10,8 @@ struct OrderEvent: Codable, Sendable, Equatable {
         case placed, confirmed, cancelled
     }
 
-    /// RabbitMQ refuses other settings for a topic that it has.
-    static let topic = Topic("orders", maxAge: .seconds(30 * 86_400))
-    /// Retries for about three quarters of an hour, so that an outage of the user service makes no dead letters.
-    static let mailGroup = ConsumerGroup(
-        "mail", topic: topic.name,
-        retry: RetryPolicy(
-            maxAttempts: 100, baseDelay: .milliseconds(250), multiplier: 2, maxDelay: .seconds(30), jitter: .none))
+    static let mail: EventSubscription = EventSubscription(of: ShopPart.mail.rawValue, to: "orders")
+    static let topic: Topic = mail.topic
 
     let kind: Kind
     let orderID: String
@@ -52,12 +47,6 @@ struct OrderEvent: Codable, Sendable, Equatable {
             Message(id: $0.id, key: $0.orderID, body: $0.json, headers: headers).carrying($0.trace)
         }
         try Outbox.add(each: messages, to: topic.name, in: connection)
-    }
-
-    /// With the group, also for a publisher: RabbitMQ keeps no messages for a group that comes later.
-    static func declare(on broker: any MessageBroker) async throws {
-        try await broker.declare(topic)
-        try await broker.declare(mailGroup)
     }
 }
 

@@ -6,16 +6,16 @@ import ServiceLifecycle
 
 /// Builds an instance of the inventory.
 enum InventoryHost {
-    static func make(_ platform: ShopPlatform) -> ServiceHost {
+    static func build(_ platform: ShopPlatform) {
         let config = platform.config()
         let shares = platform.site.map { StockShares(platform, at: $0) }
         let service = InventoryService(
-            database: platform.data.database, tunables: Tunables(config),
+            database: platform.data.database, tunables: SettingValues(config),
             clock: platform.clock, shares: shares)
         let catalogue = ShownCatalogue(of: service, caches: platform.caches)
         var services: [any Service] = [config] + service.upkeep(time: .continuous, logger: platform.logger)
         if let cache = catalogue.cache { services.append(cache) }
-        return platform.host(services: services, rpc: InventoryRPC.serving(service), site: shares?.part(of: platform)) {
+        platform.serve(services: services, rpc: InventoryRPC.serving(service), site: shares?.part(of: platform)) {
             InventoryRoutes(service: service, catalogue: catalogue).add(to: $0)
         }
     }

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusRPC
 
 /// What other services call of the inventory. `commit` and `release` take an order's ID; in a TCC they are its confirm

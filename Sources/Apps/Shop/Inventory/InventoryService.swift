@@ -1,3 +1,4 @@
+import ApusApp
 import ApusRPC
 import ApusSQL
 import ApusSecurity
@@ -17,12 +18,12 @@ final class InventoryService: Sendable {
 
     let store: InventoryStore
     let clock: WallClock
-    let tunables: Tunables
+    let tunables: SettingValues
     /// Nil for a shop on its own.
     private let shares: StockShares?
 
     init(
-        database: any SQLDatabase, tunables: Tunables = .defaults, clock: WallClock = .system,
+        database: any SQLDatabase, tunables: SettingValues = .defaults, clock: WallClock = .system,
         shares: StockShares? = nil
     ) {
         self.shares = shares

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusCache
 import ApusChannels
 import ApusMessaging
@@ -15,7 +16,7 @@ struct MailService: Sendable {
     /// The most calls to the user service at a time.
     private static let maxLookups = 32
 
-    let folder: MailFolder
+    let folder: FileSpool
     /// Nil when there is no user with this ID.
     let findUser: @Sendable (String) async throws -> UserAPI.UserResponse?
     private let cache = LocalCache<String, Recipient>(maxWeight: maxCachedRecipients)
@@ -26,7 +27,7 @@ struct MailService: Sendable {
     /// - Returns: the errors of the messages that got no mail, by index; `PoisonMessage` where no retry can help.
     func send(_ messages: [Message]) async throws -> [Int: any Error] {
         var failures: [Int: any Error] = [:]
-        var mails: [MailFile] = []
+        var mails: [SpoolFile] = []
         var uncached: [String: [(index: Int, event: OrderEvent)]] = [:]
         for (index, message) in messages.enumerated() {
             do {
@@ -49,9 +50,9 @@ struct MailService: Sendable {
         return failures
     }
 
-    private func mail(about event: OrderEvent, to recipient: Recipient) -> MailFile {
+    private func mail(about event: OrderEvent, to recipient: Recipient) -> SpoolFile {
         let mail = OrderMail(event: event, name: recipient.name, address: recipient.address)
-        return MailFile(name: event.id + ".eml", text: mail.text)
+        return SpoolFile(name: event.id + ".eml", text: mail.text)
     }
 
     private func recipients(of ids: [String]) async -> [(String, Result<Recipient, any Error>)] {

@@ -1,3 +1,4 @@
+import ApusEtcd
 import ArgumentParser
 
 /// The flags that lead to a control plane, named as those of `apus ctl`.

@@ -1,8 +1,6 @@
+import ApusApp
 import ArgumentParser
-import AsyncHTTPClient
 import Foundation
-import NIOCore
-import NIOHTTP1
 
 struct HealthCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -15,12 +13,6 @@ struct HealthCommand: AsyncParsableCommand {
             Exit status: 0 if it is ready; 1 if not; 64 for an invalid setting.
             """)
 
-    private static func isReady(_ url: String, within seconds: Int64) async -> Bool {
-        let answer = try? await HTTPClient.shared.execute(
-            HTTPClientRequest(url: "\(url)/readyz"), timeout: .seconds(seconds))
-        return answer?.status == .ok
-    }
-
     func run() async throws {
         let settings = try RunSettings(flags: .init(), environment: ProcessInfo.processInfo.environment)
         let (host, port, name) =
@@ -28,9 +20,6 @@ struct HealthCommand: AsyncParsableCommand {
             ? (settings.host, settings.port, "SHOP_PORT")
             : (settings.internalHost, settings.internalPort, "SHOP_INTERNAL_PORT")
         guard port != 0 else { throw ValidationError("\(name): a health check needs a fixed port") }
-        let url = OpeningMessage.url(host: host, port: port)
-        let isReady = await Self.isReady(url, within: 2)
-        print("\(url) is \(isReady ? "ready" : "not ready").")
-        if !isReady { throw ExitCode(1) }
+        try await AppProcess.checkReadiness(at: AppProcess.url(host: host, port: port))
     }
 }

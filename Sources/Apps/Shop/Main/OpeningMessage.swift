@@ -33,13 +33,9 @@ enum OpeningMessage {
     /// Where the mails are, and how to look into the logs that they come from.
     static func mail(in data: URL, logs: [ServiceInstance]) -> String {
         "Mails are written to \(data.appending(path: "mail").path)."
-            + logs.map { "\nThe queue of \($0.id): apus ctl topic lag --broker \($0.hostAndPort)" }.joined()
-    }
-
-    /// Where somebody on this machine finds a gateway that listens on `host`.
-    static func url(host: String, port: Int) -> String {
-        let host = ["0.0.0.0", "::"].contains(host) ? "127.0.0.1" : host
-        return "http://\(HostPort(host: host, port: port))"
+            + logs.map {
+                "\nThe queue of \($0.id): apus ctl topic lag --broker \(HostPort(host: $0.host, port: $0.port))"
+            }.joined()
     }
 
     /// Lines for a POSIX shell with curl and sed.

@@ -1,6 +1,3 @@
-import ApusApp
-import ApusObservability
-import ApusText
 import ArgumentParser
 import Foundation
 import Logging
@@ -158,13 +155,7 @@ struct RunCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let settings = try settings()
-        do {
-            try await ShopProcess.run(settings)
-        } catch let failure as AppError {
-            StandardStream.error.print("shop: \(failure)")
-            throw ExitCode(1)
-        }
+        try await ShopProcess.run(settings())
     }
 
     private func settings() throws -> RunSettings {

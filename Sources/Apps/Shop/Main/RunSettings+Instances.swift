@@ -1,16 +1,23 @@
+import ApusApp
 import ApusObservability
 import ArgumentParser
 
 extension RunSettings {
-    /// What the instances of a part are called in this process.
-    func names(of part: ShopPart) -> [String] {
+    /// Returns the IDs of a part's instances in this process, which are stable over restarts.
+    func names(of part: ShopPart) -> [String] { componentInstances(of: part).map(\.id) }
+
+    func componentInstances(of part: ShopPart) -> [ComponentInstance] {
         guard parts.contains(part) else { return [] }
         // Two hosts share no lock that would keep them from using the same number.
         let process =
             name
             ?? (["127.0.0.1", "::1", "localhost"].contains(internalHost) ? nil : internalHost.replacing(":", with: "."))
-        return (0..<instances.count(of: part)).map {
-            "\(part.rawValue)-\(firstNumber + $0)" + (process.map { "-\($0)" } ?? "")
+        return (0..<instances.count(of: part)).map { index in
+            var instance = ComponentInstance(
+                part.rawValue, suffix: "\(firstNumber + index)" + (process.map { "-\($0)" } ?? ""))
+            instance.host = internalHost
+            instance.port = internalPort
+            return instance
         }
     }
 

@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusEtcd
 import ApusGateway
 import ApusHealing
 import ApusPostgres
@@ -122,7 +123,11 @@ struct RunSettings: Sendable, Equatable {
             instances = try InstancePlan(text, from: name, among: parts)
         }
         try readPresence(flags, environment)
-        controlPlane = try ControlPlaneAccess(flags: flags.controlPlane, environment: environment)
+        do {
+            controlPlane = try ControlPlaneAccess(flags: flags.controlPlane, environment: environment, prefix: "SHOP_")
+        } catch {
+            throw ValidationError("\(error)")
+        }
         if let (text, name) = Self.pick(flags.number, "--number", environment, "SHOP_NUMBER") {
             guard let number = Int(text), (1...999).contains(number) else {
                 throw ValidationError("\(name): '\(text)' is not an instance number; use 1 to 999")

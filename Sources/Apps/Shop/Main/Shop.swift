@@ -1,3 +1,4 @@
+import ApusApp
 import ApusObservability
 import ApusText
 import ArgumentParser
@@ -19,17 +20,5 @@ struct Shop: AsyncParsableCommand {
         ],
         defaultSubcommand: RunCommand.self)
 
-    static func main() async {
-        FileLimit.raise()
-        do {
-            var command = try parseAsRoot()
-            if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }
-        } catch  where exitCode(for: error) == .validationFailure {
-            // Without the usage: a service manager shows the last line.
-            StandardStream.error.print("shop: \(message(for: error))")
-            exit(withError: ExitCode.validationFailure)
-        } catch {
-            exit(withError: error)
-        }
-    }
+    static func main() async { await AppProcess.main(Self.self) }
 }

@@ -3,9 +3,7 @@ import ApusConsole
 import ApusCoordination
 import ApusGateway
 import ApusHosting
-import ApusKV
 import ApusMesh
-import ApusMessaging
 import ApusObservability
 import ApusRPC
 import ApusSecurity
@@ -18,11 +16,9 @@ import ServiceLifecycle
 
 /// The parts of a shop in one process, ready to run: a store that they register in, the services, and the gateway.
 struct ShopApplication: Sendable {
-    let store: any CoordinationStore & Service
-    let directory: ServiceDirectory
+    let runtime: AppRuntime
+    let data: [ShopPart: ServiceData]
     let controls: ShopControls
-    let members: [ShopMember]
-    let eventLogs: [EventLog]
     let gateway: Gateway?
     /// What a console in this process shows of the shop.
     let consoleAdditions: ConsoleAdditions
@@ -32,28 +28,24 @@ struct ShopApplication: Sendable {
     private let gatewayMember: MeshMember?
     private let site: ShopSite?
     private let door: SiteDoor?
-    private let tenancy: InstanceLocks?
-    private let appData: AppData
 
     /// Opens what is in the data folder and builds every part.
     init(_ settings: RunSettings, clock: WallClock = .system, logger: Logger) async throws {
-        let remote = try settings.controlPlane?.openStore(logger: logger)
-        let folder = try DataDirectory(.shop, at: settings.data)
-        try folder.check(directories: settings.stateDirectories)
-        if let remote {
-            tenancy = try await folder.lock(instances: settings.names)
-            store = remote
-        } else {
-            tenancy = nil
-            store = try folder.openStore()
-            // Whoever registered in this store ran in a process that is gone: what its ports are now, nobody knows.
-            _ = try await store.delete(DeleteRangeRequest(.prefix(ServiceInstance.keyPrefix)))
+        let (runtime, data) = try await ServiceData.open(settings, logger: logger)
+        do {
+            try await self.init(settings, on: runtime, data: data, clock: clock, logger: logger)
+        } catch {
+            await runtime.close()
+            throw error
         }
-        let (appData, data) = try await ServiceData.open(settings, logger: logger)
-        self.appData = appData
-        // Services would take a preserved instance for one that is ready, and the dashboard would show it.
-        let preservation = settings.parts == [.gateway] ? SelfPreservation() : nil
-        directory = ServiceDirectory(store: store, selfPreservation: preservation, logger: logger)
+    }
+
+    private init(
+        _ settings: RunSettings, on opened: AppRuntime, data: [ShopPart: ServiceData], clock: WallClock, logger: Logger
+    ) async throws {
+        let store = opened.store
+        let directory = opened.directory
+        self.data = data
         controls = ShopControls(store: store, allowsFaults: settings.allowsFaults, logger: logger)
         caches = try ShopCaches(settings, coordination: store, logger: logger)
         let mesh = settings.isInMesh ? try ShopMesh(settings, store: store, logger: logger) : nil
@@ -62,7 +54,7 @@ struct ShopApplication: Sendable {
         gatewayMember = settings.parts.contains(.gateway) ? mesh?.member(.gateway) : nil
         let shared = mesh == nil ? PeerClient(ServiceClient(directory: directory), controls: controls) : nil
         // In the mesh each instance calls under its own name.
-        let client = { [directory, controls] (member: MeshMember?) in
+        let client = { [controls] (member: MeshMember?) in
             var calling = ServiceClientSettings()
             if let member { calling.join(member) }
             return shared ?? PeerClient(ServiceClient(directory: directory, settings: calling), controls: controls)
@@ -93,64 +85,49 @@ struct ShopApplication: Sendable {
             settings.parts.contains(.gateway)
             ? Gateway(
                 routes: Self.routes, directory: directory, settings: gatewaySettings,
-                health: .checking(appData.databases),
+                health: .checking(opened.data.databases),
                 logger: logger) : nil
         let publicURL = PublicURL(settings, gateway: gateway)
-        var (members, eventLogs) = ([ShopMember](), [EventLog]())
+        var runtime = opened
         var additions = ConsoleAdditions(settings: controls.settings)
-        for part in ShopPart.services where settings.parts.contains(part) {
-            for name in settings.names(of: part) {
-                let instance = ShopInstance(
-                    part: part, id: name, host: settings.internalHost, port: settings.internalPort)
+        for part in ShopPart.services {
+            for instance in settings.componentInstances(of: part) {
                 let member = mesh?.member(part)
-                var platform = ShopPlatform(
-                    instance: instance, store: store, directory: directory, client: client(member), stored: data[part],
-                    clock: clock, logger: logger, controls: controls, settings: settings, publicURL: publicURL)
-                (platform.caches, platform.mesh, platform.site) = (caches, member, site)
-                platform.credentials = credentials
-                if part == .mail, settings.hasEventLog {
-                    let log = try await EventLog(
-                        of: instance, in: settings.data, store: store, certificate: credentials?.certificate,
-                        logger: logger)
-                    platform.eventLog = log
-                    eventLogs.append(log)
+                let host = try await runtime.add(instance, clock: clock) { [controls, caches, credentials, site] app in
+                    var platform = ShopPlatform(
+                        part: part, app: app, runtime: opened, client: client(member), stored: data[part],
+                        controls: controls, settings: settings, publicURL: publicURL, caches: caches, mesh: member,
+                        credentials: credentials, site: site)
+                    if part == .dashboard {
+                        let pages = ShopPages(platform)
+                        platform.pages = pages
+                        additions.sections = [pages]
+                    }
+                    try await part.build(platform)
                 }
-                for log in eventLogs { platform.localBrokers[log.instance.id] = log.broker }
-                if part == .dashboard {
-                    let pages = try ShopPages(platform)
-                    (platform.pages, additions.sections) = (pages, [pages])
-                }
-                members.append(ShopMember(instance, host: try await part.makeHost(platform)))
+                controls.policies.add(host.policy, as: ShopPolicies.host(of: part))
             }
         }
-        (self.members, self.eventLogs, consoleAdditions) = (members, eventLogs, additions)
+        self.runtime = runtime
+        consoleAdditions = additions
     }
 
     /// What runs, in the order of the start; it stops in the opposite order.
     var services: [any Service] {
-        var services: [any Service] = [store, directory]
-        services += [appData.maintenance] + controls.services + caches.services
+        var services: [any Service] = runtime.sharedServices + controls.services + caches.services
         services += (mesh?.services ?? []) + (gatewayMember.map { [$0] } ?? [])
         if let site { services.append(site.network) }
-        services += members as [any Service]
+        services += runtime.hosts as [any Service]
         if let door { services.append(door) }
         if let gateway {
-            services.append(GatewayAfter(members: members, mesh: gatewayMember, directory: directory, gateway: gateway))
+            services.append(runtime.whenReady(gateway.starting { try await gatewayMember?.waitUntilReady() }))
         }
         return services
     }
 
-    /// Lets go of the data folder, after the end of all services.
-    func close() async {
-        if let store = store as? EmbeddedStore { await store.close() }
-        await appData.close()
-        for log in eventLogs { await log.broker.close() }
-        tenancy?.release()
-    }
-
     /// Returns when every instance has registered itself, is known, and the gateway listens.
     func waitUntilReady() async throws {
-        for member in members { try await member.host.waitUntilReady() }
+        try await runtime.waitUntilReady()
         _ = try await gateway?.boundAddress
     }
 
@@ -178,26 +155,4 @@ struct ShopApplication: Sendable {
         GatewayRoute(.prefix("/orders"), to: "order"),
         GatewayRoute(.exact(ShopSite.path), to: "order", methods: ["GET", "HEAD"]),
     ]
-}
-
-/// Opens the door once everybody is in: the gateway listens when all instances of this process are registered.
-private struct GatewayAfter: Service {
-    let members: [ShopMember]
-    let mesh: MeshMember?
-    let directory: ServiceDirectory
-    let gateway: Gateway
-
-    func run() async throws {
-        let isOpen = await cancelWhenGracefulShutdown {
-            do {
-                for member in members { try await member.host.waitUntilReady() }
-                try await mesh?.waitUntilReady()
-                try await directory.waitUntilReady()
-                return true
-            } catch {
-                return false
-            }
-        }
-        if isOpen { try await gateway.run() }
-    }
 }

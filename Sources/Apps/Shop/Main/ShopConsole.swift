@@ -92,7 +92,7 @@ struct ShopConsole: Sendable {
     static func choose(_ port: Port, besides taken: [Int]) async throws -> Int {
         func isFree(_ number: Int) async -> Bool {
             guard !taken.contains(number) else { return false }
-            return (try? await ShopProcess.checkAddress(host, number)) != nil
+            return (try? await AppProcess.checkAddress(host, number, names: ("--host", "--port"))) != nil
         }
         if port == .auto, await isFree(ConsoleSettings.usualPort) { return ConsoleSettings.usualPort }
         guard case .number(let number) = port, number != 0 else { return try LoopbackPorts.free(1)[0] }
@@ -133,7 +133,7 @@ struct ShopConsole: Sendable {
         return "The console is at \(url): traces, logs, alerts and settings. In a terminal: apus top\(flag)"
     }
 
-    private static func url(port: Int) -> String { OpeningMessage.url(host: host, port: port) }
+    private static func url(port: Int) -> String { AppProcess.url(host: host, port: port) }
 
     /// Who tries the shop looks for the one order that they have placed. A healer needs three samples to see anything.
     private static func watched(_ environment: [String: String], isHealed: Bool) -> [String: String] {

@@ -1,17 +1,15 @@
-import ApusHosting
-
 extension ShopPart {
     /// Builds an instance of this part.
-    func makeHost(_ platform: ShopPlatform) async throws -> ServiceHost {
+    func build(_ platform: ShopPlatform) async throws {
         switch self {
-        case .user: UserHost.make(platform)
-        case .auth: try await AuthHost.make(platform)
-        case .cart: CartHost.make(platform)
-        case .inventory: InventoryHost.make(platform)
-        case .payment: PaymentHost.make(platform)
-        case .mail: try MailHost.make(platform)
-        case .order: try OrderHost.make(platform)
-        case .dashboard: try DashboardHost.make(platform)
+        case .user: UserHost.build(platform)
+        case .auth: try await AuthHost.build(platform)
+        case .cart: CartHost.build(platform)
+        case .inventory: InventoryHost.build(platform)
+        case .payment: PaymentHost.build(platform)
+        case .mail: try MailHost.build(platform)
+        case .order: try OrderHost.build(platform)
+        case .dashboard: DashboardHost.build(platform)
         case .gateway: preconditionFailure("the gateway is not a service")
         }
     }

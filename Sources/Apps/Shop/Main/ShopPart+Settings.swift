@@ -1,3 +1,4 @@
+import ApusApp
 import ApusCoordination
 
 extension ShopPart {
@@ -8,7 +9,7 @@ extension ShopPart {
         case .auth: AuthTunable.all.defaults
         case .inventory: InventoryTunable.all.defaults
         case .payment: PaymentTunable.all.defaults
-        case .order: OrderSettings.defaults
+        case .order: OrderSettings.all.defaults
         case .cart, .mail, .dashboard, .gateway: [:]
         }
     }

@@ -3,8 +3,6 @@ import ApusConsole
 import ApusCoordination
 import ApusHosting
 import ApusMesh
-import ApusMessaging
-import ApusObservability
 import ApusRPC
 import ApusResilience
 import ApusSecurity
@@ -12,25 +10,19 @@ import Hummingbird
 import Logging
 import ServiceLifecycle
 
-/// What an instance of a service is built from. Its factory makes the routes and returns the host that serves them.
+/// The context of an instance, with the resources that only the shop has.
 struct ShopPlatform: Sendable {
-    let instance: ShopInstance
-    let store: any CoordinationStore
-    let directory: ServiceDirectory
+    let part: ShopPart
+    let app: ComponentContext
+    let runtime: AppRuntime
     /// Calls other services by name.
     let client: PeerClient
     /// Nil for a part without a database.
     let stored: ServiceData?
-    let clock: WallClock
-    let logger: Logger
     /// What the operator may change while the process runs; each instance adds its own.
     let controls: ShopControls
     let settings: RunSettings
     let publicURL: PublicURL
-    /// Of a mail instance, unless the shop uses RabbitMQ.
-    var eventLog: EventLog?
-    /// The brokers of the mail instances in this process, by their IDs.
-    var localBrokers: [String: EmbeddedBroker] = [:]
     /// Of a dashboard that shares them with the console.
     var pages: ShopPages?
     var caches = ShopCaches()
@@ -38,13 +30,18 @@ struct ShopPlatform: Sendable {
     var credentials: MeshCredentials?
     var site: ShopSite?
 
+    var instance: ComponentInstance { app.instance }
+    var store: any CoordinationStore { app.store }
+    var clock: WallClock { app.clock }
+    var logger: Logger { app.logger }
+
     var data: ServiceData {
-        guard let stored else { preconditionFailure("\(instance.service) has no database") }
+        guard let stored else { preconditionFailure("\(part.rawValue) has no database") }
         return stored
     }
 
-    /// The live settings of this service, in the namespace of its name. It is a `Service`: hand it to `host`.
-    func config() -> ConfigCenter { config(of: instance.part) }
+    /// The live settings of this service, in the namespace of its name. It is a `Service`: hand it to `serve`.
+    func config() -> ConfigCenter { config(of: part) }
 
     /// The settings of services that run elsewhere, so that an operator can change them here. They are `Service`s, too.
     func configsOfOthers() -> [ConfigCenter] {
@@ -65,64 +62,44 @@ struct ShopPlatform: Sendable {
     }
 
     func waitingRoom() -> WaitingRoom {
-        WaitingRoom(policy: policy(ShopPolicies.waitingRoom(of: instance.part), WaitingRoom.standard))
+        WaitingRoom(policy: policy(ShopPolicies.waitingRoom(of: part), WaitingRoom.standard))
     }
 
-    /// The host of this instance.
-    ///
-    /// - Parameter services: what runs as long as it does; they start before the first request and stop after the last.
-    func host(
+    /// Returns a service that starts `work` once the services that it calls are registered.
+    func after(_ peers: [ShopPart], _ work: any Service) -> any Service {
+        AfterPeers(peers: peers.map(\.rawValue), directory: runtime.directory, work: work)
+    }
+
+    /// Declares the services, methods and routes of this instance, with the limits and middleware that all parts have.
+    func serve(
         services: [any Service] = [], rpc: RPCService? = nil, site: SitePart? = nil,
-        routes: (Router<ServiceContext>) throws -> Void
-    ) rethrows -> ServiceHost {
-        var settings = HostSettings()
-        settings.host = instance.host
-        settings.port = instance.port
-        settings.rpcPort = instance.port == 0 ? 0 : instance.port + 1
+        routes: @escaping (Router<ServiceContext>) -> Void
+    ) {
         // They serve an order's requests, and their handlers neither block nor hash passwords.
-        settings.requestsOnEventLoop = [.cart, .order].contains(instance.part)
-        if let mesh { settings.join(mesh) }
-        if ShopPolicies.onOrderPath.contains(instance.part) {
+        app.hostSettings.requestsOnEventLoop = [.cart, .order].contains(part)
+        if let mesh { app.hostSettings.join(mesh) }
+        if ShopPolicies.onOrderPath.contains(part) {
             // A fixed limit: the time that requests wait in a queue would lower an adaptive one.
-            let most = WaitingRoom.maxRequests
-            (settings.minConcurrentRequests, settings.maxConcurrentRequests, settings.maxConnections) = (
-                most, most, most
-            )
+            app.hostSettings.minConcurrentRequests = WaitingRoom.maxRequests
+            app.hostSettings.maxConcurrentRequests = WaitingRoom.maxRequests
+            app.hostSettings.maxConnections = WaitingRoom.maxRequests
         }
-        let faults = controls.faults.map { FaultMiddleware(service: instance.service, desk: $0) }
-        var (services, rpc) = (services, rpc.map { [$0] } ?? [])
-        if let site { (services, rpc) = (services + site.services + [site.replica], rpc + site.rpc + site.replica.rpc) }
-        rpc = rpc.map { DatabaseProblems(logger: logger).around($0.internalOnly) }
-        if let faults { rpc = rpc.map { $0.within(faults) } }
-        let host = try ServiceHost(
-            instance.service, id: instance.id, store: store, settings: settings,
-            health: .checking(stored?.databases ?? []), logger: logger,
-            services: services, rpc: rpc
-        ) { router in
-            router.add(middleware: PeerProblems())
-            // Its policy admits plaintext, for the operator's curl.
-            if instance.part == .dashboard, let credentials {
-                router.add(middleware: OperatorGuard(token: credentials.token))
-            }
-            if let site { router.add(middleware: SiteMiddleware(replica: site.replica)) }
-            router.add(middleware: MirroredWrites())
-            if let faults { router.add(middleware: faults) }
-            router.add(middleware: DatabaseProblems(logger: logger))
-            try routes(router)
+        app.run(services)
+        var methods: [RPCService] = rpc.map { [$0] } ?? []
+        if let site {
+            app.run(site.services + [site.replica])
+            methods += site.rpc + site.replica.rpc
         }
-        controls.policies.add(host.policy, as: ShopPolicies.host(of: instance.part))
-        return host
+        let faults = controls.faults.map { FaultMiddleware(service: part.rawValue, desk: $0) }
+        for service in methods { app.serve(faults.map { service.within($0) } ?? service) }
+
+        let detail = "A part of the shop is unavailable at the moment. Please try again shortly."
+        app.internalMiddleware(PeerProblems(detail: detail, logger: logger))
+        // Its policy admits plaintext, for the operator's curl.
+        if part == .dashboard, let credentials { app.internalMiddleware(OperatorGuard(token: credentials.token)) }
+        if let site { app.internalMiddleware(SiteMiddleware(replica: site.replica)) }
+        app.internalMiddleware(MirroredWrites())
+        if let faults { app.internalMiddleware(faults) }
+        app.internalRoutes(routes)
     }
-}
-
-/// One instance of a service of the shop.
-struct ShopInstance: Sendable, Hashable {
-    let part: ShopPart
-    /// Stable over restarts ("order-1"), so that a new process takes the place of the registration of the old one.
-    let id: String
-    var host = "127.0.0.1"
-    /// 0 takes any free port.
-    var port = 0
-
-    var service: String { part.rawValue }
 }

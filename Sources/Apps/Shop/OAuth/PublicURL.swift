@@ -1,3 +1,4 @@
+import ApusApp
 import ApusGateway
 import ArgumentParser
 import Foundation
@@ -11,14 +12,14 @@ struct PublicURL: Sendable {
     private let gateway: Gateway?
 
     init(_ settings: RunSettings, gateway: Gateway? = nil) {
-        configured = settings.publicURL ?? OpeningMessage.url(host: settings.host, port: settings.port)
+        configured = settings.publicURL ?? AppProcess.url(host: settings.host, port: settings.port)
         host = settings.host
         self.gateway = settings.publicURL == nil && settings.port == 0 ? gateway : nil
     }
 
     var text: String {
         get async throws {
-            try await gateway?.boundAddress.port.map { OpeningMessage.url(host: host, port: $0) } ?? configured
+            try await gateway?.boundAddress.port.map { AppProcess.url(host: host, port: $0) } ?? configured
         }
     }
 

@@ -12,7 +12,7 @@ import ServiceLifecycle
 
 /// Builds an instance of the order service.
 enum OrderHost {
-    static func make(_ platform: ShopPlatform) throws -> ServiceHost {
+    static func build(_ platform: ShopPlatform) throws {
         let (config, shards) = (platform.config(), platform.data.shards)
         let peers = OrderPeers(calling: platform.client, logger: platform.logger)
         let databases = try shards?.databases ?? [platform.data.database]
@@ -22,13 +22,13 @@ enum OrderHost {
         platform.controls.policies.add(ShopPolicies.orderSteps, builtIn: budget) {
             for service in desk.services { service.coordinator.update(retryBudget: $0.retryBudget) }
         }
-        let verifier = TokenVerifier.make(platform)
+        let verifier = platform.verifier()
         let (door, sites) = (platform.waitingRoom(), platform.site.map { SiteOrders(platform, at: $0, desk: desk) })
         let routes = OrderRoutes(desk: desk, door: door, sites: sites) {
-            try await verifier.caller(of: $0, needing: .orders).userID
+            try await verifier.caller(of: $0, needing: ShopScope.orders.rawValue).user
         }
-        let brokers = try platform.eventBrokers()
-        var services: [any Service] = [config, Pace(config: config, desk: desk), verifier.revocations, brokers]
+        let brokers = platform.runtime.events
+        var services: [any Service] = [config, Pace(config: config, desk: desk)]
         if let shards { services.append(shards.set) }
         for service in desk.services {
             let relay = OutboxRelay(from: service.store.database, interval: relayInterval, logger: platform.logger) {
@@ -40,7 +40,7 @@ enum OrderHost {
             }
             services.append(drafts)
             let sagas = sites?.delaying(service.coordinator) ?? service.coordinator
-            services += [relay, AfterPeers(peers: OrderSaga.peers, directory: platform.directory, work: sagas)]
+            services += [relay, platform.after(OrderSaga.peers, sagas)]
         }
         let auditor = LiveAuditor(
             stores: desk.services.map(\.store), peers: .init(calling: platform.client), clock: platform.clock,
@@ -48,11 +48,11 @@ enum OrderHost {
         let rounds = PeriodicWork(
             name: "the live audit", pause: { LiveAuditor.pause }, time: .continuous, logger: platform.logger
         ) {
-            if OrderSettings(config).isAuditing { try await auditor.round() }
+            if OrderSettings(SettingValues(config)).isAuditing { try await auditor.round() }
         }
-        services.append(AfterPeers(peers: [.inventory, .payment], directory: platform.directory, work: rounds))
+        services.append(platform.after([.inventory, .payment], rounds))
         let site = sites?.part(of: platform, door: door)
-        return platform.host(services: services, rpc: OrderRPC.serving(desk, auditor), site: site) {
+        platform.serve(services: services, rpc: OrderRPC.serving(desk, auditor), site: site) {
             routes.add(to: $0)
         }
     }

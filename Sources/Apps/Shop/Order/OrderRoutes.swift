@@ -1,3 +1,4 @@
+import ApusApp
 import ApusHosting
 import ApusRPC
 import HTTPTypes
@@ -68,7 +69,7 @@ final class OrderRoutes: Sendable {
         let service = try desk.service(of: user)
         let most = service.settings().maxPage
         let limit = try request.queryNumber("limit", in: 1...most) ?? min(OrderSettings.defaultPage, most)
-        let cursor = try request.queryValue("cursor")
+        let cursor = try request.queryCode("cursor")
         let page =
             if let sites {
                 try await sites.orders(of: user, limit: limit, after: cursor)
@@ -97,7 +98,7 @@ final class OrderRoutes: Sendable {
         guard let text = values.first else { return nil }
         guard values.count == 1, let key = IdempotencyKey(text) else {
             throw Problem.badRequest(
-                "\(IdempotencyKey.headerName) must be one value of 1 to \(IdempotencyKey.maximumLength) visible "
+                "\(IdempotencyKey.headerName) must be one value of 1 to \(IdempotencyKey.maxLength) visible "
                     + "ASCII characters.", field: IdempotencyKey.headerName)
         }
         return key

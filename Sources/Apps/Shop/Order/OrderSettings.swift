@@ -1,38 +1,46 @@
+import ApusApp
 import ApusCoordination
 import ApusPrimitives
 
 /// What an operator may change in the config center while the order service runs, in the namespace `order`.
 struct OrderSettings: Sendable, Equatable {
     /// `accepting`: whether new orders are taken. Reading them, and ending those that run, goes on.
-    var isAccepting = true
+    var isAccepting: Bool
     /// `max_pending`: the bound of the queue. With so many orders without an end, new ones are refused with 503.
-    var maxPending = 20_000
+    var maxPending: Int
     /// `max_running`: the orders that an instance works on at a time.
-    var maxRunning = WaitingRoom.maxRunning
+    var maxRunning: Int
     /// `max_page`: the most orders on one page of `GET /orders`.
-    var maxPage = 100
+    var maxPage: Int
     /// `max_open_per_buyer`, `max_orders_per_minute`, `max_unpaid_per_hour` and `purchase_limits`.
     var limits = BuyerLimits()
     /// `auditing`: whether the `LiveAuditor` runs.
-    var isAuditing = true
+    var isAuditing: Bool
     /// `overdue_seconds`: how long the undoing or the confirmation of a step may fail before an operator is alerted.
-    var overdueSeconds = 60
+    var overdueSeconds: Int
 
     static let defaultPage = 20
     static let pendingRange = 1...100_000
 
-    static var defaults: [String: SettingValue] {
-        let settings = OrderSettings()
-        return [
-            "accepting": .bool(settings.isAccepting), "max_pending": .int(settings.maxPending),
-            "max_page": .int(settings.maxPage), "auditing": .bool(settings.isAuditing), "max_open_per_buyer": .int(0),
-            "max_orders_per_minute": .int(0), "max_unpaid_per_hour": .int(0), "purchase_limits": .string(""),
-            "max_running": .int(settings.maxRunning),
-            "overdue_seconds": .int(settings.overdueSeconds),
-            // Has no effect; it stays so that scripts can still set it.
-            "event_delay_seconds": .int(0),
-        ]
+    private enum Key {
+        static let accepting: Setting<Bool> = Setting("accepting", default: true)
+        static let auditing: Setting<Bool> = Setting("auditing", default: true)
+        static let maxPending: Setting<Int> = Setting("max_pending", default: 20_000, in: pendingRange)
+        static let maxRunning: Setting<Int> = Setting("max_running", default: WaitingRoom.maxRunning, in: 1...1_000)
+        static let maxPage: Setting<Int> = Setting("max_page", default: 100, in: 1...500)
+        static let overdueSeconds: Setting<Int> = Setting("overdue_seconds", default: 60, in: 1...86_400)
+        static let maxOpen: Setting<Int> = Setting("max_open_per_buyer", default: 0, in: 0...10_000)
+        static let maxPerMinute: Setting<Int> = Setting("max_orders_per_minute", default: 0, in: 0...10_000)
+        static let maxUnpaid: Setting<Int> = Setting("max_unpaid_per_hour", default: 0, in: 0...10_000)
+        static let purchaseLimits: Setting<String> = Setting("purchase_limits", default: "")
     }
+
+    static let all: [any AnySetting] = [
+        Key.accepting, Key.auditing, Key.maxPending, Key.maxRunning, Key.maxPage, Key.overdueSeconds, Key.maxOpen,
+        Key.maxPerMinute, Key.maxUnpaid, Key.purchaseLimits,
+        // It has no effect, and stays so that scripts can still set it.
+        Setting<Int>("event_delay_seconds", default: 0),
+    ]
 
     /// Returns a function that gives the current settings of one shard, and parses them only after a change.
     static func reader(of config: ConfigCenter, sharedAmong shards: Int) -> @Sendable () -> OrderSettings {
@@ -42,7 +50,7 @@ struct OrderSettings: Sendable, Equatable {
             let texts = config.texts
             return last.withLock { last in
                 let settings = last?.texts == texts ? last?.settings : nil
-                let current = settings ?? OrderSettings(config).shared(among: shards)
+                let current = settings ?? OrderSettings(SettingValues(config)).shared(among: shards)
                 last = (texts, current)
                 return current
             }
@@ -58,29 +66,20 @@ struct OrderSettings: Sendable, Equatable {
 
     /// What is wrong with the text of a setting, beyond its type.
     static func flaw(ofKey key: String, _ text: String) -> String? {
-        key == "purchase_limits" ? BuyerLimits.pieces(in: text).flaw : nil
+        key == Key.purchaseLimits.key ? BuyerLimits.pieces(in: text).flaw : nil
     }
 
-    init() {}
-
-    /// The settings as they stand; numbers out of range are moved to the nearest in range.
-    init(_ config: ConfigCenter) {
-        func read(_ key: String, _ range: ClosedRange<Int>, into number: inout Int) {
-            if case .int(let value) = config.value(for: key) {
-                number = min(max(value, range.lowerBound), range.upperBound)
-            }
-        }
-        if case .bool(let value) = config.value(for: "accepting") { isAccepting = value }
-        if case .bool(let value) = config.value(for: "auditing") { isAuditing = value }
-        read("max_pending", Self.pendingRange, into: &maxPending)
-        read("overdue_seconds", 1...86_400, into: &overdueSeconds)
-        read("max_running", 1...1_000, into: &maxRunning)
-        read("max_page", 1...500, into: &maxPage)
-        read("max_open_per_buyer", 0...10_000, into: &limits.maxOpen)
-        read("max_orders_per_minute", 0...10_000, into: &limits.maxPerMinute)
-        read("max_unpaid_per_hour", 0...10_000, into: &limits.maxUnpaidPerHour)
-        if case .string(let text) = config.value(for: "purchase_limits"), !text.isEmpty {
-            limits.pieces = BuyerLimits.pieces(in: text).limits
-        }
+    init(_ values: SettingValues = .defaults) {
+        isAccepting = values[Key.accepting]
+        isAuditing = values[Key.auditing]
+        maxPending = values[Key.maxPending]
+        maxRunning = values[Key.maxRunning]
+        maxPage = values[Key.maxPage]
+        overdueSeconds = values[Key.overdueSeconds]
+        limits.maxOpen = values[Key.maxOpen]
+        limits.maxPerMinute = values[Key.maxPerMinute]
+        limits.maxUnpaidPerHour = values[Key.maxUnpaid]
+        let purchaseLimits = values[Key.purchaseLimits]
+        if !purchaseLimits.isEmpty { limits.pieces = BuyerLimits.pieces(in: purchaseLimits).limits }
     }
 }

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusObservability
 import ApusSecurity
 import ApusTransactions

@@ -6,14 +6,14 @@ import ServiceLifecycle
 
 /// Builds an instance of the payment service.
 enum PaymentHost {
-    static func make(_ platform: ShopPlatform) -> ServiceHost {
+    static func build(_ platform: ShopPlatform) {
         let config = platform.config()
         let vault = CardVault(key: SymmetricKey(data: platform.data.key))
         let service = PaymentService(
             database: platform.data.database, vault: vault,
-            tunables: Tunables(config), clock: platform.clock, logger: platform.logger)
+            tunables: SettingValues(config), clock: platform.clock, logger: platform.logger)
         let services: [any Service] = [config] + service.upkeep(time: .continuous, logger: platform.logger)
-        return platform.host(services: services, rpc: PaymentRPC.serving(service)) {
+        platform.serve(services: services, rpc: PaymentRPC.serving(service)) {
             PaymentRoutes(service: service).add(to: $0)
         }
     }

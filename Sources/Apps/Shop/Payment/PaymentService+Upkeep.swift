@@ -1,3 +1,4 @@
+import ApusApp
 import ApusResilience
 import Logging
 import ServiceLifecycle

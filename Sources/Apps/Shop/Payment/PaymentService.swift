@@ -1,3 +1,4 @@
+import ApusApp
 import ApusPrimitives
 import ApusRPC
 import ApusResilience
@@ -19,14 +20,14 @@ final class PaymentService: Sendable {
 
     let store: PaymentStore
     let clock: WallClock
-    let tunables: Tunables
+    let tunables: SettingValues
     private let vault: CardVault
     private let time: TimeSource
     private let logger: Logger
     private let inFlight = Locked(Int64(0))
 
     init(
-        database: any SQLDatabase, vault: CardVault, tunables: Tunables = .defaults, clock: WallClock = .system,
+        database: any SQLDatabase, vault: CardVault, tunables: SettingValues = .defaults, clock: WallClock = .system,
         time: TimeSource = .continuous, logger: Logger = Logger(label: "payment")
     ) {
         store = PaymentStore(database: database)
@@ -68,7 +69,7 @@ final class PaymentService: Sendable {
             let verdict = try await verdict(on: card)
             if case let took = time.now() - start, took > Self.slowBank {
                 logger.warning(
-                    "the bank was slow to answer", metadata: ["milliseconds": "\(took.milliseconds)"])
+                    "the bank was slow to answer", metadata: ["milliseconds": "\(Int(took / .milliseconds(1)))"])
             }
             let settlement = PaymentStore.Settlement(
                 request: order, verdict: verdict, ledgerID: Identifiers.next(at: clock), now: clock.milliseconds)

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusRPC
 
 /// What is done on purpose to the requests of a service, to see how the others bear it.
@@ -9,14 +10,14 @@ struct Fault: Sendable, Equatable {
 
     static let off = Fault()
 
-    /// - Throws: `PolicyFlaw` naming what cannot be. An empty text is no fault.
-    init(_ json: String) throws(PolicyFlaw) {
+    /// - Throws: `AppError` naming what cannot be. An empty text is no fault.
+    init(_ json: String) throws(AppError) {
         guard !json.isEmpty else { return }
         let members: [String: JSONValue]
         do {
             members = try JSONCoding.decode([String: JSONValue].self, from: Array(json.utf8))
         } catch {
-            throw PolicyFlaw(description: "not a JSON object")
+            throw AppError("not a JSON object")
         }
         for (name, value) in members.sorted(by: { $0.key < $1.key }) {
             switch (name, value) {
@@ -24,7 +25,7 @@ struct Fault: Sendable, Equatable {
                 delayMilliseconds = number
             case ("failShare", .integer(let number)) where (0...1).contains(number): failShare = Double(number)
             case ("failShare", .number(let number)) where (0...1).contains(number): failShare = number
-            default: throw PolicyFlaw(description: "\(name) is unknown or out of range")
+            default: throw AppError("\(name) is unknown or out of range")
             }
         }
     }

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusCoordination
 import ApusHosting
 import ApusRPC
@@ -25,7 +26,7 @@ final class FaultDesk: Service {
     }
 
     static func flaw(of text: String) -> String? {
-        do throws(PolicyFlaw) {
+        do throws(AppError) {
             _ = try Fault(text)
             return nil
         } catch {

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusConsole
 import ApusCoordination
 import ApusObservability
@@ -17,7 +18,7 @@ struct ShopControls: Sendable {
         policies = LivePolicies(store: store, names: ShopPolicies.names, logger: logger)
         faults = allowsFaults ? FaultDesk(store: store, logger: logger) : nil
         self.logger = logger
-        settings.add(policies.center) { [policies] key, text in policies.flaw(of: text, for: key) }
+        settings.add(policies.center) { [policies] key, text in policies.validationError(of: text, for: key) }
         if let faults { settings.add(faults.center) { _, text in FaultDesk.flaw(of: text) } }
     }
 

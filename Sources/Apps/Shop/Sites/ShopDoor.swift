@@ -1,3 +1,4 @@
+import ApusApp
 import ApusConsistency
 import ApusCoordination
 import ApusRPC

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusChannels
 import ApusPrimitives
 import ApusRPC

@@ -158,8 +158,8 @@ extension ShopPlatform {
     /// The store that this service shares with the other sites.
     func store<Value>(at site: ShopSite, merging: @escaping CRDTStore<Value>.Merge) -> CRDTStore<Value> {
         CRDTStore(
-            SiteReplica.stores.first { $0.part == instance.part }?.name ?? instance.service, database: data.database,
-            peers: site.network.peers(), settings: SiteReplica.settings(of: instance.part),
+            SiteReplica.stores.first { $0.part == part }?.name ?? part.rawValue, database: data.database,
+            peers: site.network.peers(), settings: SiteReplica.settings(of: part),
             milliseconds: { [clock] in clock.milliseconds }, logger: logger,
             merging: merging)
     }

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusSecurity
 
 /// The bodies of the user service.

@@ -4,20 +4,19 @@ import ApusHosting
 
 /// Builds an instance of the user service.
 enum UserHost {
-    static func make(_ platform: ShopPlatform) -> ServiceHost {
+    static func build(_ platform: ShopPlatform) {
         let config = platform.config()
-        let verifier = TokenVerifier.make(platform)
+        let verifier = platform.verifier()
         var service = UserService(
-            database: platform.data.database, tunables: Tunables(config),
+            database: platform.data.database, tunables: SettingValues(config),
             clock: platform.clock)
         let auth = ConfigCenter(
             store: platform.store, namespace: ShopPart.auth.rawValue, defaults: ShopPart.auth.settings,
             logger: platform.logger)
-        service.authTunables = Tunables(auth)
+        service.authTunables = SettingValues(auth)
         let routes = UserRoutes(service: service, verifier: verifier)
         let site = platform.site.map { SiteUsers(platform, at: $0).part(of: platform) }
-        return platform.host(services: [config, auth, verifier.revocations], rpc: UserRPC.serving(service), site: site)
-        {
+        platform.serve(services: [config, auth], rpc: UserRPC.serving(service), site: site) {
             routes.add(to: $0)
         }
     }

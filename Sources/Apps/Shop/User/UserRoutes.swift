@@ -1,3 +1,4 @@
+import ApusApp
 import ApusHosting
 import ApusRPC
 import Hummingbird
@@ -22,11 +23,11 @@ struct UserRoutes: Sendable {
 
     /// Users can only see themselves; the response for another ID does not reveal whether that user exists.
     private func show(_ request: Request, _ context: ServiceContext) async throws -> Response {
-        let caller = try await verifier.caller(of: request, needing: .profile)
-        guard try context.identifier("id") == caller.userID else {
+        let caller = try await verifier.caller(of: request, needing: ShopScope.profile.rawValue)
+        guard try context.identifier("id") == caller.user else {
             throw Problem.forbidden("You can only view your own account.")
         }
-        guard let user = try await service.user(id: caller.userID) else {
+        guard let user = try await service.user(id: caller.user) else {
             throw Problem.notFound("This account no longer exists.")
         }
         return try Response.json(UserAPI.UserResponse(user))

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusRPC
 import ApusResilience
 import ApusSQL
@@ -18,10 +19,10 @@ struct UserService: Sendable {
     let hasher: PasswordHasher
     let clock: WallClock
     /// The settings of the auth service, whose login limits apply here too.
-    var authTunables = Tunables.defaults
+    var authTunables = SettingValues.defaults
     private let logins = LoginGuard()
 
-    init(database: any SQLDatabase, tunables: Tunables = .defaults, clock: WallClock = .system) {
+    init(database: any SQLDatabase, tunables: SettingValues = .defaults, clock: WallClock = .system) {
         self.init(database: database, hasher: PasswordHasher { UserTunable.passwordCost(tunables) }, clock: clock)
     }
 
@@ -43,7 +44,7 @@ struct UserService: Sendable {
         errors.check(
             Self.isText(request.password.plain, of: Self.passwordLength), "password", "must have 8 to 128 characters")
         try errors.throwIfAny()
-        guard let email else { throw Problem.invalidFields(errors.list) }
+        guard let email else { throw errors.problem }
         // Before the costly hash; the database decides.
         guard try await !store.exists(email: email.text) else { throw Self.emailTaken }
         let hash = try await hashing { try await hasher.hash(request.password) }

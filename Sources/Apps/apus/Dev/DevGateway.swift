@@ -38,10 +38,17 @@ struct DevGateway: Sendable {
         }
         var rules = try declared.sorted { $0.pattern.precedes($1.pattern) }.map { route, pattern, process in
             var match = RequestMatch(path: .regex(try LinearRegex(pattern.regex)))
-            match.methods = [route.method]
+            // Any process can respond to a CORS preflight.
+            match.methods = [route.method, "OPTIONS"]
             return (match, Self.forward(route.path, to: process))
         }
-        if processes.count == 1 { rules.append((RequestMatch(), Self.forward("/*", to: processes[0]))) }
+        if processes.count == 1 {
+            // A host hides these from the clients of a catch-all route.
+            for path in ["/openapi.json", "/metrics", "/readyz"] {
+                rules.append((RequestMatch(path: .exact(path)), Self.forward(path, to: processes[0])))
+            }
+            rules.append((RequestMatch(), Self.forward("/*", to: processes[0])))
+        }
         try await server.update(policy: Self.policy(rules), settings: settings)
     }
 

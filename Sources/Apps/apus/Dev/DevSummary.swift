@@ -1,5 +1,6 @@
 import ApusApp
 import ApusDeployment
+import ApusText
 import Foundation
 
 /// The addresses, process IDs and commands that `apus dev` prints when a build is ready.
@@ -33,9 +34,9 @@ struct DevSummary {
         }
         var words = ["curl", "-X", route.method, url + (route.exampleTarget ?? route.path)]
         if let body = route.exampleBody { words += ["-H", "Content-Type: application/json", "-d", body] }
-        let line = words.map(Self.quoted).joined(separator: " ")
+        let line = words.map(\.quotedForShell).joined(separator: " ")
         guard route.needsToken else { return line }
-        let header = await token(scope: route.scope).map { Self.quoted("Authorization: Bearer \($0)") }
+        let header = await token(scope: route.scope).map { "Authorization: Bearer \($0)".quotedForShell }
         return "\(line) -H \(header ?? #""Authorization: Bearer $TOKEN""#)"
     }
 
@@ -46,9 +47,5 @@ struct DevSummary {
         let output = try? await ProcessCommand(build.program, arguments, environment: platform.environment)
             .output(as: "token", through: platform.directory)
         return output?.split(separator: UInt8(ascii: "\n")).last.map { String(decoding: $0, as: UTF8.self) }
-    }
-
-    private static func quoted(_ word: String) -> String {
-        word.wholeMatch(of: /[\w.,:\/\-]+/) != nil ? word : "'\(word.replacing("'", with: "'\\''"))'"
     }
 }

@@ -2,14 +2,15 @@ import ArgumentParser
 
 /// The name of a new package, and the Swift identifier that is derived from it.
 struct ProjectName {
-    private static let maxLength: Int = 30
+    /// Leaves room for a prefix within the limit of `App.name`.
+    private static let maxLength: Int = 28
     /// Keywords, types that an application uses, and the modules and directories of its build.
     private static let reserved: Set<Substring> = Set(
         """
         any anyobject protocol self type main package sources tests modules modulecache index plugins
         array bool codable data date decodable decoder dictionary double duration encodable encoder error int optional
         result sendable set string task void
-        anyevent app caller component componentcontext event nocontent problem request response rpcmethod sagaoutcome
+        anyevent app broker caller component componentcontext event nocontent problem request response rpcmethod sagaoutcome
         setting sqlmigration stepmethod issue suite test booking bookingrequest bookings mailer seat seats
         algorithms argumentparser asyncalgorithms asynchttpclient atomics builtin collections configuration coremetrics
         crypto darwin dispatch distributed foundation glibc grdb httptypes instrumentation logging metrics network numerics

@@ -21,6 +21,8 @@ struct AppDataTests {
 
         let target = try await DataFixture(data.schemas, onServer: onServer)
         #expect(try await target.restore(from: data).contains("old.db is not included"))
+        await data.expectError("if it was renamed") { try await $0.run() }
+        try Data().write(to: URL(filePath: data.directory.file("data/new.db.afresh")))
         for place in [data, target] {
             #expect(try await place.query(["SELECT * FROM notes"])[0] == [[.text("kept!")]])
             #expect(try await !place.backup(to: "after").contains("new is not included"))

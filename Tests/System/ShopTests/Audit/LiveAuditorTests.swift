@@ -1,3 +1,4 @@
+import ApusApp
 import ApusSQL
 import ApusSecurity
 import Logging

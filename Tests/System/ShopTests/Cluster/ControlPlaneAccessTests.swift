@@ -1,20 +1,25 @@
+import ApusEtcd
 import ArgumentParser
 import Testing
 
 @testable import shop
 
 struct ControlPlaneAccessTests {
+    private func access(flags: ControlPlaneAccess.Given, environment: [String: String]) throws -> ControlPlaneAccess? {
+        try RunSettings(flags: .init(controlPlane: flags), environment: environment).controlPlane
+    }
+
     @Test func withoutEndpointsThereIsNone() throws {
-        #expect(try ControlPlaneAccess(flags: .init(), environment: [:]) == nil)
+        #expect(try access(flags: .init(), environment: [:]) == nil)
         #expect(try RunSettings(flags: .init(), environment: [:]).controlPlane == nil)
     }
 
     @Test func aProcessGetsByItsEnvironmentWhatItsStarterWasGiven() throws {
         let flags = ControlPlaneAccess.Given(
             endpoints: "http://a:1,http://b:2", user: "ada:with:colon", cacert: "ca", cert: "c", key: "k")
-        let given = try #require(try ControlPlaneAccess(flags: flags, environment: [:]))
+        let given = try #require(try access(flags: flags, environment: [:]))
         #expect(given.user == .init(name: "ada", password: "with:colon"))
-        #expect(try ControlPlaneAccess(flags: .init(), environment: given.environment) == given)
+        #expect(try access(flags: .init(), environment: given.environment(prefix: "SHOP_")) == given)
     }
 
     @Test(arguments: [
@@ -26,7 +31,7 @@ struct ControlPlaneAccessTests {
         (.init(user: "a:b"), "--user: needs a control plane"),
     ])
     func mistakesAreNamed(_ flags: ControlPlaneAccess.Given, _ message: String) {
-        let error = #expect(throws: ValidationError.self) { try ControlPlaneAccess(flags: flags, environment: [:]) }
+        let error = #expect(throws: ValidationError.self) { try access(flags: flags, environment: [:]) }
         #expect(error?.message.contains(message) == true, "\(error?.message ?? "")")
     }
 

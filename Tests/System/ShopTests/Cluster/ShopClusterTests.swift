@@ -1,3 +1,4 @@
+import ApusEtcd
 import ArgumentParser
 import Foundation
 import Testing

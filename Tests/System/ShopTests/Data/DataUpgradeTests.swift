@@ -20,7 +20,7 @@ struct DataUpgradeTests {
         settings.orderShards = shards
         settings.upgradesData = upgrading
         try DataDirectory(.shop, at: settings.data)
-        try await ServiceData.open(settings, logger: Logger(label: "test")).all.close()
+        try await ServiceData.migrate(settings, logger: Logger(label: "test"))
         return try await formats(at: folder.file(name))
     }
 

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusCoordination
 import ApusGateway
 import ApusHosting
@@ -24,12 +25,16 @@ extension LiveTests {
             var logger = Logger(label: "test")
             logger.logLevel = .error
             let shop = try await ShopApplication(settings, logger: logger)
-            let group = ServiceGroup(configuration: .init(services: shop.services, logger: logger))
+            let services: [any Service] = shop.services.map { service in
+                guard let host = service as? ServiceHost else { return service }
+                return KillableHost(host)
+            }
+            let group = ServiceGroup(configuration: .init(services: services, logger: logger))
             let client = HTTPClient(eventLoopGroupProvider: .singleton)
             try await withThrowingTaskGroup(of: Void.self) { tasks in
                 tasks.addTask { try await group.run() }
                 do {
-                    try await load(shop, client)
+                    try await load(shop, services.compactMap { $0 as? KillableHost }, client)
                 } catch {
                     Issue.record("\(error)")
                 }
@@ -37,16 +42,16 @@ extension LiveTests {
                 try await tasks.waitForAll()
             }
             try await client.shutdown()
-            await shop.close()
+            await shop.runtime.close()
             let books = try await Books(at: settings.location)
             #expect(books.discrepancies() == [])
         }
 
-        private func load(_ shop: ShopApplication, _ client: HTTPClient) async throws {
+        private func load(_ shop: ShopApplication, _ members: [KillableHost], _ client: HTTPClient) async throws {
             try await shop.waitUntilReady()
             let port = try #require(try await shop.gateway?.boundAddress.port)
             let url = "http://127.0.0.1:\(port)"
-            let page = try #require(try await shop.members.first { $0.instance.part == .dashboard }?.host.boundAddress)
+            let page = try #require(try await members.first { $0.host.name == "dashboard" }?.host.boundAddress)
             try await Operator(client: client, url: "\(page.url)/internal/settings").makeSignUpCheap()
             let failures = Locked<[String]>([])
             let answered = Locked(0)
@@ -86,7 +91,7 @@ extension LiveTests {
                 for part in ["order", "inventory", "cart", "user", "auth", "payment"] {
                     let before = answered.withLock { $0 }
                     try await eventually(within: .seconds(30)) { answered.withLock { $0 } > before + 60 }
-                    let member = try #require(shop.members.first { $0.instance.id == "\(part)-1" })
+                    let member = try #require(members.first { $0.host.id == "\(part)-1" })
                     member.kill()
                 }
                 let before = answered.withLock { $0 }
@@ -99,7 +104,7 @@ extension LiveTests {
             let customer = try await Customer("afterwards", client: client, url: url)
             try await eventually(within: .seconds(60)) {
                 struct Recent: Decodable { let orders: [Customer.Seen] }
-                let member = try #require(shop.members.first { $0.instance.id == "order-2" })
+                let member = try #require(members.first { $0.host.id == "order-2" })
                 let order = try await member.host.boundAddress.url
                 let recent = try await Customer.call(client, .GET, "\(order)/internal/orders/recent?limit=50")
                 return try recent.decode(Recent.self).orders.allSatisfy { $0.status != "pending" }

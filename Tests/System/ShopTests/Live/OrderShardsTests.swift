@@ -86,7 +86,7 @@ extension LiveTests {
         }
 
         private static func open(_ settings: RunSettings) async throws {
-            try await ServiceData.open(settings, logger: .init(label: "test")).all.close()
+            try await ServiceData.migrate(settings, logger: .init(label: "test"))
         }
     }
 }

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusPrimitives
 import ApusStorage
 import Foundation
@@ -12,12 +13,12 @@ struct MailFolderTests {
 
     init() throws { data = try TemporaryDirectory() }
 
-    private func folder(on disk: Disk = .posix) throws -> MailFolder {
-        try MailFolder(in: data.url, for: "mail-1", disk: disk)
+    private func folder(on disk: Disk = .posix) throws -> FileSpool {
+        try FileSpool(at: data.url.appending(path: "mail"), for: "mail-1", disk: disk)
     }
 
-    private func mails(_ numbers: Range<Int>) -> [MailFile] {
-        numbers.map { MailFile(name: "\($0).eml", text: Array("mail \($0)".utf8)) }
+    private func mails(_ numbers: Range<Int>) -> [SpoolFile] {
+        numbers.map { SpoolFile(name: "\($0).eml", text: Array("mail \($0)".utf8)) }
     }
 
     private func write(_ text: String, to number: Int) throws {
@@ -70,6 +71,13 @@ struct MailFolderTests {
         for number in [0, 2] { try write("", to: number) }
         #expect(try await folder().repair() == 2)
         #expect(try texts() == ["mail 0", "mail 2"])
+    }
+
+    @Test(arguments: ["", "../a", "a/b", ".drafts"]) func `an invalid name is rejected`(name: String) async throws {
+        await #expect(throws: AppError.self) {
+            try await folder().add(mails(0..<1) + [SpoolFile(name: name, text: [])])
+        }
+        #expect(try texts() == [])
     }
 
     @Test func `a full journal begins anew`() async throws {

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusMessaging
 import ApusPrimitives
 import Foundation
@@ -20,7 +21,7 @@ struct MailServiceTests {
 
     private func service(_ instance: String = "mail-1", name: String = "Ada") throws -> MailService {
         let addresses = ["ada": "ada@example.com", "eve": "eve@example.com\r\nBcc: all"]
-        return MailService(folder: try MailFolder(in: data.url, for: instance)) { [lookups] id in
+        return MailService(folder: try FileSpool(at: data.url.appending(path: "mail"), for: instance)) { [lookups] id in
             lookups.withLock { $0.append(id) }
             return addresses[id].map { UserAPI.UserResponse(User(id: id, name: name, email: $0, createdAt: 0)) }
         }

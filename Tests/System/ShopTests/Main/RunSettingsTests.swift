@@ -1,3 +1,4 @@
+import ApusEtcd
 import Foundation
 import Logging
 import Testing

@@ -76,10 +76,12 @@ struct GrantStoreTests {
             }
         }
 
-        func caller(_ token: String, publicURL: String = issuer) async throws -> shop.Caller {
+        func caller(_ token: String, publicURL: String = issuer) async throws -> Caller {
             try await TokenVerifier(
                 keys: PublishedKeys { try await services[1].signingKeys.published() },
-                revocations: Revocations(store: EmbeddedStore(), logger: Logger(label: "test")), clock: clock.clock,
+                revocations: Revocations(
+                    store: EmbeddedStore(), prefix: ShopTokens.revocationPrefix, logger: Logger(label: "test")),
+                clock: clock.clock,
                 publicURL: PublicURL(RunSettings(flags: .init(publicURL: publicURL), environment: [:]))
             ).caller(token: token)
         }
@@ -91,7 +93,7 @@ struct GrantStoreTests {
             #expect(try await pair.caller(pair.earlier.accessToken).scopes == nil)
             #expect(try await pair.post(pair.refresh(pair.earlier.refreshToken)) == nil)
             let next = try await pair.services[0].refresh(.init(refreshToken: pair.earlier.refreshToken))
-            #expect(try await pair.caller(next.accessToken).userID == "ada")
+            #expect(try await pair.caller(next.accessToken).subject == "ada")
         }
     }
 

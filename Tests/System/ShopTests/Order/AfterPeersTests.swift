@@ -1,3 +1,4 @@
+import ApusApp
 import ApusCoordination
 import ApusPrimitives
 import Logging
@@ -19,7 +20,7 @@ import Testing
         let directory = ServiceDirectory(store: store, logger: logger)
         async let _: Void = directory.run()
         async let started: Void = AfterPeers(
-            peers: OrderSaga.peers, directory: directory, work: sagas, time: time.source
+            peers: OrderSaga.peers.map(\.rawValue), directory: directory, work: sagas, time: time.source
         ).run()
         try await time.waitForSleepers()
         for peer in OrderSaga.peers.dropLast(allCome ? 0 : 1) {
@@ -28,7 +29,7 @@ import Testing
                 ServiceInstance(service: peer.rawValue, id: "1", host: "127.0.0.1", port: 1))
             try await eventually { directory.services.contains(peer.rawValue) }
         }
-        if !allCome { time.advance(by: AfterPeers.patience) }
+        if !allCome { time.advance(by: AfterPeers.timeout) }
         try await started
         #expect(sagas.hasRun.withLock { $0 })
     }

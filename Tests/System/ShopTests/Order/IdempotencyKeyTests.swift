@@ -1,3 +1,4 @@
+import ApusApp
 import Testing
 
 @testable import shop

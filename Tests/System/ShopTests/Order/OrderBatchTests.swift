@@ -1,3 +1,4 @@
+import ApusApp
 import ApusMessaging
 import ApusPrimitives
 import ApusRPC

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusCoordination
 import ApusKV
 import ApusPrimitives
@@ -82,7 +83,7 @@ import Testing
             let line = lines.texts.withLock { $0 }.first { $0.hasPrefix("error") } ?? ""
             #expect(line.contains("policy=payment") && (named.isEmpty || line.contains(named)), "\(line)")
             #expect(payment.configuration.deadline == .milliseconds(100))
-            let flaw = try #require(desk.flaw(of: setting, for: "payment"))
+            let flaw = try #require(desk.validationError(of: setting, for: "payment"))
             #expect(named.isEmpty || flaw.contains(named), "\(flaw)")
             // The others go on being changed.
             try await store.put("apus/config/resilience/cart", #"{"deadlineMilliseconds": 5}"#)

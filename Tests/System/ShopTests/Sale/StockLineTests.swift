@@ -1,3 +1,5 @@
+import ApusApp
+import ApusCoordination
 import ApusPrimitives
 import ApusRPC
 import ApusTransactions
@@ -18,7 +20,7 @@ struct StockLineTests {
     private func inventory(pieces: Int64, lineLength: Int64? = nil) async throws -> InventoryService {
         let inventory = InventoryService(
             database: try await Fixtures.database(InventoryService.migrations),
-            tunables: Tunables { $0 == "line_length" ? lineLength : nil }, clock: clock.clock)
+            tunables: SettingValues { $0 == "line_length" ? lineLength?.settingValue : nil }, clock: clock.clock)
         _ = try await inventory.restock(.init(productID: "wind-vane", available: pieces))
         return inventory
     }

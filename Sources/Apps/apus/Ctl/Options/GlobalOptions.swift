@@ -47,8 +47,7 @@ struct GlobalOptions: ParsableArguments {
 
     /// `APUS_USER` and the like belong to `APUS_ENDPOINTS`, so they are never sent to other endpoints.
     private func access(_ flag: String?, _ name: String) -> String? {
-        let usesShared: Bool = value(endpoints, "ENDPOINTS") == nil && Self.shared("ENDPOINTS") != nil
-        return value(flag, name) ?? (usesShared && flag == nil ? Self.shared(name) : nil)
+        value(flag, name) ?? (usesShared && flag == nil ? Self.shared(name) : nil)
     }
 
     private static func shared(_ name: String) -> String? {
@@ -56,7 +55,9 @@ struct GlobalOptions: ParsableArguments {
     }
 
     /// Whether `--endpoints` or `APUS_ENDPOINTS` is set, for commands that also work without a control plane.
-    var namesControlPlane: Bool { endpoints != nil || Self.shared("ENDPOINTS") != nil }
+    var namesControlPlane: Bool { endpoints != nil || usesShared }
+
+    private var usesShared: Bool { value(endpoints, "ENDPOINTS") == nil && Self.shared("ENDPOINTS") != nil }
 
     private func isSet(_ flag: Bool, _ name: String) -> Bool {
         flag || ["true", "1", "t"].contains(value(nil, name)?.lowercased())

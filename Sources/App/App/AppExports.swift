@@ -1,0 +1,9 @@
+// An application needs no other import for its methods, routes, tables, sagas and events.
+@_exported public import ApusHosting
+@_exported public import ApusMessaging
+@_exported public import ApusRPC
+@_exported public import ApusResilience
+@_exported public import ApusSQL
+@_exported public import ApusTransactions
+@_exported public import Hummingbird
+@_exported public import Logging

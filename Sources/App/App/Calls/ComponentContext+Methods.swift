@@ -1,0 +1,52 @@
+import HTTPTypes
+
+extension ComponentContext {
+    /// Handles an internal method. Peers can call it, and the public port does not have it on any protocol.
+    public func serve<Input, Output>(
+        _ method: RPCMethod<Input, Output>, _ handler: @escaping @Sendable (Input) async throws -> Output
+    ) {
+        serve(RPCService(method.signature.service) { $0.on(method, handler) })
+    }
+
+    /// Serves the methods of a service to peers, such as those with batch handlers or streams.
+    public func serve(_ service: RPCService) {
+        let service = DatabaseProblems(logger: logger).around(service)
+        declare { $0.methods.append(service) }
+    }
+
+    /// Handles a method on the public port. Peers can call it too, whatever the audience.
+    ///
+    /// - Parameter example: a valid input, from which `apus dev` prints a curl line.
+    public func expose<Input, Output>(
+        _ method: RPCMethod<Input, Output>, to audience: Audience, example: Input? = nil,
+        _ handler: @escaping @Sendable (Input) async throws -> Output
+    ) {
+        expose(RPCService(method.signature.service) { $0.on(method, handler) }, to: audience)
+        guard let example, let request = try? method.exampleRequest(example) else { return }
+        declare { parts in
+            parts.exposedRoutes[parts.exposedRoutes.count - 1].exampleTarget = request.target
+            parts.exposedRoutes[parts.exposedRoutes.count - 1].exampleBody = request.body
+        }
+    }
+
+    /// Serves all methods of a service on the public port, and to peers. Streams need `APUS_RPC_PORT`.
+    public func expose(_ service: RPCService, to audience: Audience) {
+        serve(service)
+        let checked = DatabaseProblems(logger: logger).around(service).within(AudienceCheck(audience: audience))
+        let routes = service.signatures.filter { $0.streaming == .none }.map {
+            AppDescription.Route(
+                method: $0.restMethod, path: $0.restPath, needsToken: audience.needsToken, scope: audience.scope)
+        }
+        declare { parts in
+            parts.exposed.append(checked)
+            parts.exposedRoutes += routes
+        }
+    }
+
+    var publicRoutes: [AppDescription.Route] {
+        let plain = Router(context: ServiceContext.self).addRoutes(router).routes.map {
+            AppDescription.Route(method: $0.method.rawValue, path: $0.path.description, needsToken: false)
+        }
+        return parts.exposedRoutes + plain.sorted { ($0.path, $0.method) < ($1.path, $1.method) }
+    }
+}

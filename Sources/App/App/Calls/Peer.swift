@@ -1,0 +1,44 @@
+/// A component as other components call it, in the same process or in another.
+public struct Peer: Sendable {
+    /// The name of the called component.
+    public let name: String
+    /// The name of the calling component.
+    let origin: String
+    let transport: (any PeerTransport)?
+
+    /// Calls a method, with the current deadline, trace and `Caller`. Safe and idempotent methods are retried.
+    ///
+    /// - Throws: the `Problem` of the handler; 503 if no instance is available, 502 if the connection failed, 504 after the
+    ///   deadline, which is 10 s at most.
+    public func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> Output {
+        guard let transport else { throw AppError("\(origin) calls \(name) in `build`, before anything runs") }
+        return try await transport.call(method, input, at: name)
+    }
+
+    /// Calls a method that has no input.
+    public func call<Output>(_ method: RPCMethod<NoContent, Output>) async throws -> Output {
+        try await call(method, NoContent())
+    }
+}
+
+/// Carries calls between components.
+package protocol PeerTransport: Sendable {
+    func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, at component: String) async throws
+        -> Output
+}
+
+extension ServiceClient: PeerTransport {
+    package func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, at component: String)
+        async throws -> Output
+    {
+        try await call(method, input, of: component, by: .frames)
+    }
+}
+
+extension ComponentContext {
+    /// Returns a client for another component of the application.
+    public func peer(_ component: any Component.Type) -> Peer {
+        declare { $0.peers.append(component.name) }
+        return Peer(name: component.name, origin: instance.component, transport: environment.transport)
+    }
+}

@@ -1,0 +1,38 @@
+/// Hides the detail of a failed call to a peer from clients, since it may name addresses and instances, and logs it instead.
+///
+/// Paths below `/internal/` keep the detail.
+public struct PeerProblems: RouterMiddleware {
+    public typealias Context = ServiceContext
+
+    private let detail: String
+    private let logger: Logger
+
+    /// - Parameter detail: the text that clients get.
+    public init(detail: String, logger: Logger) {
+        self.detail = detail
+        self.logger = logger
+    }
+
+    public func handle(
+        _ request: Request, context: ServiceContext,
+        next: @concurrent (Request, ServiceContext) async throws -> Response
+    ) async throws -> Response {
+        do {
+            return try await next(request, context)
+        } catch {
+            throw request.uri.path.hasPrefix("/internal/") ? error : hiding(error, context.logger)
+        }
+    }
+
+    package func around(_ service: RPCService) -> RPCService { service.mappingErrors { hiding($0, logger) } }
+
+    private func hiding(_ error: any Error, _ logger: Logger) -> any Error {
+        guard var problem = error as? Problem, problem.failedService != nil, problem.slug == nil else { return error }
+        // A 503 is routine under overload.
+        logger.log(
+            level: problem.status == 503 ? .debug : .warning, "a call to another service failed",
+            metadata: ["error": "\(problem)"])
+        problem.detail = detail
+        return problem
+    }
+}

@@ -1,0 +1,87 @@
+import ApusObservability
+import ArgumentParser
+import ServiceLifecycle
+
+struct AppRunCommand<A: App>: AsyncParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(commandName: "run", abstract: "Run all or some components, until SIGTERM or SIGINT.")
+    }
+
+    @Argument(help: "The components of this process; the default is all.") var components: [String] = []
+
+    func run() async throws {
+        let chosen = try A.components(named: components)
+        let names = chosen.map { $0.name }
+        let environment = AppEnvironment(of: A.name)
+        var settings = try environment.runtime(for: names)
+        var port = try environment.publicHost
+        if let verifier = try environment.verifier {
+            port.authenticate = { try await verifier.caller(for: $0) }
+            settings.host.authenticate = port.authenticate
+        }
+        let first = settings.instances[0]
+        let id = "\(A.name)-" + first.id.trimmingPrefix(chosen.count == A.components.count ? "\(first.component)-" : "")
+        ApusObservability.bootstrap(service: A.name, instance: id, logLevel: port.logLevel)
+        let logger = Logger(label: A.name)
+        try await AppProcess.checkAddress(port.host, port.port, names: ("APUS_HOST", "APUS_PORT"))
+        try await AppProcess.checkAddress(first.host, 0, names: ("APUS_INTERNAL_HOST", ""))
+
+        let runtime = try await A.runtime(of: chosen, settings: settings, logger: logger)
+        do {
+            if port.authenticate == nil, runtime.contexts.flatMap(\.parts.exposedRoutes).contains(where: \.needsToken) {
+                throw AppError.invalid(
+                    "some methods need tokens; set APUS_JWT_ISSUER, or APUS_DEV_TOKENS=1 for development")
+            }
+            if settings.controlPlane == nil, chosen.count < A.components.count {
+                logger.warning("the other components cannot be reached, because APUS_ENDPOINTS is not set")
+            }
+            let host = try PublicPort.host(A.self, id: id, of: runtime.contexts, settings: port)
+            let hosts = runtime.hosts.map { $0.starting { try await A.reserveNames(in: runtime.store) } }
+            try await AppProcess.run(runtime.sharedServices + hosts + [runtime.whenReady(host)], logger: logger) {
+                try await host.waitUntilReady()
+                let url = host.settings.localURL(port: try await host.boundAddress.port)
+                return "\(A.name) (\(names.joined(separator: ", "))) is ready at \(url)"
+            }
+        } catch {
+            await runtime.close()
+            throw error
+        }
+        await runtime.close()
+    }
+}
+
+extension App {
+    /// Returns the components with these names, in any case; all of them for no names.
+    static func components(named names: [String]) throws -> [any Component.Type] {
+        let known = components.map { $0.name }
+        let names = names.map { $0.lowercased() }
+        if let name = names.first(where: { !known.contains($0) }) {
+            throw AppError.invalid(
+                "there is no component '\(name)'; use \(known.joined(separator: ", ")), or see --help")
+        }
+        return components.filter { names.isEmpty || names.contains($0.name) }
+    }
+
+    /// Opens the data, and builds `chosen`, which are in the order of the instances in `settings`.
+    static func runtime(of chosen: [any Component.Type], settings: RuntimeSettings, logger: Logger) async throws
+        -> AppRuntime
+    {
+        var runtime = try await AppRuntime(
+            layout, subscriptions: components.flatMap { $0.eventSubscriptions }, settings: settings, logger: logger)
+        do {
+            for (component, instance) in zip(chosen, settings.instances) {
+                try await runtime.add(instance) { [events = runtime.events] app in
+                    let relay = OutboxRelay(from: app.database, interval: .milliseconds(100), logger: logger) {
+                        try await events.publish($0, to: $1)
+                    }
+                    app.run([relay])
+                    try await component.install(in: app)
+                }
+            }
+        } catch {
+            await runtime.close()
+            throw error
+        }
+        return runtime
+    }
+}

@@ -1,0 +1,43 @@
+import ArgumentParser
+
+struct BackupCommand<A: App>: AsyncParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "backup", abstract: "Copy all databases as of one moment, also while the application runs.")
+    }
+
+    @Option(help: ArgumentHelp("A new or empty directory.", valueName: "directory")) var to: String
+
+    func run() async throws {
+        try await A.layout.backup(AppEnvironment(of: A.name).data, to: to) { print($0) }
+    }
+}
+
+struct RestoreCommand<A: App>: AsyncParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "restore", abstract: "Restore a backup to an empty data directory or PostgreSQL database.")
+    }
+
+    @Option(help: ArgumentHelp("The directory that `backup` wrote.", valueName: "directory")) var from: String
+
+    func run() async throws {
+        try await A.layout.restore(AppEnvironment(of: A.name).data, from: from) { print($0) }
+    }
+}
+
+struct MoveCommand<A: App>: AsyncParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "move", abstract: "Move the databases to PostgreSQL or back, also while the application runs.")
+    }
+
+    @Option(help: ArgumentHelp("A data directory, or a postgres:// URL.", valueName: "location")) var from: String
+    @Option(help: ArgumentHelp("An empty location, or one that this data has left.", valueName: "location")) var to:
+        String
+
+    func run() async throws {
+        try await A.layout.move(from: DataLocation(from, from: "--from"), to: DataLocation(to, from: "--to"), keys: nil)
+        { print($0) }
+    }
+}

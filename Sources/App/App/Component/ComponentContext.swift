@@ -1,0 +1,110 @@
+public import ApusCoordination
+public import ApusObservability
+import ApusPrimitives
+public import ApusRuntime
+public import ServiceLifecycle
+
+/// Gives a component its resources, and collects what it declares.
+///
+/// Handlers may keep it for its resources, such as `database`. Declare methods, routes, sagas, settings, event handlers and
+/// jobs only in the task of `Component.build`: a later declaration traps.
+// Safe: only the task that builds the component writes, and it does so before anything runs.
+public final class ComponentContext: @unchecked Sendable {
+    /// The declarations of a component.
+    package struct Parts {
+        /// The methods that peers can call.
+        package var methods: [RPCService] = []
+        /// The methods of the public port, which check their callers.
+        package var exposed: [RPCService] = []
+        package var handlers: [EventHandler] = []
+        package var services: [any Service] = []
+        package var coordinator: SagaCoordinator?
+        var exposedRoutes: [AppDescription.Route] = []
+        var internalRoutes: [(Router<ServiceContext>) throws -> Void] = []
+        var internalMiddleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] = []
+        var settings: [any AnySetting] = []
+        var peers: [String] = []
+        /// The names that must be unique, each with its kind.
+        var names: [String] = []
+        var hostSettings: HostSettings
+    }
+
+    /// The routes of the public port. Anybody can call them; a handler that reads `Caller.current.user` requires a token.
+    public let router: RouteCollection<ServiceContext> = RouteCollection(context: ServiceContext.self)
+    /// The checks of `/readyz`, which include the database.
+    public let health: HealthRegistry
+
+    package let environment: ComponentEnvironment
+    package private(set) var parts: Parts
+    /// Nil until the component is built, and for one without settings.
+    package private(set) var config: ConfigCenter?
+    private var isBuilt: Bool = false
+
+    package init(_ environment: ComponentEnvironment, health: HealthRegistry = HealthRegistry()) {
+        self.environment = environment
+        self.health = health
+        parts = Parts(hostSettings: environment.hostSettings)
+    }
+
+    /// The instance that is being built.
+    public var instance: ComponentInstance { environment.instance }
+    /// The component's own database, with its migrations applied. It traps for a component without a `DatabaseSchema`.
+    public var database: any SQLDatabase {
+        guard let database = environment.database else { preconditionFailure("\(instance.component) has no database") }
+        return database
+    }
+    /// The store that all components share, for locks and elections.
+    public var store: any CoordinationStore { environment.store }
+    /// The logger of this instance.
+    public var logger: Logger { environment.logger }
+    /// The monotonic clock, which a test controls.
+    public var time: TimeSource { environment.time }
+    /// The wall clock, which a test controls.
+    public var clock: WallClock { environment.clock }
+
+    /// The settings of the private ports on which peers call this component.
+    public var hostSettings: HostSettings {
+        get { parts.hostSettings }
+        set { declare { $0.hostSettings = newValue } }
+    }
+
+    /// Runs services from before the component's first request until after its last. If one ends, the process stops.
+    public func run(_ services: [any Service]) { declare { $0.services += services } }
+
+    /// Adds routes to the component's private HTTP port, for peers or a gateway that uses the registry.
+    public func internalRoutes(_ add: @escaping (Router<ServiceContext>) throws -> Void) {
+        declare { $0.internalRoutes.append(add) }
+    }
+
+    /// Adds middleware around all internal routes, outermost first. It sees database failures as a `Problem`.
+    public func internalMiddleware(_ middleware: some MiddlewareProtocol<Request, Response, ServiceContext>) {
+        declare { $0.internalMiddleware.append(middleware) }
+    }
+
+    /// Records a declaration.
+    ///
+    /// - Parameter name: must be unique in the component, such as "the saga 'book'".
+    package func declare(_ name: String? = nil, _ change: (inout Parts) -> Void) {
+        precondition(!isBuilt, "\(instance.component) is running; declare \(name ?? "its parts") in `build`")
+        let isDuplicate = name.map(parts.names.contains) == true
+        if let name { parts.names.append(name) }
+        if !isDuplicate { change(&parts) }
+    }
+
+    /// Ends the declarations, and checks them. Further calls do nothing.
+    func finishBuilding() throws {
+        guard !exchange(&isBuilt, with: true) else { return }
+        let name = instance.component
+        let methods = parts.methods.flatMap(\.signatures).map { "the method '\($0.name)'" }
+        try DeclaredName.checkDistinct(parts.names + methods) { "\(name) declares \($0) twice" }
+        if let peer = parts.peers.first(where: { !environment.components.contains($0) }) {
+            throw AppError("\(name) calls \(peer), which is missing from the `components` of the application")
+        }
+        guard !parts.settings.isEmpty else { return }
+        let host = parts.hostSettings
+        let scope = ConfigScope(namespace: host.configNamespace, application: name, environment: host.configEnvironment)
+        config = ConfigCenter(
+            store: store, scope: scope, defaults: parts.settings.defaults, options: host.configOptions, time: time,
+            logger: logger)
+    }
+}

@@ -1,0 +1,28 @@
+package import ApusCoordination
+package import ApusRuntime
+
+/// The resources that a process, or a test, gives to a component.
+package struct ComponentEnvironment: Sendable {
+    package let instance: ComponentInstance
+    /// The names of all components of the application.
+    package let components: [String]
+    package let database: (any SQLDatabase)?
+    package let store: any CoordinationStore
+    package let logger: Logger
+    /// Nil while the component is only being described.
+    package var transport: (any PeerTransport)?
+    package var hostSettings: HostSettings = HostSettings()
+    package var time: TimeSource = .continuous
+    package var clock: WallClock = .system
+
+    package init(
+        instance: ComponentInstance, components: [String], database: (any SQLDatabase)?, store: any CoordinationStore,
+        logger: Logger
+    ) {
+        self.instance = instance
+        self.components = components
+        self.database = database
+        self.store = store
+        self.logger = logger
+    }
+}

@@ -1,0 +1,36 @@
+import ApusPrimitives
+import ApusRuntime
+
+/// The tables that Apus keeps in the database of every component.
+enum ComponentTables {
+    static let migrations: [SQLMigration] =
+        SagaCoordinator.migrations + [SagaCoordinator.compactMigration] + Barrier.migrations + Outbox.migrations
+        + Inbox.migrations + [own]
+
+    private static let own: SQLMigration = SQLMigration(
+        "1 tables", group: "apus.app",
+        statements: [
+            "CREATE TABLE apus_saga_ids (id TEXT PRIMARY KEY, fingerprint TEXT NOT NULL)",
+            "CREATE TABLE apus_jobs (name TEXT PRIMARY KEY, started_at_ms BIGINT NOT NULL)",
+            """
+            CREATE TABLE apus_requests (
+                id TEXT PRIMARY KEY, fingerprint TEXT NOT NULL, response BLOB, at_ms BIGINT NOT NULL)
+            """,
+            "CREATE INDEX apus_requests_at ON apus_requests (at_ms)",
+        ])
+
+    private static let requestRetention: Duration = .seconds(7 * 86_400)
+    /// Longer than events are kept, and than an operator leaves a saga unfinished.
+    private static let deduplicationRetention: Duration = .seconds(90 * 86_400)
+
+    static func schedulePurge(in app: ComponentContext, subscriptions: [EventSubscription]) {
+        app.every(.seconds(3_600), "apus.purge") { [database = app.database, clock = app.clock] in
+            let oldest = clock.milliseconds - requestRetention.milliseconds
+            try await database.execute("DELETE FROM apus_requests WHERE at_ms < \(oldest)")
+            try await Barrier.forget(olderThan: deduplicationRetention, in: database)
+            for subscription in subscriptions {
+                try await Inbox(of: subscription.group, in: database).forget(olderThan: deduplicationRetention)
+            }
+        }
+    }
+}

@@ -1,0 +1,53 @@
+import ApusCoordination
+
+/// A program that consists of components, and runs all or some of them in each process.
+///
+///     @main struct Tickets: App {
+///         static let components: [any Component.Type] = [Seats.self, Bookings.self]
+///     }
+public protocol App: SendableMetatype {
+    /// Up to 30 lowercase letters and digits, beginning with a letter. The default is made from the name of the type.
+    ///
+    /// The name is stored with the data, so set it to the old one before you rename the type.
+    static var name: String { get }
+    /// The components, in the order in which they start. They stop in reverse order.
+    static var components: [any Component.Type] { get }
+    /// The middleware around all requests to the public HTTP port, such as `CORSMiddleware`. The default is none.
+    static var middleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] { get }
+}
+
+extension App {
+    public static var name: String { DeclaredName.standard(for: Self.self) }
+    public static var middleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] { [] }
+
+    static var layout: DataLayout {
+        DataLayout(application: name, schemas: components.map { DatabaseSchema($0.name, migrations: $0.allMigrations) })
+    }
+
+    /// Checks the names of the application and its components.
+    package static func validate() throws {
+        let names = [name] + components.map { $0.name }
+        for name in names { try DeclaredName.check(name) }
+        try DeclaredName.checkDistinct(names) { "two types are named '\($0)'; set `name` in one of them" }
+        guard !components.isEmpty else { throw AppError("\(Self.self).components is empty") }
+    }
+
+    /// Builds every component on a temporary database, without running it, and returns what it declares.
+    package static func describe() async throws -> AppDescription {
+        try validate()
+        let database = try SQLiteDatabase.inMemory()
+        defer { database.close() }
+        var built: [ComponentContext] = []
+        for component in components {
+            let environment = ComponentEnvironment(
+                instance: ComponentInstance(component.name), components: components.map { $0.name }, database: database,
+                store: EmbeddedStore(), logger: Logger(label: name))
+            let context = ComponentContext(environment)
+            try await component.install(in: context)
+            built.append(context)
+        }
+        try PublicPort.checkDistinctRoutes(of: built)
+        return AppDescription(
+            name: name, components: built.map { .init(name: $0.instance.component, routes: $0.publicRoutes) })
+    }
+}

@@ -1,0 +1,46 @@
+/// A part of an application with a database of its own, which can run in a process of its own.
+public protocol Component: SendableMetatype {
+    /// Up to 30 lowercase letters and digits, beginning with a letter. The default is made from the name of the type.
+    ///
+    /// It names the database, so set it to the old one before you rename the type.
+    static var name: String { get }
+    /// The schema of the database. Append new migrations, and never change one that has run.
+    static var migrations: [SQLMigration] { get }
+    /// The events that `build` handles. Publishers read this list, so that events are kept while the component is down.
+    static var subscriptions: [any AnyEvent] { get }
+
+    /// Declares the methods, routes, sagas, event handlers and jobs.
+    ///
+    /// It must not query the database or call a peer: nothing runs yet, and `describe` and `manifest` call it without data.
+    static func build(_ app: ComponentContext) async throws
+}
+
+extension Component {
+    public static var name: String { DeclaredName.standard(for: Self.self) }
+    public static var migrations: [SQLMigration] { [] }
+    public static var subscriptions: [any AnyEvent] { [] }
+
+    /// The component's migrations, after those of the tables that every component has.
+    package static var allMigrations: [SQLMigration] { ComponentTables.migrations + migrations }
+
+    package static var eventSubscriptions: [EventSubscription] {
+        subscriptions.map { EventSubscription(of: name, to: $0.name) }
+    }
+
+    /// Builds the component, and checks what it has declared.
+    package static func install(in app: ComponentContext) async throws {
+        try await build(app)
+        ComponentTables.schedulePurge(in: app, subscriptions: eventSubscriptions)
+        try app.finishBuilding()
+        let listed = Set(subscriptions.map(\.name))
+        let handled = Set(app.parts.handlers.map(\.subscription.topic.name))
+        if let event = handled.subtracting(listed).min() {
+            throw AppError(
+                "\(Self.self) handles the event '\(event)'; add it to `static let subscriptions: [any AnyEvent]`")
+        }
+        if let event = listed.subtracting(handled).min() {
+            throw AppError("\(Self.self) subscribes to the event '\(event)', but has no handler; add one with `app.on`")
+        }
+        for subscription in eventSubscriptions { try subscription.topic.validate() }
+    }
+}

@@ -1,0 +1,93 @@
+import ApusCoordination
+import ApusHTTP
+import ApusPrimitives
+import ServiceLifecycle
+
+/// Publishes to one `EventLog` of each subscribing component.
+struct RegisteredLogs: EventBrokers {
+    /// After this time, a log that hangs is skipped.
+    private static let publishTimeout: Duration = .seconds(10)
+    /// More than the relays of a process retry at one time.
+    private static let maxAcceptedIDs: Int = 100_000
+
+    let subscriptions: [EventSubscription]
+    let directory: ServiceDirectory
+    let certificate: SharedCertificate?
+    /// The logs of this process, which are called directly.
+    let local: [EventLog]
+    let clients: Locked<[ServiceInstance: RemoteBroker]> = Locked([:])
+    /// The messages that a subscriber has while another lacks them, so that it does not get them again with each retry.
+    let accepted: Locked<[EventSubscription: Set<String>]> = Locked([:])
+
+    func run() async {
+        try? await gracefulShutdown()
+        _ = await keepClients(of: [])
+    }
+
+    func current() async -> [(name: String, broker: any MessageBroker)] {
+        let logs = directory.instances(of: EventLog.service)
+        return zip(logs, await keepClients(of: logs)).map { log, client in
+            let own: (any MessageBroker)? = local.first { $0.instance.id == log.id }?.broker
+            return ("\(log.id) at \(HostPort(host: log.host, port: log.port))", own ?? client)
+        }
+    }
+
+    func publish(_ messages: [Message], to topic: String) async throws {
+        var served: [EventSubscription] = []
+        var failure: (any Error)?
+        for subscription in subscriptions where subscription.topic.name == topic {
+            let known = accepted.withLock { $0[subscription] ?? [] }
+            let new = known.isEmpty ? messages : messages.filter { !known.contains($0.id) }
+            do {
+                if !new.isEmpty { try await publish(new, to: subscription) }
+                served.append(subscription)
+            } catch {
+                failure = error
+            }
+        }
+        accepted.withLock { accepted in
+            for subscription in served {
+                if failure == nil {
+                    accepted[subscription]?.subtract(messages.map(\.id))
+                } else {
+                    if accepted[subscription, default: []].count > Self.maxAcceptedIDs { accepted[subscription] = nil }
+                    accepted[subscription, default: []].formUnion(messages.map(\.id))
+                }
+            }
+        }
+        if let failure { throw failure }
+    }
+
+    /// All relays try a component's logs in the same order, so that the events of a key stay in sequence.
+    private func publish(_ messages: [Message], to subscription: EventSubscription) async throws {
+        let component = subscription.group.name
+        var failure: any Error = MessagingError(.unavailable, "no instance of \(component) is registered")
+        for (name, broker) in await current() where name.hasPrefix("\(component)-") {
+            do {
+                return try await Deadline.within(Self.publishTimeout) {
+                    _ = try await broker.publish(messages, to: subscription.topic.name)
+                }
+            } catch {
+                try Task.checkCancellation()
+                failure = error
+            }
+        }
+        throw failure
+    }
+
+    private func client(of log: ServiceInstance) -> RemoteBroker {
+        var client = RemoteBroker(host: log.host, port: log.port)
+        client.certificate = certificate
+        return client
+    }
+
+    /// Returns a client for each of `logs`, and closes all others.
+    private func keepClients(of logs: [ServiceInstance]) async -> [RemoteBroker] {
+        let (kept, stale) = clients.withLock { clients in
+            let kept = logs.map { clients.removeValue(forKey: $0) ?? client(of: $0) }
+            return (kept, exchange(&clients, with: Dictionary(zip(logs, kept)) { $1 }))
+        }
+        for client in stale.values { await client.close() }
+        return kept
+    }
+}

@@ -1,0 +1,24 @@
+import HTTPTypes
+
+/// Rejects a gateway's mirrored copy of a write with 403, because the original has already taken effect.
+public struct MirroredWrites: RouterMiddleware {
+    public typealias Context = ServiceContext
+
+    private static let mark: HTTPField.Name = HTTPField.Name("apus-mirror")!
+    private static let rejection: Problem = Problem(
+        "mirrored-write", status: 403, title: "Mirrored Write", detail: "A mirrored request may only read.",
+        headers: [mark.rawName: "refused"])
+
+    /// Creates the middleware.
+    public init() {}
+
+    public func handle(
+        _ request: Request, context: ServiceContext,
+        next: @concurrent (Request, ServiceContext) async throws -> Response
+    ) async throws -> Response {
+        if request.headers.contains(Self.mark), ![.get, .head, .options].contains(request.method) {
+            throw Self.rejection
+        }
+        return try await next(request, context)
+    }
+}

@@ -1,0 +1,231 @@
+public import ApusCoordination
+import ApusEtcd
+import ApusHTTP
+import ApusKV
+import ApusObservability
+import ApusRabbitMQ
+public import ApusRuntime
+public import ServiceLifecycle
+
+/// The components of one process, with the store, databases and broker that they share.
+///
+/// `App` creates one for its `run` command. Use it directly for a program with its own command line: `add` each instance,
+/// pass `sharedServices` and `hosts` to `AppProcess.run`, and `close` it afterwards.
+public struct AppRuntime: Sendable {
+    /// The store of the registry and the settings.
+    public let store: any CoordinationStore & Service
+    /// The registered instances of all processes.
+    public let directory: ServiceDirectory
+    /// The open databases.
+    public let data: AppData
+    /// The destination of outbox relays.
+    public let events: any EventBrokers
+    /// The embedded brokers of this process.
+    public let eventLogs: [EventLog]
+    /// The hosts of the instances that were added.
+    public private(set) var hosts: [ServiceHost] = []
+
+    private(set) var contexts: [ComponentContext] = []
+    private let layout: DataLayout
+    private let settings: RuntimeSettings
+    private let resources: Resources
+    private let client: ServiceClient
+    private let logger: Logger
+
+    /// Locks the data directory, checks that no data is missing, and opens and migrates the databases of the instances.
+    ///
+    /// - Parameters:
+    ///   - subscriptions: those of all components of the application, wherever they run.
+    ///   - prepare: is called with the name and the databases of each component, after all were accepted and migrated.
+    /// - Throws: an error whose description is one line for the operator. Everything that was opened is closed again.
+    public init(
+        _ layout: DataLayout, subscriptions: [EventSubscription], settings: RuntimeSettings, logger: Logger,
+        prepare: (String, [ComponentDatabase]) async throws -> Void = { _, _ in }
+    ) async throws {
+        var opened = Resources()
+        do {
+            try await self.init(layout, subscriptions, settings, logger, prepare, opened: &opened)
+        } catch {
+            await opened.close()
+            throw error
+        }
+    }
+
+    private init(
+        _ layout: DataLayout, _ subscriptions: [EventSubscription], _ settings: RuntimeSettings, _ logger: Logger,
+        _ prepare: (String, [ComponentDatabase]) async throws -> Void, opened: inout Resources
+    ) async throws {
+        self.layout = layout
+        self.settings = settings
+        self.logger = logger
+        let remote = try settings.controlPlane?.openStore(logger: logger)
+        let files = try DataDirectory(layout, at: settings.data.directory)
+        let logOwners = settings.instances.filter { instance in
+            settings.broker == nil && subscriptions.contains { $0.group.name == instance.component }
+        }
+        let directories =
+            (remote == nil ? ["coordination"] : []) + logOwners.map(EventLog.directory) + settings.directories
+        try files.check(directories: directories)
+        if let remote {
+            opened.locks = try await files.lock(instances: settings.instances.map(\.id))
+            store = remote
+        } else {
+            let embedded = try files.openStore()
+            opened.store = embedded
+            store = embedded
+            // These instances ran in a process that has ended, and their ports may belong to others now.
+            _ = try await store.delete(DeleteRangeRequest(.prefix(ServiceInstance.keyPrefix)))
+        }
+        data = try await AppData(
+            layout, settings: settings.data, opening: settings.instances.map(\.component), logger: logger,
+            prepare: prepare)
+        opened.data = data
+        directory = ServiceDirectory(store: store, selfPreservation: settings.selfPreservation, logger: logger)
+        var calls = ServiceClientSettings()
+        calls.forwardsCaller = true
+        client = ServiceClient(directory: directory, settings: calls, logger: logger)
+
+        let certificate = try settings.eventLogCertificate()
+        for instance in logOwners {
+            let own = subscriptions.filter { $0.group.name == instance.component }
+            opened.logs.append(
+                try await EventLog(
+                    of: instance, in: settings.data.directory, subscriptions: own, store: store,
+                    certificate: certificate, logger: logger))
+        }
+        eventLogs = opened.logs
+        resources = opened
+        if let url = settings.broker {
+            events = SharedBroker(broker: try RabbitMQBroker(url: url, logger: logger), subscriptions: subscriptions)
+        } else {
+            events = RegisteredLogs(
+                subscriptions: subscriptions, directory: directory, certificate: certificate, local: opened.logs)
+        }
+        try files.record(directories: directories)
+    }
+
+    /// The services that the hosts depend on, in the order of their start. The first is the store.
+    public var sharedServices: [any Service] { [store, directory, data.maintenance, events] }
+
+    /// Returns the broker from which an instance consumes.
+    ///
+    /// - Throws: `AppError` if its component has no subscription.
+    public func broker(of instance: ComponentInstance) throws -> any MessageBroker {
+        if let shared = events as? SharedBroker { return shared.broker }
+        if let log = eventLogs.first(where: { $0.instance == instance }) { return log.broker }
+        throw AppError("\(instance.component) has no subscription")
+    }
+
+    /// Builds one of `RuntimeSettings.instances`, and returns its host, which is also appended to `hosts`.
+    ///
+    /// - Throws: the error of `build`; `AppError` for declarations that contradict each other.
+    @discardableResult
+    public mutating func add(
+        _ instance: ComponentInstance, clock: WallClock = .system, build: (ComponentContext) async throws -> Void
+    ) async throws -> ServiceHost {
+        let databases = data.databases(of: instance.component)
+        var environment = ComponentEnvironment(
+            instance: instance, components: layout.schemas.map(\.name), database: databases.first, store: store,
+            logger: logger)
+        environment.transport = client
+        environment.clock = clock
+        environment.hostSettings = settings.host
+        environment.hostSettings.host = instance.host
+        environment.hostSettings.port = instance.port
+        environment.hostSettings.rpcPort = instance.port(at: 1)
+        let context = ComponentContext(environment, health: .checking(databases))
+        try await build(context)
+        try context.finishBuilding()
+
+        var hostLogger = logger
+        hostLogger.logLevel = settings.hostLogLevel ?? logger.logLevel
+        var hostSettings = context.hostSettings
+        hostSettings.configCenter = context.config ?? hostSettings.configCenter
+        let host = try ServiceHost(
+            instance.component, id: instance.id, store: store, settings: hostSettings, health: context.health,
+            logger: hostLogger,
+            services: services(of: context), rpc: RPCService.merged(context.parts.methods).map(\.internalOnly)
+        ) { router in
+            for middleware in context.parts.internalMiddleware { router.add(middleware: middleware) }
+            router.add(middleware: DatabaseProblems(logger: logger))
+            for add in context.parts.internalRoutes { try add(router) }
+        }
+        hosts.append(host)
+        contexts.append(context)
+        return host
+    }
+
+    /// Returns when every instance of this process has its settings, listens, and can be called.
+    ///
+    /// - Throws: the error with which a host failed to start; `CancellationError`.
+    public func waitUntilReady() async throws {
+        try await directory.waitUntilReady()
+        for (host, context) in zip(hosts, contexts) {
+            try await host.waitUntilReady()
+            try await context.config?.waitUntilReady()
+            let port = try await host.boundAddress.port
+            for await _ in directory.changes()
+            where directory.allInstances(of: host.name).contains(where: { $0.id == host.id && $0.port == port }) {
+                break
+            }
+        }
+        try Task.checkCancellation()
+    }
+
+    /// Returns a service that starts `service`, such as a gateway, after `waitUntilReady`.
+    public func whenReady(_ service: any Service) -> any Service {
+        service.starting { try await waitUntilReady() }
+    }
+
+    /// Records those of `RuntimeSettings.directories` that were created after the runtime, so that their loss is noticed.
+    ///
+    /// - Throws: `AppError`.
+    public func recordDirectories() throws {
+        try DataDirectory(layout, at: settings.data.directory).record(directories: settings.directories)
+    }
+
+    /// Releases the data directory. Call it after all services have ended, or if the start fails.
+    public func close() async { await resources.close() }
+
+    private func services(of context: ComponentContext) throws -> [any Service] {
+        let peers = context.parts.peers.filter { $0 != context.instance.component }
+        // An overdue step of a saga, and a job, get only one attempt.
+        var services: [any Service] = context.parts.services.map { service in
+            guard !peers.isEmpty, service is SagaCoordinator || service is PeriodicWork else { return service }
+            return AfterPeers(peers: peers, directory: directory, work: service)
+        }
+        for handler in context.parts.handlers {
+            let broker = try broker(of: context.instance)
+            let subscriber = Subscriber(handler.subscription.group, on: broker, logger: logger) {
+                try await handler.handle($0.message)
+            }
+            services.append(handler.subscription.service(on: broker, logger: logger) { try await subscriber.run() })
+        }
+        if let config = context.config {
+            // It is repeated for a store that was restored from a backup.
+            let schema = PeriodicWork(
+                name: "publishing the schema of the settings", pause: { .seconds(60) }, logger: logger
+            ) {
+                try await context.publishSchema(in: config.scope)
+            }
+            // A resumed saga must not see the default of a setting that has another value.
+            services = (services + [schema]).map { $0.starting { try await config.waitUntilReady() } }
+        }
+        return eventLogs.filter { $0.instance == context.instance } + services
+    }
+}
+
+/// The parts of a runtime that hold files or locks.
+private struct Resources: Sendable {
+    var locks: InstanceLocks?
+    var store: EmbeddedStore?
+    var data: AppData?
+    var logs: [EventLog] = []
+
+    func close() async {
+        await store?.close()
+        await data?.close()
+        for log in logs { await log.broker.close() }
+        locks?.release()
+    }
+}

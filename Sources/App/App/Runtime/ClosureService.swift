@@ -1,0 +1,18 @@
+public import ServiceLifecycle
+
+/// A service that is a closure.
+struct ClosureService: Service {
+    let body: @Sendable () async throws -> Void
+
+    func run() async throws { try await body() }
+}
+
+extension Service {
+    /// Returns a service that starts this one once `wait` has returned, and not at all if the shutdown comes first.
+    public func starting(after wait: @escaping @Sendable () async throws -> Void) -> any Service {
+        ClosureService {
+            do { try await cancelWhenGracefulShutdown(wait) } catch is CancellationError { return }
+            try await run()
+        }
+    }
+}

@@ -1,0 +1,50 @@
+import ApusObservability
+
+/// The port for clients, which has only the exposed methods and the routes of a process's components.
+package enum PublicPort {
+    private static let standardRoutes: [String] = [
+        "GET /livez", "GET /readyz", "GET /metrics", "GET /openapi.json", "POST /rpc",
+    ]
+
+    /// - Parameter components: at least one.
+    static func host(
+        _ app: any App.Type, id: String, of components: [ComponentContext], settings: HostSettings
+    ) throws -> ServiceHost {
+        try checkDistinctRoutes(of: components)
+        let logger = components[0].logger
+        // It outlasts the checks of the components, so that their reasons are shown.
+        let health = HealthRegistry(timeout: .seconds(3))
+        for component in components {
+            for kind in [HealthRegistry.Kind.readiness, .liveness] {
+                health.register("\(component.instance.component) \(kind)", kind: kind) {
+                    for check in await component.health.report(kind).entries {
+                        if case .down(let reason) = check.status { return .down("\(check.name): \(reason)") }
+                    }
+                    return .up
+                }
+            }
+        }
+        let peerProblems = PeerProblems(detail: "A part of the application is unavailable.", logger: logger)
+        let methods = RPCService.merged(components.flatMap(\.parts.exposed)).map(peerProblems.around)
+        return ServiceHost(
+            app.name, id: id, store: components[0].store, settings: settings, health: health, logger: logger,
+            rpc: methods
+        ) { router in
+            for middleware in app.middleware { router.add(middleware: middleware) }
+            let routes = router.group().add(middleware: peerProblems).add(middleware: DatabaseProblems(logger: logger))
+            for component in components { routes.addRoutes(component.router) }
+        }
+    }
+
+    /// Reports what would make the router trap.
+    package static func checkDistinctRoutes(of components: [ComponentContext]) throws {
+        let routes = components.flatMap(\.publicRoutes).map {
+            // Parameters with different names match the same requests.
+            "\($0.method) \($0.path.replacing(/\{[^}]*\}/, with: "*"))"
+        }
+        let methods = components.flatMap(\.parts.exposed).flatMap(\.signatures).map(\.name)
+        try DeclaredName.checkDistinct(methods + standardRoutes + routes) {
+            "the public port has two handlers for \($0)"
+        }
+    }
+}

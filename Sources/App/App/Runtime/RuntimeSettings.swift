@@ -1,0 +1,48 @@
+public import ApusCoordination
+public import ApusEtcd
+public import ApusHTTP
+import ApusRabbitMQ
+
+/// The instances that an `AppRuntime` runs, and the engines that it uses.
+public struct RuntimeSettings: Sendable {
+    /// The instances of this process, in the order in which they start.
+    public var instances: [ComponentInstance]
+    /// The data directory and the database server.
+    public var data: DataSettings
+    /// The URL of RabbitMQ. With nil, each subscribing instance has an `EventLog`.
+    public var broker: String?
+    /// The shared store. With nil, it is embedded, and no other process can use the data directory.
+    public var controlPlane: ControlPlaneAccess?
+    /// The settings with which each instance's private ports begin, apart from their address.
+    public var host: HostSettings = HostSettings()
+    /// Further subdirectories of the data directory, whose loss is an error.
+    public var directories: [String] = []
+    /// Keeps instances in the directory when many vanish together.
+    public var selfPreservation: SelfPreservation?
+    /// Returns the certificate that event logs and their publishers require of each other, or nil for plaintext.
+    ///
+    /// It is called after the data directory has been checked, so it may create the certificate there.
+    public var eventLogCertificate: @Sendable () throws -> SharedCertificate? = { nil }
+
+    /// The log level of the private ports, if it differs from that of the components.
+    var hostLogLevel: Logger.Level?
+
+    /// Creates settings with embedded engines.
+    public init(instances: [ComponentInstance], data: DataSettings) {
+        self.instances = instances
+        self.data = data
+    }
+
+    /// Returns `url` if it is a valid URL of RabbitMQ. It does not connect.
+    ///
+    /// - Parameter name: the flag or variable, for the error.
+    /// - Throws: `AppError`, which never quotes the URL, since that may hold a password.
+    public static func broker(_ url: String, from name: String) throws -> String {
+        do {
+            _ = try RabbitMQBroker(url: url)
+            return url
+        } catch let error as MessagingError {
+            throw AppError.invalid("\(name): \(error.message)")
+        }
+    }
+}

@@ -1,0 +1,32 @@
+/// The result of a saga, in a form that can be returned to a user.
+public struct SagaOutcome: Codable, Hashable, Sendable {
+    /// The progress of a saga.
+    public enum Phase: String, Codable, Hashable, Sendable, CaseIterable {
+        /// It has not ended yet, and continues after any restart.
+        case running
+        case succeeded
+        /// A step failed, and all that took effect are undone.
+        case compensated
+    }
+
+    /// The ID under which it was started.
+    public let id: String
+    public let phase: Phase
+    /// Why it was compensated: the detail of a step's 4xx `Problem`, or else only the name of the step, since other errors
+    /// can reveal statements and addresses.
+    public let reason: String?
+
+    init(id: String, _ status: SagaStatus) {
+        self.id = id
+        phase = Phase(rawValue: status.phase.rawValue) ?? .running
+        guard phase == .compensated else {
+            reason = nil
+            return
+        }
+        // The coordinator stores the name of the step, and the description of its error.
+        let error = status.error ?? ""
+        let step = status.steps.first { error.hasPrefix("\($0.name): ") }?.name ?? ""
+        let detail = error.trimmingPrefix("\(step): ").wholeMatch(of: /(?s)4\d\d [^:]*: (.*)/)?.1
+        reason = detail.map(String.init) ?? "The step \(step) failed."
+    }
+}

@@ -1,0 +1,69 @@
+/// Steps that wait out failures. A `Problem` with a 4xx status other than 408 and 429 compensates the saga immediately, and so
+/// does an SQL statement of the step itself that cannot succeed. Any other error is retried until the step's deadline.
+extension SagaStep {
+    /// The body of a step that writes to the component's database.
+    public typealias Write = @Sendable (State, any SQLConnection) throws -> Void
+
+    /// Returns a step that a peer handles.
+    ///
+    /// - Parameters:
+    ///   - name: the name of the step, if the saga uses the method twice; the default is that of the method.
+    ///   - deadline: how long the action is retried.
+    ///   - input: must return the same value for the action and for the compensation.
+    public static func call<Input>(
+        _ peer: Peer, _ step: StepMethod<Input>, named name: String? = nil, deadline: Duration = .seconds(3_600),
+        input: @escaping @Sendable (State) -> Input
+    ) -> SagaStep {
+        let body: Body = { state, context in
+            var branch = BranchCall(context)
+            // The sagas of two components can have the same ID.
+            branch.transactionID = "\(peer.origin)/\(context.sagaID)"
+            _ = try await peer.call(step.method, .init(branch: branch, input: input(state)))
+        }
+        return task(name ?? step.method.signature.name, deadline: deadline, body, undo: body)
+    }
+
+    /// Returns a step whose writes are committed together with the saga's progress, and so take effect once.
+    public static func transaction(_ name: String, _ action: @escaping Write, undo: Write? = nil) -> SagaStep {
+        func committing(_ write: @escaping Write) -> Body {
+            { state, context in
+                context.atCommit { [state, branch = BranchCall(context)] sql in
+                    // A step whose writes failed is compensated too.
+                    guard try undo == nil || sql.barrier(branch) else { return }
+                    do { try write(state, sql) } catch { throw showingReason(error) }
+                }
+            }
+        }
+        return task(name, committing(action), undo: undo.map(committing))
+    }
+
+    /// Returns a step that runs any code, and may change the state. Both closures must be idempotent; see `SagaStep`.
+    ///
+    /// - Parameter deadline: how long the action is retried. Each attempt has 10 s.
+    public static func task(
+        _ name: String, deadline: Duration = .seconds(3_600), _ action: @escaping Body, undo: Body? = nil
+    ) -> SagaStep {
+        let retry = RetryPolicy(maxAttempts: .max, baseDelay: .milliseconds(100), maxDelay: .seconds(5), jitter: .full)
+        let body: Body = { state, context in
+            do { try await action(&state, context) } catch { throw showingReason(error) }
+        }
+        return SagaStep(
+            name, retry: retry, deadline: deadline, compensationRetry: retry, classify: decision, action: body,
+            compensation: undo)
+    }
+
+    /// Gives the reason of a `SagaAbort` the form that `SagaOutcome` shows to users.
+    private static func showingReason(_ error: any Error) -> any Error {
+        guard let abort = error as? SagaAbort else { return error }
+        return SagaAbort(Problem.conflict(abort.reason).description, isFinal: abort.isFinal ?? true)
+    }
+
+    private static func decision(for error: any Error) -> RetryDecision {
+        switch error {
+        case let problem as Problem where (400..<500).contains(problem.status):
+            [408, 429].contains(problem.status) ? .retry : .stop
+        case let error as SQLError where error.retry == .never && error.code != .outcomeUnknown: .stop
+        default: .standard(error)
+        }
+    }
+}

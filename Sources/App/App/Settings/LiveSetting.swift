@@ -1,0 +1,32 @@
+import ApusCoordination
+import ApusKV
+import ApusPrimitives
+
+/// The current value of a `Setting`.
+public struct LiveSetting<Value: SettingType>: Sendable {
+    fileprivate let setting: Setting<Value>
+    fileprivate let context: ComponentContext
+
+    /// The stored value, or the default. It never waits for the store. Read it in handlers: in `build` it is the default.
+    public var value: Value { setting.value(from: context.config?.value(for: setting.key)) }
+}
+
+extension ComponentContext {
+    /// Declares a setting, which `apus ctl config set COMPONENT KEY VALUE` changes.
+    public func setting<Value>(_ setting: Setting<Value>) -> LiveSetting<Value> {
+        declare("the setting '\(setting.key)'") { $0.settings.append(setting) }
+        return LiveSetting(setting: setting, context: self)
+    }
+
+    /// Stores the types and ranges of the settings, against which the console and `apus ctl` check a new value.
+    ///
+    /// Other keys stay in the schema: a published file may still have them, and an earlier version may still run.
+    func publishSchema(in scope: ConfigScope) async throws {
+        let key = ConfigLayout.schemaKey(of: scope)
+        let own = parts.settings.map { ConfigItem(key: $0.key, value: $0.schema) }
+        let stored: [String: [ConfigItem]]? = try await store.get(key).flatMap { ConfigLayout.decode($0.value) }
+        let others = (stored?["items"] ?? []).filter { item in !own.contains { $0.key == item.key } }
+        let schema = ["items": own + others]
+        if schema != stored { try await store.put(key, ConfigLayout.encode(schema)) }
+    }
+}

@@ -1,0 +1,21 @@
+public import ApusSecurity
+
+/// The rules of a `TokenVerifier`, beyond the signature and the standard claims.
+public struct TokenSettings: Sendable {
+    /// The realm in `WWW-Authenticate`, without quotes or backslashes; nil for none.
+    public var realm: String?
+    /// The sessions that have ended. If it is set, every token needs the claim `sid`.
+    public var revocations: Revocations?
+    /// Returns a further accepted issuer that is not known at the start, such as the URL of a server on any free port.
+    public var furtherIssuer: (@Sendable () async throws -> String)?
+    /// Whether a caller whose `scopes` are nil has all scopes instead of none.
+    public var grantsAllScopesByDefault: Bool = false
+    /// Returns the caller for verified claims and their `sid`, or `anonymous` if they name no user. It may throw `TokenRefusal`.
+    public var identify: @Sendable (JWTClaims, _ sessionID: String?) throws -> Caller = { claims, _ in
+        guard let user = claims.subject, !user.isEmpty else { return .anonymous }
+        return Caller(user: user, scopes: claims.scopes, claims: claims.texts)
+    }
+
+    /// Creates settings that accept the subject of any valid token.
+    public init() {}
+}
