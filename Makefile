@@ -52,7 +52,7 @@ help:
 	@echo '  tsan                run channels and locks under the thread sanitizer;  TSAN_SECONDS=20'
 	@echo '  clean               remove all build products'
 	@echo 'Check a release:'
-	@echo '  release-check       build the package and check it against earlier releases;  PARTS="api examples package smoke samples"'
+	@echo '  release-check       build the package and check it against earlier releases;  PARTS="api examples package smoke samples tutorial"'
 	@echo '  prove               run every test with the full searches, 100,000 Raft clusters and prove-package;  takes hours'
 	@echo '  prove-package       test the package, its units, the image, Apus as a dependency, and three sites, as root'
 	@echo '  attack              inject faults into three members of the control plane, as root;  ATTACK_SECONDS=300 SEED=1'
