@@ -1,5 +1,6 @@
 import ApusChannels
 import ApusKV
+import ApusObservability
 import ApusPrimitives
 public import ApusResilience
 import ApusRuntime
@@ -21,6 +22,7 @@ public final class ServiceDirectory: Sendable, Service {
         var isAway = false
     }
 
+    private let monitor: PartMonitor = PartMonitor("ServiceDirectory", mustRun: true)
     private let follower: PrefixFollower
     private let grace: Duration
     private let time: TimeSource
@@ -49,7 +51,7 @@ public final class ServiceDirectory: Sendable, Service {
         follower = PrefixFollower(store: store, prefix: ServiceInstance.keyPrefix, time: time)
         grace = .seconds(graceSeconds)
         self.time = time
-        self.logger = logger
+        self.logger = logger.lateBound
     }
 
     /// The instances of a service to call, as last known and ordered by ID: the available ones of its subset.
@@ -97,6 +99,7 @@ public final class ServiceDirectory: Sendable, Service {
 
     /// Follows the registry until graceful shutdown or cancellation.
     public func run() async throws {
+        monitor.markStarted()
         try await runUntilShutdown {
             try await withThrowingTaskGroup { group in
                 group.addTask { try await self.follower.run { self.receive($0) } }

@@ -1,4 +1,7 @@
+import ApusGRPC
+import ApusRPC
 public import ApusResilience
+import Foundation
 
 /// Why a call of a participant did not succeed.
 public struct ParticipantError: Error, Sendable, CustomStringConvertible {
@@ -39,5 +42,15 @@ public struct ParticipantError: Error, Sendable, CustomStringConvertible {
         guard let error = error as? ParticipantError else { return .standard(error) }
         if [.refused, .invalidCall].contains(error.code) { return .stop }
         return error.retryAfter.map { .retryAfter($0) } ?? .retry
+    }
+}
+
+extension ParticipantError: SendingError {
+    package var wasNotSent: Bool {
+        switch cause {
+        case let error as any SendingError: error.wasNotSent
+        case let error as GRPCError: error.code == .unavailable && error.mayRepeat
+        default: cause.map(ServiceClient.neverSent) == true
+        }
     }
 }

@@ -1,5 +1,5 @@
+import ApusApp
 import ApusDeployment
-import ApusStorage
 import Foundation
 
 /// The ports of the control plane's nodes. They are chosen once: a node is known to the others by its address.
@@ -9,7 +9,7 @@ struct ClusterPorts: Codable, Sendable, Equatable {
 
     /// Those that the folder has, or new ones.
     ///
-    /// - Throws: `StartFailure`, `DeploymentError`.
+    /// - Throws: `AppError`, `DeploymentError`.
     static func kept(in folder: URL, count: Int) throws -> ClusterPorts {
         let file = folder.appending(path: "ports.json")
         do {
@@ -20,16 +20,15 @@ struct ClusterPorts: Codable, Sendable, Equatable {
                 }
                 return ports
             }
-            try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
             let free = try LoopbackPorts.free(2 * count)
             let ports = ClusterPorts(clients: Array(free[..<count]), peers: Array(free[count...]))
-            try DiskFolder.replace(fileAt: file.path(percentEncoded: false), with: Array(JSONEncoder().encode(ports)))
+            try DataDirectory(.shop, at: folder).write(Array(JSONEncoder().encode(ports)), to: file.lastPathComponent)
             return ports
         } catch let failure as DeploymentError {
             throw failure
         } catch {
-            throw StartFailure(
-                description: "cannot read or write the nodes' ports in \(file.path(percentEncoded: false)): \(error)")
+            throw AppError(
+                "cannot read or write the nodes' ports in \(file.path(percentEncoded: false)): \(error)")
         }
     }
 }

@@ -1,5 +1,3 @@
-import ApusObservability
-import ApusText
 import ArgumentParser
 import Foundation
 import Logging
@@ -157,13 +155,7 @@ struct RunCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let settings = try settings()
-        do {
-            try await ShopProcess.run(settings)
-        } catch let failure as StartFailure {
-            StandardStream.error.print("shop: \(failure)")
-            throw ExitCode(1)
-        }
+        try await ShopProcess.run(settings())
     }
 
     private func settings() throws -> RunSettings {
@@ -178,9 +170,4 @@ struct RunCommand: AsyncParsableCommand {
                 name: name, console: console, heal: healing.heal, playbooks: healing.playbooks, mesh: mesh.mesh),
             environment: ProcessInfo.processInfo.environment)
     }
-}
-
-/// The shop cannot start, for a reason that its operator can fix.
-struct StartFailure: Error, CustomStringConvertible {
-    let description: String
 }

@@ -1,7 +1,9 @@
 import ApusChannels
 public import ApusKV
+import ApusObservability
 import ApusPrimitives
 public import ApusResilience
+import ApusRuntime
 public import Logging
 public import ServiceLifecycle
 
@@ -45,6 +47,7 @@ public final class ConfigCenter: Sendable, Service {
     public let scope: ConfigScope
     let givenStore: (any CoordinationStore)?
     let logger: Logger
+    let monitor: PartMonitor = PartMonitor("ConfigCenter", mustRun: false)
     let mirror: ConfigMirror
     let snapshot: SettingsSnapshot?
     let options: ReadMostly<Options>
@@ -75,7 +78,7 @@ public final class ConfigCenter: Sendable, Service {
         store: (any CoordinationStore)?, scope: ConfigScope, defaults: [String: SettingValue],
         options: Options = Options(), time: TimeSource = .continuous, logger: Logger
     ) {
-        var logger = logger
+        var logger = logger.lateBound
         logger[metadataKey: "namespace"] = "\(ConfigLayout.folder(of: scope))"
         namespace = scope.application
         givenStore = store

@@ -2,7 +2,9 @@ public import ApusCoordination
 import ApusEtcdAPI
 import ApusGRPC
 public import ApusKV
+import ApusObservability
 import ApusPrimitives
+import ApusRuntime
 public import Logging
 public import ServiceLifecycle
 import SwiftProtobuf
@@ -23,8 +25,10 @@ public final class EtcdStore: CoordinationStore, Service {
     public let client: EtcdClient
     let watches: WatchMultiplexer
     private let logger: Logger
+    private let monitor: PartMonitor = PartMonitor("EtcdStore", mustRun: false)
 
     public init(_ client: EtcdClient, logger: Logger = Logger(label: "apus.etcd.store")) {
+        let logger: Logger = logger.lateBound
         self.client = client
         self.logger = logger
         watches = WatchMultiplexer(client: client, logger: logger)
@@ -35,6 +39,7 @@ public final class EtcdStore: CoordinationStore, Service {
         _ endpoints: [String], settings: EtcdClientSettings = EtcdClientSettings(),
         logger: Logger = Logger(label: "apus.etcd.store")
     ) throws {
+        let logger: Logger = logger.lateBound
         do {
             self.init(try EtcdClient(endpoints, settings: settings, logger: logger), logger: logger)
         } catch let error as GRPCError {
@@ -62,6 +67,7 @@ public final class EtcdStore: CoordinationStore, Service {
 
     /// Serves the watches until graceful shutdown or cancellation, and closes the connections. End it after whoever uses it.
     public func run() async throws {
+        monitor.markStarted()
         do {
             try await cancelWhenGracefulShutdown { try await self.watches.run() }
         } catch is CancellationError {}
@@ -118,6 +124,7 @@ public final class EtcdStore: CoordinationStore, Service {
         guard !request.range.isEmpty else {
             throw CoordinationError(.invalidRequest, "a watch on an empty range")
         }
+        monitor.requireRun()
         return try await watches.watch(request)
     }
 

@@ -1,6 +1,8 @@
 import ApusChannels
+import ApusObservability
 import ApusPrimitives
 public import ApusResilience
+package import ApusRuntime
 public import ApusSQL
 public import Logging
 public import ServiceLifecycle
@@ -45,6 +47,7 @@ public final class TwoPhaseCoordinator: Service {
     }
 
     public let owner: String
+    package let monitor: PartMonitor
     let settings: Settings
     let time: TimeSource
     let logger: Logger
@@ -91,11 +94,15 @@ public final class TwoPhaseCoordinator: Service {
             return TwoPhaseParticipant(name: name, database: preparing)
         }
         self.log = TwoPhaseLog(database: log)
-        (self.owner, self.settings, self.time, self.logger) = (owner, settings, time, logger)
+        monitor = PartMonitor("TwoPhaseCoordinator", mustRun: true) {
+            try await log.missingMigrations(TwoPhaseLog.migrations, named: "TwoPhaseCoordinator.migrations")
+        }
+        (self.owner, self.settings, self.time, self.logger) = (owner, settings, time, logger.lateBound)
     }
 
     /// Recovers each database by itself, until a graceful shutdown or until cancelled. Failures are shown by `status`, not thrown.
     public func run() async throws {
+        monitor.markStarted()
         await cancelWhenGracefulShutdown {
             await withDiscardingTaskGroup { group in
                 for participant in self.participants { group.addTask { await self.keepRecovering(participant) } }
@@ -147,3 +154,5 @@ public final class TwoPhaseCoordinator: Service {
         }
     }
 }
+
+extension TwoPhaseCoordinator: MonitoredPart {}

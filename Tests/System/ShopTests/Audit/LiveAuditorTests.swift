@@ -1,3 +1,4 @@
+import ApusApp
 import ApusSQL
 import ApusSecurity
 import Logging
@@ -14,9 +15,7 @@ struct LiveAuditorTests {
 
     init() async throws {
         let database = try await Fixtures.database(
-            [ShopPart.order, .inventory, .payment].flatMap(\.migrations).filter {
-                $0.group != DatabaseMark.migration.group
-            })
+            [ShopPart.order, .inventory, .payment].flatMap(\.migrations))
         let stock = StockAuditor(database: database)
         self.database = database
         auditor = LiveAuditor(
