@@ -80,7 +80,7 @@ struct AppRuntimeTests {
         let began = Signal<Void>()
         app.every(.seconds(86_400), "fines") {
             began.send()
-            try await Task.sleep(for: .seconds(600))
+            try await Signal<Void>().value
         }
         let group = ServiceGroup(services: app.parts.services, logger: logger)
         async let running: Void = group.run()
