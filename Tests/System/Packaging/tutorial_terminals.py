@@ -113,7 +113,8 @@ class Terminals:
         check((result == "failed") == fails, f"{name} ({seconds:.1f} s)")
 
     def enter(self, command: Command) -> None:
-        line = self.printed(r"\n  (curl .*)") if command.line.startswith("curl ") else self.localized(command.line)
+        # Without a terminal, curl would add its progress meter.
+        line = self.printed(r"\n  (curl .*)") + " -sS" if command.line.startswith("curl ") else self.localized(command.line)
         # Events, settings and restarts take effect a moment later, so plain requests, which are idempotent, may be repeated.
         may_repeat = re.fullmatch(r"(api|book) [\w /]+", line)
         began = time.monotonic()
