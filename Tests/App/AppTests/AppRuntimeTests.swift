@@ -25,8 +25,10 @@ struct AppRuntimeTests {
         static let migrations = [SQLMigration("1", statements: ["CREATE TABLE loans (book TEXT PRIMARY KEY)"])]
         static let take = StepMethod<String>("Loans.Take")
         static let lend = RPCMethod<Booking, SagaOutcome>("Loans.Lend", .idempotent, rest: "PUT /loans/{id}")
+        static let add = RPCMethod<String, Int>("Loans.Add")
 
         static func build(_ app: ComponentContext) {
+            app.expose(add, to: .anyone) { try await app.database.execute("INSERT INTO loans VALUES (\($0))") }
             app.serve(take) {
                 try $1.execute("INSERT INTO loans VALUES (\($0))")
             } undo: { _, _ in
@@ -47,11 +49,20 @@ struct AppRuntimeTests {
                 logger: logger))
     }
 
-    @Test func `a violated constraint compensates immediately`() async throws {
+    @Test(arguments: ["Emma", "a\0"])
+    func `a statement that cannot succeed compensates immediately`(book: String) async throws {
         try await Library.test { app in
             try await app.call(Loans.lend, Booking(id: "1", seat: "Emma"))
-            #expect(try await app.call(Loans.lend, Booking(id: "2", seat: "Emma")).phase == .compensated)
+            #expect(try await app.call(Loans.lend, Booking(id: "2", seat: book)).phase == .compensated)
             #expect(app.calls(to: Loans.take).count == 2)
+        }
+    }
+
+    @Test func `a value that no database can store is the client's error`() async throws {
+        try await Library.test { app in
+            await expectProblem(422) { try await app.call(Loans.add, "a\0") }
+            let count = try await app.call(Loans.add, "a")
+            #expect(count == 1)
         }
     }
 

@@ -28,6 +28,10 @@ public struct DatabaseProblems: RouterMiddleware {
     }
 
     private func problem(for error: any Error, _ logger: Logger) -> any Error {
+        if (error as? SQLError)?.code == .invalidValue {
+            // As a 500, one client's input would count towards the breaker that all callers share.
+            return Problem.unprocessable("A value cannot be stored, such as text with the character U+0000.")
+        }
         guard let failure = error as? SQLError, failure.retry != .never || failure.code == .outcomeUnknown else {
             return error
         }

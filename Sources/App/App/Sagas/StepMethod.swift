@@ -14,14 +14,10 @@ public struct StepMethod<Input: Codable & Sendable>: Sendable {
 }
 
 extension ComponentContext {
-    private static let violations: [SQLError.Code] = [
-        .uniqueViolation, .foreignKeyViolation, .checkViolation, .notNullViolation, .constraintViolation,
-    ]
-
     /// Handles a step in a transaction with a barrier: the action takes effect once, and `undo` once and only after it.
     ///
     /// - Parameters:
-    ///   - action: a `Problem` with a 4xx status, or a violated constraint, rejects the step and compensates the saga.
+    ///   - action: a `Problem` with a 4xx status, or a statement that cannot succeed, rejects the step and compensates the saga.
     ///   - undo: is retried until it succeeds.
     public func serve<Input>(
         _ step: StepMethod<Input>, _ action: @escaping @Sendable (Input, any SQLConnection) throws -> Void,
@@ -35,10 +31,10 @@ extension ComponentContext {
                 }
             } catch let abort as SagaAbort {
                 throw Problem.conflict(abort.reason)
-            } catch let error as SQLError where call.branch.operation == .action && Self.violations.contains(error.code)
-            {
-                logger.notice("a step violates a constraint", metadata: ["error": "\(error)"])
-                throw Problem.conflict("The request conflicts with the stored data.")
+            } catch let error as SQLError where call.branch.operation == .action && error.isAboutStatement {
+                // Retries would fail alike, and open the breaker for all other callers.
+                logger.warning("a statement of a step failed", metadata: ["error": "\(error)"])
+                throw Problem.conflict("The request cannot be stored.")
             } catch let error as BarrierError {
                 throw Problem.conflict("The step was rejected: \(error.message).")
             }
