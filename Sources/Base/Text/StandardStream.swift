@@ -1,7 +1,7 @@
 import Foundation
 
 /// Unbuffered text for a person. It is dropped if nobody reads it or the disk is full, where `FileHandle.write(_:)` would crash.
-public enum StandardStream {
+public enum StandardStream: Sendable {
     case output, error
 
     /// Writes the text and the terminator together.

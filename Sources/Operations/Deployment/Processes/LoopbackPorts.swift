@@ -3,7 +3,7 @@ import Foundation
 import NIOCore
 
 /// Finds ports that nobody listens on.
-public enum LoopbackPorts {
+public enum LoopbackPorts: Sendable {
     /// Below the range of ephemeral ports: an outgoing connection could take the port of a process that is about to restart,
     /// and a client that connects to a dead process there could connect to itself.
     private static let range = 20_000..<32_000
