@@ -50,7 +50,7 @@ struct AppRuntimeTests {
     }
 
     @Test(arguments: ["Emma", "a\0"])
-    func `a statement that cannot succeed compensates immediately`(book: String) async throws {
+    func `a value that cannot be stored compensates immediately`(book: String) async throws {
         try await Library.test { app in
             try await app.call(Loans.lend, Booking(id: "1", seat: "Emma"))
             #expect(try await app.call(Loans.lend, Booking(id: "2", seat: book)).phase == .compensated)

@@ -13,11 +13,21 @@ public struct StepMethod<Input: Codable & Sendable>: Sendable {
     }
 }
 
+extension SQLError {
+    /// Whether the values of a request are at fault. A missing table or a full disk can be repaired, so those are retried.
+    fileprivate var isAboutValues: Bool {
+        [
+            .uniqueViolation, .foreignKeyViolation, .checkViolation, .notNullViolation, .constraintViolation,
+            .invalidValue, .tooBig,
+        ].contains(code)
+    }
+}
+
 extension ComponentContext {
     /// Handles a step in a transaction with a barrier: the action takes effect once, and `undo` once and only after it.
     ///
     /// - Parameters:
-    ///   - action: a `Problem` with a 4xx status, or a statement that cannot succeed, rejects the step and compensates the saga.
+    ///   - action: a `Problem` with a 4xx status, or a value that cannot be stored, rejects the step and compensates the saga.
     ///   - undo: is retried until it succeeds.
     public func serve<Input>(
         _ step: StepMethod<Input>, _ action: @escaping @Sendable (Input, any SQLConnection) throws -> Void,
@@ -31,7 +41,7 @@ extension ComponentContext {
                 }
             } catch let abort as SagaAbort {
                 throw Problem.conflict(abort.reason)
-            } catch let error as SQLError where call.branch.operation == .action && error.isAboutStatement {
+            } catch let error as SQLError where call.branch.operation == .action && error.isAboutValues {
                 // Retries would fail alike, and open the breaker for all other callers.
                 logger.warning("a statement of a step failed", metadata: ["error": "\(error)"])
                 throw Problem.conflict("The request cannot be stored.")
