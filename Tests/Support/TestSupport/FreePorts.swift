@@ -1,4 +1,5 @@
 import ApusPrimitives
+import Foundation
 import NIOCore
 import NIOPosix
 
@@ -16,14 +17,22 @@ public func freePorts(_ count: Int) async throws -> [Int] {
         guard
             (try? await DatagramBootstrap(group: MultiThreadedEventLoopGroup.singleton).bind(
                 host: "127.0.0.1", port: port
-            ).get()) != nil,
-            let channel = try? await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-                .bind(host: "127.0.0.1", port: port).get()
+            ).get()) != nil, isFree(port)
         else { continue }
-        try await channel.close()
         ports.append(port)
     }
     return ports
+}
+
+/// The socket does not listen: a child process that inherits it meanwhile would keep the port from its server.
+private func isFree(_ port: Int) -> Bool {
+    let descriptor = socket(AF_INET, SocketType.stream | SocketType.closeOnExec, 0)
+    defer { close(descriptor) }
+    var isOn: Int32 = 1
+    setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &isOn, socklen_t(MemoryLayout<Int32>.size))
+    return (try? SocketAddress(ipAddress: "127.0.0.1", port: port))?.withSockAddr {
+        bind(descriptor, $0, socklen_t($1))
+    } == 0
 }
 
 private let nextPort = Locked(Int.random(in: 10_000..<20_000))
