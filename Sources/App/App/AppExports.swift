@@ -7,3 +7,5 @@
 @_exported public import ApusTransactions
 @_exported public import Hummingbird
 @_exported public import Logging
+
+@_exported public import enum ApusPlacement.PartitionRoute

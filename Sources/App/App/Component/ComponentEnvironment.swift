@@ -11,6 +11,7 @@ package struct ComponentEnvironment: Sendable {
     package let logger: Logger
     /// Nil while the component is only being described.
     package var transport: (any PeerTransport)?
+    var partition: Partition?
     package var hostSettings: HostSettings = HostSettings()
     package var time: TimeSource = .continuous
     package var clock: WallClock = .system

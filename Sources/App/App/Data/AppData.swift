@@ -5,10 +5,10 @@ public import ServiceLifecycle
 
 /// The databases and keys of the components in one process, checked for data loss and migrated.
 public final class AppData: Sendable {
-    /// After a crash, a copy of a file that is younger than this may be mistaken for the file itself.
-    private static let interval: Duration = .seconds(5)
 
-    /// All open databases, in the order of the layout.
+    /// Nil unless this process runs partitioned components.
+    let partitions: PartitionSet?
+    /// The databases in the order of the layout, except for those of partitioned components.
     public let databases: [ComponentDatabase]
     private let databasesByName: [String: [ComponentDatabase]]
     private let keys: [String: [UInt8]]
@@ -29,7 +29,10 @@ public final class AppData: Sendable {
         try DataDirectory(layout, at: settings.directory)
         let schemas = layout.schemas.filter { names.contains($0.name) }
         var startup = DataStartup(layout: layout, settings: settings, logger: logger)
-        databases = try await startup.open(schemas, prepare: prepare)
+        let all = try await startup.open(schemas, prepare: prepare)
+        let owned = startup.partitions == nil ? [] : layout.partitionedSchemas.map { $0.fileName() }
+        databases = all.filter { !owned.contains($0.name) }
+        partitions = startup.partitions
         databasesByName = startup.databases
         keys = startup.keys
         record = startup.record
@@ -37,28 +40,24 @@ public final class AppData: Sendable {
     }
 
     /// Returns a component's main database followed by its further shards, or nothing if it has no open database.
+    ///
+    /// For a partitioned component it is that of the first partition, without its fence.
     public func databases(of name: String) -> [ComponentDatabase] { databasesByName[name] ?? [] }
 
     /// Returns a component's 32-byte key, or no bytes if it has none.
     public func key(of name: String) -> [UInt8] { keys[name] ?? [] }
 
     /// The service that checks the files for damage and records their generations, every five seconds.
-    public var maintenance: any Service {
-        PeriodicWork(name: "checking the databases", pause: { Self.interval }, time: .continuous, logger: logger) {
-            [databases, record] in
-            for database in databases { try await database.verifyIfNeeded() }
-            // On PostgreSQL, a failover to a standby that lags slightly must not keep the application from starting.
-            try await record.advance(databases.filter(\.isFile))
-        }
-    }
+    public var maintenance: any Service { record.maintenance(of: databases, logger: logger) }
 
     /// Marks the copies made during this run as outdated, and closes the databases. Call it after all components have stopped.
     public func close() async {
         do {
-            try await Deadline.within(Self.interval) { try await self.record.advance(self.databases) }
+            try await Deadline.within(DataRecord.interval) { try await self.record.advance(self.databases) }
         } catch {
             logger.warning("cannot record the state of the databases", metadata: ["error": "\(error)"])
         }
-        for database in databases { database.close() }
+        for database in databasesByName.values.joined() { database.close() }
+        partitions?.control.close()
     }
 }

@@ -20,15 +20,21 @@ public final class ComponentDatabase: SQLDatabase {
     /// Nil once it is closed.
     private let stored: Locked<StoredDatabase?>
     private let search: Semaphore = Semaphore(permits: 1)
+    /// Nil unless the owner of a partition has opened it.
+    private let fence: PartitionFence?
     private let logger: Logger
 
-    init(_ stored: StoredDatabase, logger: Logger) {
+    init(_ stored: StoredDatabase, fence: PartitionFence? = nil, logger: Logger) {
+        self.fence = fence
         self.stored = Locked(stored)
         self.logger = logger
         mark = stored.mark
         name = stored.fileName
         health = DatabaseHealth(logger: logger)
     }
+
+    /// Nil once it is closed.
+    var location: DataLocation? { stored.withLock { $0?.location } }
 
     var isFile: Bool { stored.withLock { $0?.isOnServer == false } }
 
@@ -38,13 +44,23 @@ public final class ComponentDatabase: SQLDatabase {
 
     public func transaction<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T
     {
-        try await following { try await $0.transaction(Self.bindingCaller(body)) }
+        let body = Self.bindingCaller(body)
+        guard let fence else { return try await following { try await $0.transaction(body) } }
+        return try await following { database in
+            try await database.transaction { connection in
+                try fence.check(connection)
+                return try body(connection)
+            }
+        }
     }
 
     public func query(_ query: SQLQuery) async throws -> [SQLRow] { try await following { try await $0.query(query) } }
 
     @discardableResult
-    public func execute(_ query: SQLQuery) async throws -> Int { try await following { try await $0.execute(query) } }
+    public func execute(_ query: SQLQuery) async throws -> Int {
+        guard fence == nil else { return try await transaction { try $0.execute(query) } }
+        return try await following { try await $0.execute(query) }
+    }
 
     func close() { stored.withLock { $0.take() }?.close() }
 
@@ -102,6 +118,7 @@ public final class ComponentDatabase: SQLDatabase {
                 triesLeft -= 1
                 try await search.withPermit { try await leave(used) }
             } catch let error as SQLError {
+                try fence?.recognize(error)
                 // Without a statement, it is about one value that a caller could not decode.
                 if error.code != .corrupt || error.sql != nil { health.record(error, at: used) }
                 throw error

@@ -6,6 +6,8 @@ import Foundation
 struct DataRecord: Sendable {
     /// Another process may advance and record a generation between our reading of the mark and of the record.
     private static let maxInspections: Int = 3
+    /// After a crash, a copy of a file that is younger than this may be mistaken for the file itself.
+    static let interval: Duration = .seconds(5)
 
     let record: Installation
     private let layout: DataLayout
@@ -92,10 +94,22 @@ struct DataRecord: Sendable {
         if let failure { throw failure }
     }
 
+    /// Returns the service that checks files for damage and records their generations.
+    func maintenance(of databases: [ComponentDatabase], logger: Logger) -> PeriodicWork {
+        PeriodicWork(name: "checking the databases", pause: { Self.interval }, logger: logger) {
+            for database in databases { try await database.verifyIfNeeded() }
+            // On PostgreSQL, a failover to a standby that lags slightly must not keep the application from starting.
+            try await advance(databases.filter(\.isFile))
+        }
+    }
+
     /// A new database beside one without a component suggests that a type was renamed, and would start empty.
     private func checkIsNotRenamed(_ schema: DatabaseSchema) throws {
         let orphan = try record.read()?.entries.keys.sorted().first { file in
-            file.hasSuffix(".db") && !layout.schemas.contains { file == $0.fileName() || file.hasPrefix("\($0.name)-") }
+            file.hasSuffix(".db")
+                && !(layout.schemas + [layout.controlSchema]).contains {
+                    file == $0.fileName() || file.hasPrefix("\($0.name)-")
+                }
         }
         guard let name = orphan?.dropLast(".db".count) else { return }
         throw AppError(

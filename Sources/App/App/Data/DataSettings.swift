@@ -13,6 +13,8 @@ public struct DataSettings: Sendable, Equatable {
     public var keys: URL?
     /// Whether existing databases get their `DatabaseSchema.formatMigrations`.
     public var upgradesData: Bool = false
+    /// Whether data without partitions becomes the first partition. Data that has partitions keeps them in any case.
+    public var isPartitioned: Bool = false
 
     public init(directory: URL) {
         self.directory = directory

@@ -10,6 +10,7 @@ struct DataStartup {
     let logger: Logger
     private(set) var databases: [String: [ComponentDatabase]] = [:]
     private(set) var keys: [String: [UInt8]] = [:]
+    private(set) var partitions: PartitionSet?
 
     var record: DataRecord { DataRecord(layout, in: settings.directory) }
 
@@ -24,6 +25,7 @@ struct DataStartup {
             for stored in found {
                 do { try await migrate(stored) } catch { throw explained(error, at: stored) }
             }
+            partitions = try await PartitionSet(layout, settings: settings, databases: found, logger: logger)
             for schema in schemas {
                 try await prepare(schema.name, databases[schema.name] ?? [])
                 try await handleDataLoss(of: schema)
@@ -39,6 +41,7 @@ struct DataStartup {
             return all
         } catch {
             for database in databases.values.joined() { database.close() }
+            partitions?.control.close()
             guard let error = error as? SQLError else { throw error as? AppError ?? AppError("\(error)", cause: error) }
             let setting =
                 settings.database == nil

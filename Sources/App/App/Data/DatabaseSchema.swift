@@ -30,6 +30,10 @@ public struct DatabaseSchema: Sendable {
     public var optionalMigrations: [[SQLMigration]] = []
     /// Nil for a component that always has one database.
     public var sharding: Sharding?
+    /// Nil for a component whose data is never partitioned.
+    public var partitioning: Partitioning?
+    /// The number of the partition that an opened database belongs to; 1 for data without partitions.
+    public internal(set) var partition: Int = 1
     /// Whether the component has a 32-byte key, which is stored outside the database in `NAME.key`.
     public var hasKey: Bool = false
     /// Whether every version of the application has had this database, so that data without it is incomplete.
@@ -53,5 +57,7 @@ public struct DatabaseSchema: Sendable {
     }
 
     /// Returns the name of the SQLite file. Shards count from 1.
-    public func fileName(ofShard shard: Int = 1) -> String { name + (shard == 1 ? ".db" : "-\(shard).db") }
+    public func fileName(ofShard shard: Int = 1) -> String { storedName + (shard == 1 ? ".db" : "-\(shard).db") }
+
+    var storedName: String { partition == 1 ? name : "\(name)-p\(partition)" }
 }

@@ -35,7 +35,8 @@ extension StoredDatabase {
 
     /// The first fenced transaction applies `fences` by itself.
     private var optionalLists: [[SQLMigration]] {
-        [schema.sharding?.migrations ?? [], schema.formatMigrations, [.fences]] + schema.optionalMigrations
+        [schema.sharding?.migrations ?? [], schema.formatMigrations, [.fences], partitionMigrations]
+            + schema.optionalMigrations
     }
 
     private func migrations(with lists: [[SQLMigration]]) -> [SQLMigration] {

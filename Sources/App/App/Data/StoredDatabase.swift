@@ -43,7 +43,7 @@ public final class StoredDatabase: Sendable, CustomStringConvertible {
         self.shard = shard
         self.layout = layout
         self.purpose = purpose
-        namespace = layout.identifier(schema.name + (shard == 1 ? "" : "_\(shard)"))
+        namespace = layout.identifier(schema.storedName + (shard == 1 ? "" : "_\(shard)"))
         switch location {
         case .directory(let directory):
             let name = schema.fileName(ofShard: shard)

@@ -25,12 +25,18 @@ public struct AppRuntime: Sendable {
     /// The hosts of the instances that were added.
     public private(set) var hosts: [ServiceHost] = []
 
+    /// The client with which a partition calls the others during a resharding, if that needs credentials. The calls go from and
+    /// to the partitioned component whose name is first in the alphabet. Set it before adding that.
+    public var moverClient: ServiceClient?
     private(set) var contexts: [ComponentContext] = []
-    private let layout: DataLayout
-    private let settings: RuntimeSettings
+    /// The partition whose instances this runtime has; nil for the runtime of the process.
+    public private(set) var partition: Partition?
+    private(set) var mover: PartitionMover?
+    let layout: DataLayout
+    let settings: RuntimeSettings
     private let resources: Resources
-    private let client: ServiceClient
-    private let logger: Logger
+    private(set) var client: ServiceClient
+    let logger: Logger
 
     /// Locks the data directory, checks that no data is missing, and opens and migrates the databases of the instances.
     ///
@@ -81,9 +87,7 @@ public struct AppRuntime: Sendable {
             prepare: prepare)
         opened.data = data
         directory = ServiceDirectory(store: store, selfPreservation: settings.selfPreservation, logger: logger)
-        var calls = ServiceClientSettings()
-        calls.forwardsCaller = true
-        client = ServiceClient(directory: directory, settings: calls, logger: logger)
+        client = Self.client(on: directory, of: nil, logger: logger)
 
         let certificate = try settings.eventLogCertificate()
         for instance in logOwners {
@@ -123,17 +127,23 @@ public struct AppRuntime: Sendable {
     public mutating func add(
         _ instance: ComponentInstance, clock: WallClock = .system, build: (ComponentContext) async throws -> Void
     ) async throws -> ServiceHost {
-        let databases = data.databases(of: instance.component)
+        let databases =
+            partition?.database(of: instance.component).map { [$0] } ?? data.databases(of: instance.component)
         var environment = ComponentEnvironment(
             instance: instance, components: layout.schemas.map(\.name), database: databases.first, store: store,
             logger: logger)
         environment.transport = client
         environment.clock = clock
         environment.hostSettings = settings.host
+        environment.partition = partition
+        environment.hostSettings.partition = partition?.announcement
         environment.hostSettings.host = instance.host
         environment.hostSettings.port = instance.port
         environment.hostSettings.rpcPort = instance.port(at: 1)
         let context = ComponentContext(environment, health: .checking(databases))
+        if let partition, instance.component == partition.set.catalog.components.first {
+            mover = PartitionMover(partition, client: moverClient ?? client, in: context)
+        }
         try await build(context)
         try context.finishBuilding()
 
@@ -169,6 +179,7 @@ public struct AppRuntime: Sendable {
                 break
             }
         }
+        await waitForPartitions()
         try Task.checkCancellation()
     }
 
@@ -186,6 +197,25 @@ public struct AppRuntime: Sendable {
 
     /// Releases the data directory. Call it after all services have ended, or if the start fails.
     public func close() async { await resources.close() }
+
+    /// Returns a runtime without instances for a partition, which shares all else with this one.
+    func running(_ partition: Partition) -> AppRuntime {
+        var runtime = self
+        runtime.partition = partition
+        runtime.hosts = []
+        runtime.contexts = []
+        runtime.client = Self.client(on: directory, of: partition, logger: logger)
+        return runtime
+    }
+
+    private static func client(on directory: ServiceDirectory, of partition: Partition?, logger: Logger)
+        -> ServiceClient
+    {
+        var calls = ServiceClientSettings()
+        calls.forwardsCaller = true
+        calls.partition = partition?.announcement
+        return ServiceClient(directory: directory, settings: calls, logger: logger)
+    }
 
     private func services(of context: ComponentContext) throws -> [any Service] {
         let peers = context.parts.peers.filter { $0 != context.instance.component }

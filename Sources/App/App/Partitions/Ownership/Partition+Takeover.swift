@@ -1,0 +1,66 @@
+import ApusChannels
+import ApusPrimitives
+
+extension Partition {
+    /// Shorter than a lease, so that a former owner notices its successor before it serves a read.
+    static let maxUnverified: Duration = .seconds(3)
+    /// How long the transaction of a former owner may delay a takeover.
+    private static let evictionDelay: Duration = .milliseconds(500)
+
+    /// Opens a partition, and raises the epoch in all its databases, after which no earlier owner can commit.
+    ///
+    /// - Parameter confirm: throws unless this process has the lease. It runs after the epoch was chosen, so a process that
+    ///   pauses at any point cannot outbid a successor.
+    static func takeOver(_ number: Int, of set: PartitionSet, logger: Logger, confirm: () async throws -> Void)
+        async throws -> Partition
+    {
+        let databases = try await set.open(number, for: .serving)
+        do {
+            var highest: Int64 = 0
+            for stored in databases {
+                try await set.record.check(stored)
+                highest = max(highest, try await stored.fenceRow()?.epoch ?? 0)
+            }
+            try await confirm()
+            let fence = PartitionFence(epoch: highest + 1)
+            for stored in databases { try await raise(fence, in: stored) }
+            for stored in databases { try await stored.migrate() }
+            let slots = try await databases[0].database.read { try SlotState.read($0) }
+            return Partition(number, of: set, fence: fence, stored: databases, slots: slots, logger: logger)
+        } catch {
+            for stored in databases { stored.close() }
+            throw error
+        }
+    }
+
+    /// Checks that no other process has taken the partition over.
+    func verify() async throws {
+        let start = ContinuousClock.now
+        let stored: Int64? = try await control.query("SELECT owner_epoch FROM apus_partition").first?.decode(at: 0)
+        guard stored == epoch else {
+            fence.lost.send()
+            throw PartitionFence.error
+        }
+        state.withLock { $0.verified = max($0.verified, start) }
+    }
+
+    private static func raise(_ fence: PartitionFence, in stored: StoredDatabase) async throws {
+        try await withThrowingTaskGroup(of: Void.self) { tasks in
+            defer { tasks.cancelAll() }
+            // A paused owner keeps the write lock of a transaction that it has begun. Backups have another application name.
+            tasks.addTask {
+                while stored.isOnServer {
+                    try await Task.sleep(for: evictionDelay)
+                    _ = try await stored.database.query(
+                        """
+                        SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+                        WHERE datname = current_database() AND application_name = \(stored.namespace)
+                            AND backend_xid IS NOT NULL AND wait_event_type = 'Client'
+                            AND xact_start < now() - interval '400 milliseconds'
+                        """)
+                }
+            }
+            try await stored.database.transaction { try fence.raise($0) }
+        }
+    }
+}

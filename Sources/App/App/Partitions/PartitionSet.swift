@@ -1,0 +1,91 @@
+import ApusPlacement
+import ApusPrimitives
+
+/// The catalog as this process last read it, and the way to each partition's databases.
+final class PartitionSet: Sendable {
+    let layout: DataLayout
+    let settings: DataSettings
+    /// The control database of the first partition, without a fence.
+    let control: ComponentDatabase
+    private let known: Locked<PartitionCatalog>
+
+    var catalog: PartitionCatalog { known.withLock { $0 } }
+    var record: DataRecord { DataRecord(layout, in: settings.directory) }
+
+    /// Makes the existing data the first partition if the settings ask for it. Returns nil for data without partitions.
+    ///
+    /// - Parameter databases: the migrated main databases of this process.
+    init?(_ layout: DataLayout, settings: DataSettings, databases: [StoredDatabase], logger: Logger) async throws {
+        let own = databases.filter { $0.schema.partitioning != nil }
+        var missing: [StoredDatabase] = []
+        for stored in own where try await stored.fenceRow() == nil { missing.append(stored) }
+        let isNew = missing.count == own.count
+        guard let first = own.first, !isNew || settings.isPartitioned else { return nil }
+        let names = layout.partitionedSchemas.map(\.name).sorted()
+        guard own.count == names.count else {
+            throw AppError(
+                "\(names.joined(separator: ", ")) are partitioned, so a process must run all of them or none")
+        }
+
+        let stored = try await StoredDatabase(
+            layout.controlSchema, of: layout, at: first.location, for: .serving, creates: isNew
+        )
+        .followingMoves()
+        do {
+            let catalog = try await Self.catalog(in: stored, of: names, creates: isNew)
+            for database in missing.isEmpty ? [] : [stored] + missing { try await database.enroll(in: catalog) }
+            known = Locked(catalog)
+        } catch {
+            stored.close()
+            throw error
+        }
+        self.layout = layout
+        self.settings = settings
+        control = ComponentDatabase(stored, logger: logger)
+    }
+
+    /// Reads the catalog again.
+    @discardableResult
+    func refresh() async throws -> PartitionCatalog {
+        let found = try await control.read { try PartitionCatalog.read($0) }
+        return known.withLock { known in
+            if let found, found.version > known.version { known = found }
+            return known
+        }
+    }
+
+    /// Opens the databases of a partition, beginning with its control database.
+    func open(_ number: Int, for purpose: StoredDatabase.Purpose) async throws -> [StoredDatabase] {
+        let catalog = catalog
+        guard let member = catalog.members.first(where: { $0.number == number }), let first = control.location else {
+            throw AppError("there is no partition \(number)")
+        }
+        return try await layout.open(member, of: catalog, first: first, for: purpose)
+    }
+
+    private static func catalog(in stored: StoredDatabase, of names: [String], creates: Bool) async throws
+        -> PartitionCatalog
+    {
+        let lost = AppError("\(stored) is missing or empty; \(stored.layout.restoreAdvice)")
+        if !creates, try await stored.isVacant() { throw lost }
+        try await stored.migrate()
+        return try await stored.database.transaction { connection in
+            guard var catalog = try PartitionCatalog.read(connection) else {
+                guard creates else { throw lost }
+                let catalog = PartitionCatalog(components: names)
+                try catalog.write(connection)
+                try SlotState.write(.owned, of: Set(0..<PartitionRoute.slotCount), connection)
+                return catalog
+            }
+            guard catalog.components != names else { return catalog }
+            guard catalog.members.count == 1 else {
+                throw AppError(
+                    "the partitions have the components \(catalog.components.joined(separator: ", ")); to change that, "
+                        + "first go back to one partition with `\(stored.layout.application) reshard --to 1`")
+            }
+            catalog.components = names
+            try catalog.write(connection)
+            return catalog
+        }
+    }
+}

@@ -1,0 +1,57 @@
+/// Tables whose rows move between partitions together: all rows with the same ID are copied in one transaction.
+///
+///     PartitionedTables("orders", id: "id", key: .column("user_id"), children: ["order_lines": "order_id"])
+public struct PartitionedTables: Sendable {
+    /// The way from a row to its partition key, which must never change.
+    public enum Key: Sendable {
+        /// A column of the first table. Rows in which it is NULL are treated like `everywhere`.
+        case column(String)
+        /// The key of the row with the same ID in the first table of another group, which is committed earlier.
+        /// Rows without such a row belong to the first partition.
+        case parent(component: String, table: String)
+        /// The rows never change, and belong to no key. A move copies those that the target lacks, and deletes none.
+        case everywhere
+    }
+
+    /// Gets the IDs of rows that a move inserts or deletes, in the same transaction.
+    public typealias Hook = @Sendable (_ ids: [SQLValue], any SQLConnection) throws -> Void
+
+    /// The names of the tables, each with its ID column. The first has a row for every ID, unless the ID is the key.
+    let tables: [(name: String, id: String)]
+    let key: Key
+    /// Runs after a move has inserted rows, so that totals can include them.
+    public var afterInsert: Hook?
+    /// Runs before a move deletes or replaces rows. Some of the IDs may have none.
+    public var beforeDelete: Hook?
+
+    /// - Parameters:
+    ///   - id: an indexed column of text or integers. No two keys may have rows with the same ID.
+    ///   - children: further tables with their ID columns, each after those that it refers to.
+    public init(_ table: String, id: String, key: Key, children: KeyValuePairs<String, String> = [:]) {
+        self.init([(table, id)] + children.map { ($0.key, $0.value) }, key: key)
+    }
+
+    init(_ tables: [(name: String, id: String)], key: Key) {
+        self.tables = tables
+        self.key = key
+    }
+}
+
+extension DatabaseSchema {
+    /// Describes a component that has a database in every partition.
+    public struct Partitioning: Sendable {
+        /// The rows that follow their keys. Other tables stay in their partition, and end with it.
+        public var tables: [PartitionedTables]
+        /// The migrations that only the databases of partitions have.
+        public var migrations: [SQLMigration] = []
+        /// Runs in the transaction that makes a database part of a partition, with the partition's number. The first one has
+        /// the existing data, and the others only what the migrations have written.
+        public var afterCreation: (@Sendable (_ partition: Int, any SQLConnection) throws -> Void)?
+        /// Runs at the source before slots are switched, and returns a reason to wait, or nil.
+        public var obstacle: (@Sendable (any SQLConnection) throws -> String?)?
+
+        public init(tables: [PartitionedTables]) {
+            self.tables = tables
+        }
+    }
+}

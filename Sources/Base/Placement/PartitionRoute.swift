@@ -1,0 +1,16 @@
+/// The destination of calls to a partitioned service. Services without partitions ignore it.
+public enum PartitionRoute: Sendable, Hashable {
+    /// The partition that has this key.
+    case key(String)
+    /// The partition with this number, from 1.
+    case partition(Int)
+
+    /// The route of the calls that the current task makes.
+    @TaskLocal public static var current: PartitionRoute?
+
+    /// The number of slots. A slot is the smallest set of keys that can move to another partition.
+    public static let slotCount: Int = 256
+
+    /// Returns the slot of a key, from its UTF-8 bytes. Stored data depends on it, so it never changes.
+    public static func slot(of key: String) -> Int { Int(XXHash64.hash(Array(key.utf8)) % UInt64(slotCount)) }
+}
