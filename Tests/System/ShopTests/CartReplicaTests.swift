@@ -20,7 +20,8 @@ struct CartReplicaTests {
         private var replicas: [CartReplica] = []
         private var links: [CRDTPeer] = []
 
-        init() async throws {
+        /// - Parameter isPartitioned: whether the first place has its rows and its CRDTs in different databases.
+        init(isPartitioned: Bool = false) async throws {
             let known = Locked<[CartReplica]>([])
             let lookUp: @Sendable ([String]) -> [Product] = { ids in
                 #expect(ids.count <= Cart.maxLines)
@@ -29,11 +30,13 @@ struct CartReplicaTests {
                 }
             }
             for index in 0..<2 {
-                let database = try await Fixtures.database(CartService.migrations)
+                let database = try await Fixtures.database(CartService.migrations + [PartitionedCarts.migration])
+                let first = isPartitioned && index == 0 ? try await Fixtures.database(CartService.migrations) : nil
                 let link = CRDTPeer("other") { try await known.withLock { $0[1 - index] }.store.changes(after: $1) }
                 let clock = MovableClock(milliseconds: 1_700_000_000_000 + Int64(index) * 3_600_000).clock
                 let replica = CartReplica(
-                    database: database, peers: [link], clock: clock, time: time.source, logger: Logger(label: "test"))
+                    database: database, storeDatabase: first, peers: [link], clock: clock, time: time.source,
+                    logger: Logger(label: "test"))
                 known.withLock { $0.append(replica) }
                 replicas.append(replica)
                 links.append(link)
@@ -53,8 +56,10 @@ struct CartReplicaTests {
         }
     }
 
-    @Test func `two places change a cart while cut off from each other, and nothing is lost`() async throws {
-        let pair = try await Pair()
+    @Test(arguments: [false, true])
+    func `two places change a cart while cut off from each other, and nothing is lost`(isPartitioned: Bool) async throws
+    {
+        let pair = try await Pair(isPartitioned: isPartitioned)
         let (here, there) = (pair.services[0], pair.services[1])
         try await here.put(["mug": 2, "pen": 1, "ink": 1])
         try await pair.meet()
@@ -69,10 +74,13 @@ struct CartReplicaTests {
         #expect(try await there.cart(of: "u").cutOff == nil)
     }
 
-    @Test func `a checkout takes what it saw, an addition elsewhere stays, and a cancelled order gives it back`()
+    @Test(arguments: [false, true])
+    func `a checkout takes what it saw, an addition elsewhere stays, and a cancelled order gives it back`(
+        isPartitioned: Bool
+    )
         async throws
     {
-        let pair = try await Pair()
+        let pair = try await Pair(isPartitioned: isPartitioned)
         let (here, there) = (pair.services[0], pair.services[1])
         try await here.put(["mug": 3, "pen": 1])
         try await pair.meet()
@@ -99,8 +107,9 @@ struct CartReplicaTests {
         try await pair.expectBoth([:])
     }
 
-    @Test func `carts are kept when the setting is turned on, off and on again`() async throws {
-        let pair = try await Pair()
+    @Test(arguments: [false, true])
+    func `carts are kept when the setting is turned on, off and on again`(isPartitioned: Bool) async throws {
+        let pair = try await Pair(isPartitioned: isPartitioned)
         try await pair.plain[0].put(["mug": 5, "pen": 1])
         let before = try await pair.plain[0].cart(of: "u")
         try await pair.expectBoth(["mug": 5, "pen": 1])
@@ -109,6 +118,14 @@ struct CartReplicaTests {
         try await pair.plain[1].put(["mug": 2])
         try await pair.services[0].put(["lamp": 1])
         try await pair.expectBoth(["mug": 2, "lamp": 1])
+    }
+
+    @Test func `concurrent additions to a cart in a partition all count once`() async throws {
+        let pair = try await Pair(isPartitioned: true)
+        try await withThrowingDiscardingTaskGroup { [service = pair.services[0]] group in
+            for _ in 0..<20 { group.addTask { try await service.put(["mug": 1]) } }
+        }
+        try await pair.expectBoth(["mug": 20])
     }
 
     @Test func `a merge beyond the limits of a cart shows the limits, and further products wait for room`() async throws
@@ -140,7 +157,7 @@ struct CartReplicaTests {
         let settings = try RunSettings(flags: .init(instances: "2", carts: flags), environment: [:])
         let cluster = ShopCluster(
             settings, programs: .init(shop: "shop", apus: "apus"), nodePorts: nil, gatewayPorts: [], environment: [:])
-        #expect(try CartReplication(.init(), cluster.member(.cart, 1).environment) == settings.carts)
+        #expect(try CartReplication(.init(), cluster.member(.only(.cart), 1).environment) == settings.carts)
         #expect(settings.carts?.peers.map(\.addresses.count) == [2, 1])
         #expect(settings.cartAddress(of: ComponentInstance("cart", suffix: "2"))?.description == "[::1]:7401")
         #expect(try RunSettings(flags: .init(), environment: [:]).carts == nil)

@@ -18,14 +18,15 @@ enum CartHost {
             ?? platform.settings.carts?.peers.map { $0.connection(certificate: certificate) }
         let replica = peers.map {
             CartReplica(
-                database: platform.data.database, peers: $0,
+                database: platform.data.database, partition: platform.partition,
+                storeDatabase: platform.firstPartitionDatabase, peers: $0,
                 settings: platform.site == nil ? CRDTStoreSettings() : SiteReplica.settings(of: .cart),
                 clock: platform.clock, logger: platform.logger)
         }
         let service = CartService(
             database: platform.data.database, clock: platform.clock,
             display: platform.policy(ShopPolicies.cartPrices, ShopPolicies.display), caches: platform.caches,
-            replica: replica
+            replica: replica, partition: platform.partition
         ) { ids in
             try await client.call(InventoryRPC.products, ids, of: .inventory).products
         }

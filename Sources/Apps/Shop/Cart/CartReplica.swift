@@ -16,6 +16,7 @@ import ServiceLifecycle
 ///
 /// Each cart is a map from product to a counter of pieces. Its rows in `cart_lines` show that value, and are written in the same
 /// transaction; so the setting can be turned off at any time, and what then happens to the rows is taken over when it is back.
+/// With partitions, the rows are in another database; see `PartitionedCarts`.
 struct CartReplica: Sendable {
     typealias Pieces = ORMap<String, ORCounter>
 
@@ -26,6 +27,7 @@ struct CartReplica: Sendable {
                 statements: ["CREATE TABLE shared_carts (user_id TEXT PRIMARY KEY, version BIGINT NOT NULL)"])
         ]
 
+    static let storeName: String = "carts"
     /// A place that has not heard from another for longer tells its customers so.
     static let maxStaleness = Duration.seconds(5)
     private static let adoptedAtOnce = 64
@@ -35,21 +37,50 @@ struct CartReplica: Sendable {
     let store: CRDTStore<Pieces>
     private let database: any SQLDatabase
     private let logger: Logger
+    private let partitioned: PartitionedCarts?
+    private let sweep: PartitionSweep?
 
+    /// - Parameter storeDatabase: the database of the CRDTs if the shop has partitions.
     init(
-        database: any SQLDatabase, peers: [CRDTPeer], settings: CRDTStoreSettings = CRDTStoreSettings(),
+        database: any SQLDatabase, partition: Partition? = nil, storeDatabase: (any SQLDatabase)? = nil,
+        peers: [CRDTPeer], settings: CRDTStoreSettings = CRDTStoreSettings(),
         clock: WallClock, time: TimeSource = .continuous, logger: Logger
     ) {
-        (self.database, self.logger) = (database, logger)
-        store = CRDTStore(
-            "carts", database: database, peers: peers, settings: settings, time: time,
-            milliseconds: { clock.milliseconds }, logger: logger,
-            merging: Self.merge)
+        var merging: CRDTStore<Pieces>.Merge?
+        if storeDatabase == nil { merging = Self.merge }
+        let store = CRDTStore<Pieces>(
+            Self.storeName, database: storeDatabase ?? database, peers: peers, settings: settings, time: time,
+            milliseconds: { clock.milliseconds }, logger: logger, merging: merging)
+        let sweep = partition.map { PartitionSweep(of: $0) }
+        self.database = database
+        self.logger = logger
+        self.store = store
+        self.sweep = sweep
+        partitioned = storeDatabase.map { _ in PartitionedCarts(store: store, database: database) { sweep?.request() } }
+    }
+
+    /// Returns the value of a cart, with all changes that were made here.
+    func pieces(of userID: String) async throws -> Pieces {
+        if let partitioned { return try await partitioned.change(of: userID) { _ in }.pieces }
+        return try await store.value(of: userID, .eventual).value
     }
 
     /// Merges a cart that did not come by replication.
     func merge(_ incoming: Pieces, of userID: String) async throws {
-        try await store.update(userID, .eventual) { try Self.merge(userID, &$0, incoming, $1) }
+        try await store.update(userID, .eventual) { pieces, change in
+            guard partitioned == nil else { return pieces.merge(incoming) }
+            try Self.merge(userID, &pieces, incoming, change)
+        }
+    }
+
+    /// Records that the store has this version of a cart. Version 0 is that of a cart without rows.
+    static func markShared(_ version: Int64, of userID: String, _ connection: any SQLConnection) throws {
+        guard version > 0 else { return }
+        try connection.execute(
+            """
+            INSERT INTO shared_carts VALUES (\(userID), \(version))
+            ON CONFLICT (user_id) DO UPDATE SET version = excluded.version WHERE excluded.version > shared_carts.version
+            """)
     }
 
     @Sendable private static func merge(
@@ -57,11 +88,12 @@ struct CartReplica: Sendable {
     ) throws {
         try pieces.adopt(CartBook.cart(of: userID, change.connection), at: change.replica)
         pieces.merge(incoming)
-        try pieces.show(asCartOf: userID, change.connection)
+        try Self.markShared(pieces.show(asCartOf: userID, change.connection), of: userID, change.connection)
     }
 
     func cart(of userID: String) async throws -> Answer<Cart> {
-        try await store.view(userID, .boundedStaleness(Self.maxStaleness), otherwise: .degrade) {
+        if let partitioned { return try await partitioned.cart(of: userID) }
+        return try await store.view(userID, .boundedStaleness(Self.maxStaleness), otherwise: .degrade) {
             try CartBook.cart(of: userID, $1)
         }
     }
@@ -70,16 +102,17 @@ struct CartReplica: Sendable {
     func change<Outcome: Sendable>(
         of userID: String, _ body: @escaping @Sendable (any SQLConnection) throws -> Outcome
     ) async throws -> Outcome {
-        try await store.update(userID, .eventual) { pieces, change in
+        if let partitioned { return try await partitioned.change(of: userID, body).outcome }
+        return try await store.update(userID, .eventual) { pieces, change in
             try pieces.adopt(CartBook.cart(of: userID, change.connection), at: change.replica)
             let outcome = try body(change.connection)
             try pieces.adopt(CartBook.cart(of: userID, change.connection), at: change.replica)
-            try pieces.show(asCartOf: userID, change.connection)
+            try Self.markShared(pieces.show(asCartOf: userID, change.connection), of: userID, change.connection)
             return outcome
         }.value
     }
 
-    /// Takes over the carts that were changed without the setting.
+    /// Takes over the carts that were changed without the setting, or whose last change has not reached the store.
     func adoptAll() async throws {
         var last = ""
         while true {
@@ -92,18 +125,30 @@ struct CartReplica: Sendable {
             ).map { try $0.decode(at: 0) }
             guard let end = users.last else { return }
             try await withThrowingDiscardingTaskGroup { group in
-                for user in users { group.addTask { try await change(of: user) { _ in } } }
+                for user in users { group.addTask { try await adopt(cartOf: user) } }
             }
             last = end
         }
     }
 
+    private func adopt(cartOf userID: String) async throws {
+        do {
+            let pass = try await sweep?.partition.enter(userID)
+            defer { pass?.end() }
+            try await change(of: userID) { _ in }
+        } catch is WrongPartition {
+            // The partition that serves the user adopts the cart.
+        }
+    }
+
     /// What runs as long as the instance does.
     func services(listeningAt address: HostPort?, certificate: SharedCertificate? = nil) -> [any Service] {
-        let adoption = PeriodicWork(
-            name: "taking over carts", pause: { Self.adoptionInterval }, time: .continuous, logger: logger
-        ) { try await adoptAll() }
-        guard let address else { return [store, adoption] }
+        let name = "taking over carts"
+        let adoption: any Service =
+            sweep?.service(name, every: Self.adoptionInterval, logger: logger) { try await adoptAll() }
+            ?? PeriodicWork(name: name, pause: { Self.adoptionInterval }, logger: logger) { try await adoptAll() }
+        // A process has one address, but may own several partitions.
+        guard let address, sweep?.partition.number ?? 1 == 1 else { return [store, adoption] }
         var settings = FrameSettings()
         settings.certificate = certificate
         return [
@@ -134,8 +179,12 @@ extension ORMap<String, ORCounter> {
             uniqueKeysWithValues: lines.sorted { $0.key < $1.key }.prefix(Cart.maxLines).map { ($0.key, $0.value) })
     }
 
+    func isShown(by cart: Cart) -> Bool {
+        shown == Dictionary(uniqueKeysWithValues: cart.lines.map { ($0.productID, $0.quantity) })
+    }
+
     /// Makes the changes that lead from what it shows to `cart`.
-    fileprivate mutating func adopt(_ cart: Cart, at replica: ReplicaID) {
+    mutating func adopt(_ cart: Cart, at replica: ReplicaID) {
         var before = shown
         for line in cart.lines {
             let had = before.removeValue(forKey: line.productID) ?? 0
@@ -148,8 +197,9 @@ extension ORMap<String, ORCounter> {
         for product in before.keys { remove(product) }
     }
 
-    /// Makes the rows of a cart show this value. Lines that stay keep their order.
-    fileprivate func show(asCartOf userID: String, _ connection: any SQLConnection) throws {
+    /// Makes the rows of a cart show this value, and returns its version. Lines that stay keep their order.
+    @discardableResult
+    func show(asCartOf userID: String, _ connection: any SQLConnection) throws -> Int64 {
         var book = try CartBook(of: [userID], connection)
         let wanted = shown
         let present = Dictionary(uniqueKeysWithValues: book.entries[0].rows.map { ($0.productID, $0.quantity) })
@@ -161,10 +211,6 @@ extension ORMap<String, ORCounter> {
             book.advance(0)
             try book.save()
         }
-        try connection.execute(
-            """
-            INSERT INTO shared_carts SELECT user_id, version FROM carts WHERE user_id = \(userID)
-            ON CONFLICT (user_id) DO UPDATE SET version = excluded.version
-            """)
+        return book.entries[0].version
     }
 }

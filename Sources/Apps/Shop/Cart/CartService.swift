@@ -19,10 +19,10 @@ final class CartService: Sendable {
     init(
         database: any SQLDatabase, clock: WallClock = .system,
         display: ResiliencePolicy = ResiliencePolicy(ShopPolicies.cartPrices, ShopPolicies.display),
-        caches: ShopCaches = ShopCaches(), replica: CartReplica? = nil,
+        caches: ShopCaches = ShopCaches(), replica: CartReplica? = nil, partition: Partition? = nil,
         lookUp: @escaping @Sendable ([String]) async throws -> [Product]
     ) {
-        store = CartStore(database: database, replica: replica)
+        store = CartStore(database: database, replica: replica, partition: partition)
         cache = caches.carts(in: store)
         self.clock = clock
         prices = CartPrices(display: display, clock: clock, lookUp: lookUp)

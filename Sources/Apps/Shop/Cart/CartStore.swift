@@ -1,3 +1,4 @@
+import ApusApp
 import ApusConsistency
 import ApusSQL
 
@@ -15,8 +16,10 @@ final class CartStore: Sendable {
     /// What its owner has put into the cart meanwhile stays; what exceeds the limits of a cart is left out.
     let restore: CartWriter<Restoration, RestoreOutcome>
     private let read: SQLBatch<String, Cart>
+    private let partition: Partition?
 
-    init(database: any SQLDatabase, replica: CartReplica? = nil) {
+    init(database: any SQLDatabase, replica: CartReplica? = nil, partition: Partition? = nil) {
+        self.partition = partition
         self.replica = replica
         add = CartWriter(database, replica, user: { $0.userID }, body: Self.add)
         remove = CartWriter(database, replica, user: { $0.userID }, body: Self.remove)
@@ -65,13 +68,29 @@ final class CartStore: Sendable {
                 ])
         ] + CartReplica.migrations
 
+    static var partitioning: DatabaseSchema.Partitioning {
+        var partitioning = DatabaseSchema.Partitioning(tables: [
+            PartitionedTables(
+                "carts", id: "user_id", key: .column("user_id"),
+                children: ["cart_lines": "user_id", "shared_carts": "user_id", "cart_states": "user_id"]),
+            PartitionedTables(
+                "checkouts", id: "order_id", key: .column("user_id"), children: ["checkout_lines": "order_id"]),
+        ])
+        partitioning.migrations = [PartitionedCarts.migration]
+        partitioning.afterCreation = { try PartitionedCarts.recordStates($1) }
+        return partitioning
+    }
+
+    /// Loads a cart for the cache. A load can outlast its request's pass, and must not cache a cart that has left as empty.
     func cart(of userID: String) async throws -> Cart {
-        try await read(userID)
+        let cart = try await read(userID)
+        guard partition?.serves(userID) ?? true else { throw Problem.buyerHasMoved }
+        return cart
     }
 
     /// The cart, and whether other places may have changed it unnoticed.
     func reading(of userID: String) async throws -> (cart: Cart, isCutOff: Bool) {
-        guard let answer = try await replica?.cart(of: userID) else { return (try await cart(of: userID), false) }
+        guard let answer = try await replica?.cart(of: userID) else { return (try await read(userID), false) }
         return (answer.value, answer.receipt.isDegraded)
     }
 

@@ -5,10 +5,10 @@ import ApusPrimitives
 import ApusSQL
 import Foundation
 
-/// The copies of the orders of all sites, this one's included.
+/// The copies of the orders of all sites, this one's included. All partitions share them.
 struct OrderCopies: Sendable {
     /// What is left to do about one of this site's own orders.
-    enum Chore: String, SQLBindable {
+    enum Chore: String, Codable, SQLBindable {
         /// It came back from another site: does this site still have it?
         case check
         /// An earlier order with its Idempotency-Key was confirmed, too.
@@ -38,8 +38,9 @@ struct OrderCopies: Sendable {
     private let site: String
 
     init(_ platform: ShopPlatform, at site: ShopSite) {
-        (database, self.site) = (platform.data.database, site.name)
-        store = platform.store(at: site) { _, value, incoming, change in
+        database = platform.firstPartitionDatabase ?? platform.data.database
+        self.site = site.name
+        store = platform.store(at: site, in: database) { _, value, incoming, change in
             value.merge(incoming)
             guard let copy = try Self.latest(of: value) else { return }
             try Self.keep(copy, chore: copy.home == site.name ? .check : nil, at: site.name, change.connection)

@@ -28,8 +28,13 @@ final class RowSweep: Sendable {
 
     static func services(_ name: String, of platform: ShopPlatform, page: @escaping Page) -> [any Service] {
         let passes: [(reach: Int64?, pause: Duration)] = [(1_000, pause), (60_000, .seconds(10)), (nil, .seconds(600))]
-        return passes.map { reach, pause in
+        return passes.map { reach, pause -> any Service in
             let sweep = RowSweep(reach: reach, clock: platform.clock, page: page)
+            if reach == nil, let partition = platform.partition {
+                return PartitionSweep(of: partition).service(name, every: pause, logger: platform.logger) {
+                    try await sweep.pass()
+                }
+            }
             return PeriodicWork(
                 name: name, pause: { sweep.state.withLock { $0.after == nil } ? pause : min(pause, .seconds(1)) },
                 time: .continuous, logger: platform.logger

@@ -17,12 +17,17 @@ extension SiteDoor {
         func passing<Input, Output>(_ method: RPCMethod<Input, Output>, to part: ShopPart) -> SiteMethod {
             SiteMethod(method) { try await client.call(method, $0, of: part) }
         }
+        let orders: [SiteMethod] = [SiteOrders.placeMethod, SiteOrders.placeIfMethod].map { method in
+            SiteMethod(method) { request in
+                guard directory.instances(of: ShopPart.order.rawValue).contains(where: { $0.partition != nil }) else {
+                    return try await client.call(method, request, of: .order)
+                }
+                return try await client.call(method, request, of: .order, at: .key(request.user))
+            }
+        }
         let methods =
             SiteReplica.stores.map { passing(SiteRecords.changesMethod(of: $0.name), to: $0.part) }
-            + [
-                passing(SiteOrders.placeMethod, to: .order), passing(SiteOrders.placeIfMethod, to: .order),
-                passing(StockShares.askMethod, to: .inventory),
-            ]
+            + orders + [passing(StockShares.askMethod, to: .inventory)]
         let namespaces = ShopPart.services.filter { !$0.settings.isEmpty }.map(\.rawValue) + [LivePolicies.namespace]
         return SiteDoor(
             site.network, index: index, store: store, exposing: methods, mirroring: SiteMirror(settings: namespaces),
@@ -30,7 +35,7 @@ extension SiteDoor {
         ) {
             var states: [SiteReplica.State] = []
             for (part, _) in SiteReplica.stores {
-                let count = directory.instances(of: part.rawValue).count
+                let count = directory.instances(of: part.rawValue).count { $0.partition?.number ?? 1 == 1 }
                 if count > 0, let state = await Self.replicaState(of: part, among: count, client) {
                     states.append(state)
                 }

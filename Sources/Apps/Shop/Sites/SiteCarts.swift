@@ -12,7 +12,7 @@ enum SiteCarts {
 
     static func part(_ carts: CartReplica, at site: ShopSite, logger: Logger) -> SitePart {
         let rpc = RPCService("shop.SiteCarts") { service in
-            service.on(pack) { try await carts.store.value(of: $0, .eventual).value.encoded().array }
+            service.on(pack) { try await carts.pieces(of: $0).encoded().array }
             service.on(merge) { packed in
                 guard Identifiers.isRecordID(packed.userID),
                     let pieces = try? CartReplica.Pieces(decoding: Bytes(packed.request))

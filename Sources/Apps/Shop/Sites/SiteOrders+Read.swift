@@ -1,3 +1,4 @@
+import ApusApp
 import ApusPrimitives
 import ApusRPC
 import ApusResilience
@@ -28,6 +29,8 @@ extension SiteOrders {
             guard copy.stage == .pending, time.now() < limit else {
                 return OrderView(copy.order, steps: []).at(copy.home)
             }
+            // A copy stays a copy, so the partition's rows are not read again.
+            PartitionPass.current?.end()
             try await time.sleep(for: RowSweep.pause)
         }
         // Not from memory: a confirmed order may since have been refunded as a duplicate.

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusRPC
 import ApusSQL
 import ApusSecurity
@@ -6,6 +7,25 @@ import ServiceLifecycle
 
 /// Publishes this site's orders, and mends what a cut or a restore has left.
 extension SiteOrders {
+    private struct Repair: Codable, Sendable {
+        let chore: OrderCopies.Chore
+        let copy: OrderCopy
+    }
+
+    /// Only the buyer's partition can tell whether an order is lost.
+    private var repair: BuyerMethod<Repair, NoContent> {
+        BuyerMethod(
+            method: RPCMethod("shop.SiteOrders.Repair", .idempotent), partition: partition, client: client,
+            buyer: { $0.copy.order.userID },
+            work: { repair in
+                switch repair.chore {
+                case .check: try await check(repair.copy)
+                case .refund: try await refund(repair.copy)
+                }
+                return NoContent()
+            })
+    }
+
     /// Runs the sagas once the inventory has written off what a restore has lost.
     func delaying(_ sagas: any Service) -> any Service { SiteReplica.Delayed(opening: stockIsKnown, work: sagas) }
 
@@ -16,19 +36,27 @@ extension SiteOrders {
         publishing.append(
             platform.repeating("copying the ends of orders", every: RowSweep.pause) { try await publishEnds() })
         let mending = platform.repeating("mending orders", every: .milliseconds(500)) {
-            try await each(.check, check)
-            try await each(.refund, refund)
+            // The first partition distributes the chores of all.
+            guard partition?.number ?? 1 == 1 else { return }
+            try await perform(.check)
+            try await perform(.refund)
         }
+        let place = BuyerMethod<Request, Reply>(
+            method: RPCMethod("shop.SiteOrders.PlaceForwarded"), partition: partition, client: client,
+            buyer: { $0.user },
+            work: { request in
+                try await replica.admit()
+                return try await door.admit { try await take(request) }
+            })
         let rpc = RPCService("shop.SiteOrders") { service in
-            for method in [Self.placeMethod, Self.placeIfMethod] {
-                service.on(method) { request in
-                    try await replica.admit()
-                    return try await door.admit { try await take(request) }
-                }
+            for method in [Self.placeMethod, Self.placeIfMethod] { service.on(method) { try await place($0) } }
+            if partition != nil {
+                service.on(place.method) { try await place.receive($0) }
+                service.on(repair.method) { try await repair.receive($0) }
             }
             service.on(Self.lostMethod) { _ in
                 guard replica.hasCaughtUp else { return Losses() }
-                try await each(.check, check)
+                try await perform(.check)
                 // Read first, so that an order that is found lost meanwhile is in one of the two.
                 let reruns = try await copies.reruns()
                 return Losses(areKnown: true, pieces: try await copies.lostPieces(), reruns: reruns)
@@ -48,6 +76,7 @@ extension SiteOrders {
 
     private func publishEnds() async throws {
         var ended = try await copies.pending()
+        if let partition { ended = ended.filter { partition.serves($0.value) } }
         for service in desk.services where !ended.isEmpty {
             for id in try await service.store.openIDs(upTo: .max) { ended[id] = nil }
         }
@@ -61,6 +90,7 @@ extension SiteOrders {
         }
     }
 
+    /// Needs no pass: a row that is moving shows a stage that its order has reached, and never replaces a later one.
     private func publish(_ ids: [String], in store: OrderStore) async throws {
         try await withThrowingDiscardingTaskGroup { group in
             for id in ids {
@@ -74,10 +104,10 @@ extension SiteOrders {
         }
     }
 
-    private func each(_ chore: OrderCopies.Chore, _ work: (OrderCopy) async throws -> Void) async throws {
+    private func perform(_ chore: OrderCopies.Chore) async throws {
         var last = ""
         while case let page = try await copies.copies(toDo: chore, after: last), let end = page.last {
-            for copy in page { try await work(copy) }
+            for copy in page { _ = try await repair(Repair(chore: chore, copy: copy)) }
             last = end.order.id
         }
     }

@@ -45,19 +45,27 @@ struct SiteOrders: Sendable {
     let replica: SiteReplica
     let logger: Logger
     let stockIsKnown = Signal<Void>()
-    private let client: PeerClient
+    let partition: Partition?
+    let client: PeerClient
     private let homes = Locked<[String: String]>([:])
 
     var site: ShopSite { replica.site }
 
     init(_ platform: ShopPlatform, at site: ShopSite, desk: OrderDesk) {
         (self.desk, client, logger) = (desk, platform.client, platform.logger)
+        partition = platform.partition
         copies = OrderCopies(platform, at: site)
         replica = SiteReplica(copies.store, of: .order, at: site, logger: logger, load: { try await desk.load() }) {
-            [client, copies, stockIsKnown] in
+            [client, copies, partition, stockIsKnown] in
             // Until then the inventory may count pieces that were sold after a backup.
             if !site.others.isEmpty {
-                let inventory = try await client.call(SiteReplica.state(of: .inventory), NoContent(), of: .inventory)
+                let state = SiteReplica.state(of: .inventory)
+                let inventory =
+                    if partition == nil {
+                        try await client.call(state, NoContent(), of: .inventory)
+                    } else {
+                        try await client.call(state, NoContent(), of: .inventory, at: .partition(1))
+                    }
                 guard inventory.isReady else { throw site.notCaughtUp }
             }
             stockIsKnown.send()
@@ -77,6 +85,8 @@ struct SiteOrders: Sendable {
             return try await door.admit { [request] in try await take(request).placement }
         }
         request.cart = try await call(SiteCarts.pack, user, of: .cart) ?? []
+        // The rest needs none of the partition's rows, and a slow site must not delay a resharding.
+        PartitionPass.current?.end()
         let reply: Reply
         do {
             reply = try await site.network.call(

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusCRDT
 import ApusChannels
 import ApusConsistency
@@ -155,10 +156,18 @@ final class SiteReplica: Service {
 }
 
 extension ShopPlatform {
+    /// The database in which all partitions keep what they replicate; nil without partitions. It has no fence, so it is only for
+    /// data that merges.
+    var firstPartitionDatabase: ComponentDatabase? {
+        partition == nil ? nil : runtime.data.databases(of: part.rawValue).first
+    }
+
     /// The store that this service shares with the other sites.
-    func store<Value>(at site: ShopSite, merging: @escaping CRDTStore<Value>.Merge) -> CRDTStore<Value> {
+    func store<Value>(
+        at site: ShopSite, in database: (any SQLDatabase)? = nil, merging: @escaping CRDTStore<Value>.Merge
+    ) -> CRDTStore<Value> {
         CRDTStore(
-            SiteReplica.stores.first { $0.part == part }?.name ?? part.rawValue, database: data.database,
+            SiteReplica.stores.first { $0.part == part }?.name ?? part.rawValue, database: database ?? data.database,
             peers: site.network.peers(), settings: SiteReplica.settings(of: part),
             milliseconds: { [clock] in clock.milliseconds }, logger: logger,
             merging: merging)

@@ -103,6 +103,48 @@ extension LiveTests {
             #expect(try await sites.audit().contains("order \(lost.id) (confirmed"))
         }
 
+        @Test(.timeLimit(.minutes(5)))
+        func `a partitioned site reshards, and after a restore writes off only the order that it lost`() async throws {
+            let sites = try await LiveSites(environments: ["a": ["SHOP_PARTITIONED": "1"]])
+            try await sites.start()
+            var buyers: [Customer] = []
+            for number in 0..<3 {
+                let buyer = try await Customer("buyer\(number)", client: .shared, url: sites.a.url)
+                #expect(try await buyer.add(Self.print, quantity: 1).status == 200)
+                buyers.append(buyer)
+            }
+            try await reshard(sites.a, to: 3)
+            for buyer in buyers {
+                let order = try await buyer.at(sites.b).buy(1, Self.print, key: "kept")
+                #expect(order.status == "confirmed" && order.site == "a")
+            }
+
+            let backup = sites.folder.file("backup")
+            try await LiveShop.expect(0, "verified", "backup", "--data", sites.a.data, "--to", backup)
+            try await eventually {
+                try await buyers[0].at(sites.b).get("/cart").decode(Customer.Cart.self).lines.isEmpty
+            }
+            let lost = try await buyers[0].at(sites.b).buy(3, Self.print, key: "lost")
+            #expect(lost.status == "confirmed" && lost.site == "a")
+            try await sites.a.kill()
+            try FileManager.default.removeItem(atPath: sites.a.data)
+            try await LiveShop.expect(0, "verified", "restore", "--from", backup, "--data", sites.a.data)
+            try await sites.start()
+            let last = try await Customer("last", client: .shared, url: sites.a.url)
+            #expect(try await last.buy(1, Self.print, key: "last").status == "confirmed")
+            #expect(try await last.buy(1, Self.print, key: "too-many").status == "cancelled")
+
+            try await reshard(sites.a, to: 2)
+            try await eventually { try await last.at(sites.c).orders().map(\.status) == ["cancelled", "confirmed"] }
+            let losses = try await sites.audit().split(separator: "\n").filter { $0.contains("lost it in a restore") }
+            #expect(!losses.isEmpty && losses.allSatisfy { $0.contains(lost.id) })
+        }
+
+        private func reshard(_ shop: LiveShop, to count: Int) async throws {
+            let result = try await LiveShop.run(["reshard", "--data", shop.data, "--to", "\(count)"])
+            try #require(result.status == 0, "\(result.output)")
+        }
+
         /// One order runs at a time, and two slow ones are ahead of it. After the restore the first may wait for its lease; the second holds it up.
         @Test(.timeLimit(.minutes(5)))
         func `an order that a backup has as waiting, and other sites as confirmed, keeps its pieces`() async throws {

@@ -1,0 +1,90 @@
+import ApusApp
+import ApusCRDT
+import ApusConsistency
+import ApusPrimitives
+
+/// Keeps the cart rows of a partition in step with the CRDTs, which are all in the first partition's database.
+///
+/// No transaction spans both. So a change commits with the rows and with the value that they show (`cart_states`), and that value
+/// is then merged into the store, which is harmless to repeat. `shared_carts` has the last version that was merged. Changes from
+/// other places reach the rows when the cart is next used. Callers hold a pass for the user.
+struct PartitionedCarts: Sendable {
+    typealias Pieces = CartReplica.Pieces
+
+    static let migration: SQLMigration = SQLMigration(
+        "states", group: "cart-partition",
+        statements: ["CREATE TABLE cart_states (user_id TEXT PRIMARY KEY, state BLOB NOT NULL)"])
+
+    let store: CRDTStore<Pieces>
+    /// The partition's own database.
+    let database: any SQLDatabase
+    /// Is called when a committed change has not reached the store.
+    let onUnshared: @Sendable () -> Void
+
+    /// Records the values that the rows of an unpartitioned database show.
+    static func recordStates(_ connection: any SQLConnection) throws {
+        try connection.execute(
+            "INSERT INTO cart_states SELECT key, value FROM apus_crdt_values WHERE store = \(CartReplica.storeName)")
+    }
+
+    func cart(of userID: String) async throws -> Answer<Cart> {
+        let cart = try await sharedCart(of: userID)
+        let stored = try await store.value(of: userID, .boundedStaleness(CartReplica.maxStaleness), otherwise: .degrade)
+        if let cart, stored.value.isShown(by: cart) { return Answer(cart, stored.receipt) }
+        return Answer(try await change(of: userID) { try CartBook.cart(of: userID, $0) }.outcome, stored.receipt)
+    }
+
+    /// Runs a transaction on the current rows of a cart, and returns its outcome and the cart's new value.
+    func change<Outcome: Sendable>(
+        of userID: String, _ body: @escaping @Sendable (any SQLConnection) throws -> Outcome
+    ) async throws -> (outcome: Outcome, pieces: Pieces) {
+        // It is read first, so that `stored` includes this version.
+        let sharedVersion = try await sharedCart(of: userID)?.version
+        let (stored, replica) = try await store.update(userID, .eventual) { ($0, $1.replica) }.value
+        let (outcome, pieces, version) = try await database.transaction { connection in
+            let cart = try CartBook.cart(of: userID, connection)
+            var pieces = Pieces()
+            // A state that the store has is left out, because an old one could bring back what was collected since.
+            if cart.version != sharedVersion {
+                pieces = try Self.state(of: userID, connection)
+                pieces.adopt(cart, at: replica)
+            }
+            pieces.merge(stored)
+            try pieces.show(asCartOf: userID, connection)
+            let outcome = try body(connection)
+            try pieces.adopt(CartBook.cart(of: userID, connection), at: replica)
+            let version = try pieces.show(asCartOf: userID, connection)
+            try connection.execute(
+                """
+                INSERT INTO cart_states VALUES (\(userID), \(pieces.encoded()))
+                ON CONFLICT (user_id) DO UPDATE SET state = excluded.state
+                """)
+            return (outcome, pieces, version)
+        }
+        do {
+            if pieces != stored { try await store.update(userID, .eventual) { value, _ in value.merge(pieces) } }
+            if version != sharedVersion {
+                try await database.transaction { try CartReplica.markShared(version, of: userID, $0) }
+            }
+        } catch {
+            // The change is committed, so its caller must not repeat it.
+            onUnshared()
+        }
+        return (outcome, pieces)
+    }
+
+    /// Returns nil if the cart has changes that the store may lack.
+    private func sharedCart(of userID: String) async throws -> Cart? {
+        try await database.read { connection in
+            let cart = try CartBook.cart(of: userID, connection)
+            let version: Int64? = try connection.queryValue(
+                "SELECT version FROM shared_carts WHERE user_id = \(userID)")
+            return cart.version == version ?? 0 ? cart : nil
+        }
+    }
+
+    private static func state(of userID: String, _ connection: any SQLConnection) throws -> Pieces {
+        let bytes: Bytes? = try connection.queryValue("SELECT state FROM cart_states WHERE user_id = \(userID)")
+        return try bytes.map { try Pieces(decoding: $0) } ?? Pieces()
+    }
+}
