@@ -12,5 +12,8 @@ public enum PartitionRoute: Sendable, Hashable {
     public static let slotCount: Int = 256
 
     /// Returns the slot of a key, from its UTF-8 bytes. Stored data depends on it, so it never changes.
-    public static func slot(of key: String) -> Int { Int(XXHash64.hash(Array(key.utf8)) % UInt64(slotCount)) }
+    public static func slot(of key: String) -> Int {
+        var key: String = key
+        return Int(key.withUTF8 { XXHash64.hash(UnsafeRawBufferPointer($0), seed: 0) } % UInt64(slotCount))
+    }
 }

@@ -13,7 +13,7 @@ public enum XXHash64 {
         bytes.withUnsafeBytes { hash($0, seed: seed) }
     }
 
-    private static func hash(_ bytes: UnsafeRawBufferPointer, seed: UInt64) -> UInt64 {
+    static func hash(_ bytes: UnsafeRawBufferPointer, seed: UInt64) -> UInt64 {
         var position = 0
         var hash = bytes.count >= 32 ? stripes(bytes, seed: seed, position: &position) : seed &+ prime5
         hash &+= UInt64(bytes.count)

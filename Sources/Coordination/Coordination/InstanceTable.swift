@@ -37,6 +37,8 @@ struct InstanceTable: Sendable {
     private(set) var instances: [String: [ServiceInstance]] = [:]
     /// Those to call, likewise.
     private(set) var callable: [String: [ServiceInstance]] = [:]
+    /// The owners among `callable`, for each service that has partitions.
+    private(set) var partitions: [String: ServicePartitions] = [:]
     /// Grows with every change of `instances` or `callable`.
     private(set) var version: UInt64 = 0
 
@@ -91,7 +93,9 @@ struct InstanceTable: Sendable {
     }
 
     private mutating func remove(_ key: Bytes, at now: MonotonicTime, _ outcome: inout Outcome) {
-        if let entry = entries[key], entry.isLeased, let instance = entry.instance, instance.isAvailable {
+        if let entry = entries[key], entry.isLeased, let instance = entry.instance, instance.isAvailable,
+            partitions[instance.service]?.superseded.contains(instance) != true
+        {
             outcome.changed.formUnion(vanished?.note(instance, remaining: entries.count - 1, at: now) ?? [])
         }
         set(key, to: nil, &outcome)
@@ -109,6 +113,7 @@ struct InstanceTable: Sendable {
                 outcome.problems.append(Problem(key: kv.key, reason: "\(error)"))
             }
         }
+        if let instance = entry.instance { vanished?.forgetOwners(before: instance) }
         set(kv.key, to: entry, &outcome)
     }
 
@@ -129,9 +134,19 @@ struct InstanceTable: Sendable {
             instances[service] = sorted.isEmpty ? nil : sorted
             if sorted.isEmpty { byService[service] = nil }
             var chosen = sorted.allSatisfy(\.isAvailable) ? sorted : sorted.filter(\.isAvailable)
-            if chosen.isEmpty, let vanished { chosen = vanished.instances(of: service) }
+            if chosen.isEmpty, let vanished {
+                chosen = vanished.instances(of: service)
+            } else if partitions[service] != nil, let vanished {
+                // One partition cannot stand in for another.
+                let present: Set<Int> = Set(chosen.compactMap(\.partition?.number))
+                chosen += vanished.instances(of: service).filter {
+                    $0.partition.map { !present.contains($0.number) } ?? false
+                }
+                chosen.sort { $0.id < $1.id }
+            }
             if let subset = subsets[service] { chosen = subset.select(from: chosen, seed: seed) }
             callable[service] = chosen.isEmpty ? nil : chosen
+            partitions[service] = ServicePartitions(chosen, after: partitions[service])
         }
         if !outcome.changed.isEmpty { version += 1 }
         return outcome

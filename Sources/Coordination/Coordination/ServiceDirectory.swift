@@ -6,6 +6,7 @@ public import ApusResilience
 import ApusRuntime
 public import Logging
 public import ServiceLifecycle
+import Synchronization
 
 /// The running instances of all services: a copy of the registry, kept up to date by one watch.
 ///
@@ -17,6 +18,7 @@ public final class ServiceDirectory: Sendable, Service {
     private struct State {
         var instances: [String: [ServiceInstance]] = [:]
         var callable: [String: [ServiceInstance]] = [:]
+        var partitions: [String: ServicePartitions] = [:]
         var version: UInt64 = 0
         var freshness = StoreFreshness.neverSynced
         var isAway = false
@@ -31,6 +33,7 @@ public final class ServiceDirectory: Sendable, Service {
     private let ready = Signal<Void>()
     private let table: Locked<InstanceTable>
     private let state = Locked(State())
+    private let hasSeenPartitions: Atomic<Bool> = Atomic(false)
 
     /// - Parameter graceSeconds: how long to keep an instance that is missing after an outage; use the time to live of
     ///   the registrations.
@@ -57,6 +60,19 @@ public final class ServiceDirectory: Sendable, Service {
     /// The instances of a service to call, as last known and ordered by ID: the available ones of its subset.
     public func instances(of service: String) -> [ServiceInstance] {
         state.withLock { $0.callable[service] ?? [] }
+    }
+
+    /// Whether any service has had partitions. Reading it takes no lock.
+    package var hasPartitions: Bool { hasSeenPartitions.load(ordering: .relaxed) }
+
+    /// Returns nil for a service without partitions.
+    package func partitions(of service: String) -> ServicePartitions? {
+        state.withLock { $0.partitions[service] }
+    }
+
+    /// Returns `instances(of:)`, or none if the service has partitions.
+    package func unpartitionedInstances(of service: String) -> [ServiceInstance] {
+        state.withLock { $0.partitions[service] == nil ? $0.callable[service] ?? [] : [] }
     }
 
     /// The names of the services with an instance to call, in order.
@@ -151,13 +167,15 @@ public final class ServiceDirectory: Sendable, Service {
 
     private func change(_ body: (inout InstanceTable) -> InstanceTable.Outcome) {
         // Decoding happens under a lock of its own: whoever reads instances never waits for it.
-        let (outcome, instances, callable, version) = table.withLock { table in
-            (body(&table), table.instances, table.callable, table.version)
+        let (outcome, instances, callable, partitions, version) = table.withLock { table in
+            (body(&table), table.instances, table.callable, table.partitions, table.version)
         }
         state.withLock { state in
             if version > state.version {
                 state.instances = instances
                 state.callable = callable
+                state.partitions = partitions
+                if !partitions.isEmpty { hasSeenPartitions.store(true, ordering: .relaxed) }
                 state.version = version
             }
         }

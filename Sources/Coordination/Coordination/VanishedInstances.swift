@@ -37,6 +37,14 @@ struct VanishedInstances: Sendable {
         (recent[key], preserved[key]) = (nil, nil)
     }
 
+    /// Forgets the earlier owners of the partition that an instance serves, if it serves one.
+    mutating func forgetOwners(before instance: ServiceInstance) {
+        guard let label = instance.partition else { return }
+        for (key, loss) in [recent, preserved].joined() where loss.instance.service == instance.service {
+            if loss.instance.partition?.number == label.number { forget(key) }
+        }
+    }
+
     /// - Returns: the services that lost preserved instances.
     mutating func expire(at now: MonotonicTime) -> [String] {
         recent = recent.filter { now - $0.value.time < rule.window }

@@ -33,6 +33,9 @@ public struct HostSettings: Sendable {
     public var advertisedHost: String?
     /// The data centre or rack, for the registration.
     public var zone: String?
+    /// The partition that the host serves. Its registration has the partition's label, and follows changes of the slots.
+    /// `deregistrationDelay` is then at most 50 ms, because the partition has no owner until all its hosts have stopped.
+    public var partition: PartitionAnnouncement?
     /// Further domain names that a plaintext request over the loopback may have as its `Host`; others get 403, which
     /// prevents DNS rebinding. `*` stands for any text, as in `*.shop.example`. See docs/guides/network/security.md.
     public var allowedHosts: [String] = []

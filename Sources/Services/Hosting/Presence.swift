@@ -9,12 +9,16 @@ import ServiceLifecycle
 
 /// Makes a host known while it can be called: registers it when it listens, and at a graceful stop takes it out first.
 struct Presence: Service {
+    private static let maxPartitionDelay: Duration = .milliseconds(50)
+
     let host: ServiceHost
     let local: LocalEndpoint?
     let registry: ServiceRegistry
     let logger: Logger
 
     func run() async throws {
+        let partition: PartitionAnnouncement? = host.settings.partition
+        defer { partition?.set(.stopped, of: host.name) }
         let instance: ServiceInstance
         do {
             instance = try await cancelWhenGracefulShutdown { try await registered() }
@@ -23,6 +27,7 @@ struct Presence: Service {
             return
         }
         do {
+            if let partition { try? await cancelWhenGracefulShutdown { try await follow(partition, as: instance) } }
             try await gracefulShutdown()
         } catch {
             return  // cancelled: as if the process had died
@@ -30,8 +35,33 @@ struct Presence: Service {
         logger.info("stopping: deregistering, then draining")
         host.health.beginDraining()
         host.rpcHealth.beginDraining()
-        try await registry.deregister(instance)
-        try? await Task.sleep(for: host.settings.deregistrationDelay)
+        var delay: Duration = host.settings.deregistrationDelay
+        if partition == nil {
+            try await registry.deregister(instance)
+        } else {
+            // Self-preservation could take the deletions of a handover for an outage. The entry ends with the registry's lease.
+            var draining: ServiceInstance = labelled(instance)
+            draining.isDraining = true
+            try await registry.register(draining)
+            delay = min(delay, Self.maxPartitionDelay)
+        }
+        try? await Task.sleep(for: delay)
+    }
+
+    /// Keeps the slots in the registration up to date, until the task is cancelled.
+    private func follow(_ partition: PartitionAnnouncement, as instance: ServiceInstance) async throws {
+        var last: ServiceInstance = instance
+        for await _ in partition.changes() {
+            let next: ServiceInstance = labelled(instance)
+            if next != last { try await registry.register(next) }
+            last = next
+        }
+    }
+
+    private func labelled(_ instance: ServiceInstance) -> ServiceInstance {
+        var instance: ServiceInstance = instance
+        instance.metadata.merge(host.settings.partition?.label.metadata ?? [:]) { $1 }
+        return instance
     }
 
     private func registered() async throws -> ServiceInstance {
@@ -52,10 +82,12 @@ struct Presence: Service {
             // A function call has no identity, and would pass by the policy.
             if mesh == nil { metadata[LocalEndpoint.metadataKey] = local?.token }
         }
-        let instance = ServiceInstance(
-            service: host.name, id: host.id, host: host.settings.advertisedHost ?? reachable(address),
-            port: address.port,
-            zone: host.settings.zone, metadata: metadata)
+        let instance = labelled(
+            ServiceInstance(
+                service: host.name, id: host.id, host: host.settings.advertisedHost ?? reachable(address),
+                port: address.port,
+                zone: host.settings.zone, metadata: metadata))
+        host.settings.partition?.set(.serving([instance]), of: host.name)
         try await registry.register(instance)
         logger.info("serving", metadata: ["address": "\(address)"])
         host.registered.send()

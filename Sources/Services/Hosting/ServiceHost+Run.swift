@@ -3,6 +3,7 @@ import ApusCoordination
 import ApusHTTP
 import ApusOTLP
 import ApusObservability
+import ApusPlacement
 import ApusPrimitives
 import ApusRPC
 import ApusResilience
@@ -59,7 +60,13 @@ extension ServiceHost {
         }
         all.append(presence)
         do {
-            try await ServiceGroup(configuration: .init(services: all, logger: logger)).run()
+            let group: ServiceGroup = ServiceGroup(configuration: .init(services: all, logger: logger))
+            // Handlers must not inherit a route. A binding is copied into their tasks, so it is made only if needed.
+            if PartitionRoute.current == nil {
+                try await group.run()
+            } else {
+                try await PartitionRoute.$current.withValue(nil) { try await group.run() }
+            }
             neverReady(CancellationError())
         } catch {
             neverReady(error)

@@ -112,6 +112,7 @@ public struct ServiceHost: Service {
         self.router = router.buildResponder()
         table = AllowedMethods(router.routes)
         spelling = TargetSpelling(router.routes)
+        settings.partition?.set(.starting, of: name)
         watchOwnParts()
     }
 

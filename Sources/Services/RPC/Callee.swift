@@ -22,6 +22,7 @@ final class Callee: Sendable {
     private let answered: Timer
     /// Two for each service of this process that calls.
     private let edges = Locked<[Edge]>([])
+    private let partitions: Locked<[Int: Callee]> = Locked([:])
 
     init(
         _ service: String, policy name: String, _ configuration: ResiliencePolicy.Configuration, isDedicated: Bool,
@@ -39,6 +40,18 @@ final class Callee: Sendable {
     func update(_ configuration: ResiliencePolicy.Configuration) {
         deadline.withLock { $0 = configuration.deadline }
         policy.update(configuration.withoutDeadline)
+        for callee in partitions.withLock({ $0 }).values { callee.update(configuration) }
+    }
+
+    /// Returns the callee for one partition of the service, whose policy has the same settings and its own state.
+    func partition(_ number: Int, on time: TimeSource, _ logger: Logger) -> Callee {
+        partitions.withLock { partitions in
+            if let known = partitions[number] { return known }
+            let callee: Callee = Callee(
+                service, policy: policy.name, policy.configuration, isDedicated: isDedicated, on: time, logger)
+            partitions[number] = callee
+            return callee
+        }
     }
 
     /// Records a call that got a response with this HTTP status.

@@ -1,7 +1,7 @@
 import ApusPlacement
 
 /// One call of a `ServiceClient`, with the state that its attempts share.
-// Safe: `tries` is used only under the lock of the client's `endpoints`.
+// Safe: `tries` is used only under the lock of the client's `endpoints`, and `partition` is set before any attempt.
 final class ClientCall: @unchecked Sendable {
     /// The response of an instance.
     enum Reply {
@@ -56,6 +56,8 @@ final class ClientCall: @unchecked Sendable {
     let wire: RPCWire?
     let isRepeatable: Bool
     let routing: Routing
+    /// The number of the partition that gets the call; nil for a service without partitions.
+    var partition: Int?
     var tries = Tries()
 
     init(

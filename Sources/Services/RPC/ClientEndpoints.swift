@@ -42,6 +42,8 @@ struct ClientEndpoints {
         var targets: [Target] = []
         /// The positions of the instances in this process, if they are to be preferred to the others.
         var preferred: [Int] = []
+        /// Each partition has its own table, by its number.
+        var partitions: [Int: Service] = [:]
 
         init(table: EndpointTable) { balancer = Balancer(table) }
     }
@@ -58,15 +60,18 @@ struct ClientEndpoints {
 
     /// An instance for the next call that was not tried for this request.
     ///
-    /// - Parameter instances: all of the service.
+    /// - Parameter instances: all of the service, or of its `partition`.
     /// - Returns: nil when there is none.
     /// - Throws: the `ResilienceError` of a breaker, when breakers refuse all that are left.
     mutating func pick(
-        from instances: [ServiceInstance], _ routing: ClientCall.Routing, besides tried: [EndpointTable.ID],
+        from instances: [ServiceInstance], of partition: Int? = nil, _ routing: ClientCall.Routing,
+        besides tried: [EndpointTable.ID],
         at now: MonotonicTime
     ) throws(ResilienceError) -> Lease? {
-        if routing.isForOwner, let key = routing.key { return try pickOwner(of: key, from: instances, at: now) }
-        guard let service = update(instances) else { return nil }
+        if routing.isForOwner, let key = routing.key {
+            return try pickOwner(of: key, from: instances, of: partition, at: now)
+        }
+        guard let service = update(instances, of: partition) else { return nil }
         let key = configuration.balancing == .consistentHash ? routing.key.map { Bytes($0) } : nil
         let lease = try service.balancer.table.choose(
             for: key, besides: tried, preferring: routing.prefersLocal ? service.preferred : [], at: now)
@@ -75,14 +80,14 @@ struct ClientEndpoints {
 
     /// The instance that `key` belongs to, whether it works or not.
     mutating func owner(of key: String, in instances: [ServiceInstance]) -> ServiceInstance? {
-        update(instances).flatMap { $0.balancer.table.owner(of: Bytes(key)) }.map { instances[$0.position] }
+        update(instances, of: nil).flatMap { $0.balancer.table.owner(of: Bytes(key)) }.map { instances[$0.position] }
     }
 
     /// - Throws: the refusal of the owner's breaker.
     private mutating func pickOwner(
-        of key: String, from instances: [ServiceInstance], at now: MonotonicTime
+        of key: String, from instances: [ServiceInstance], of partition: Int?, at now: MonotonicTime
     ) throws(ResilienceError) -> Lease? {
-        guard let service = update(instances), let owner = service.balancer.table.owner(of: Bytes(key)),
+        guard let service = update(instances, of: partition), let owner = service.balancer.table.owner(of: Bytes(key)),
             let lease = try service.balancer.table.lease(owner.id, at: now)
         else { return nil }
         return Lease(target: service.targets[lease.position], endpoint: lease)
@@ -90,9 +95,9 @@ struct ClientEndpoints {
 
     /// Whether there is an instance that was not tried and would be called.
     mutating func hasOther(
-        than tried: [EndpointTable.ID], in instances: [ServiceInstance], at now: MonotonicTime
+        than tried: [EndpointTable.ID], in instances: [ServiceInstance], of partition: Int?, at now: MonotonicTime
     ) -> Bool {
-        update(instances).flatMap { $0.balancer.table.alternative(to: tried, at: now) } != nil
+        update(instances, of: partition).flatMap { $0.balancer.table.alternative(to: tried, at: now) } != nil
     }
 
     /// For a call that goes on; `finish` follows.
@@ -107,11 +112,18 @@ struct ClientEndpoints {
     }
 
     /// - Returns: their service; nil without an instance.
-    private mutating func update(_ instances: [ServiceInstance]) -> Service? {
+    private mutating func update(_ instances: [ServiceInstance], of partition: Int?) -> Service? {
         guard !instances.isEmpty else { return nil }
-        guard let service = services[instances[0].service] else {
+        guard var service = services[instances[0].service] else {
             services[instances[0].service] = Service(table: EndpointTable(configuration, seed: random.next()))
-            return update(instances)
+            return update(instances, of: partition)
+        }
+        if let partition {
+            guard let known = service.partitions[partition] else {
+                service.partitions[partition] = Service(table: EndpointTable(configuration, seed: random.next()))
+                return update(instances, of: partition)
+            }
+            service = known
         }
         if service.instances != instances {
             service.targets = instances.map { Target($0, of: service.balancer) }

@@ -15,6 +15,9 @@ extension ServiceClient {
                 classify: { self.decision(after: $0, of: call) },
                 outcome: { self.outcome(of: $0, of: call, callee) }
             ) { _ in
+                if call.partition != nil, self.withTries(of: call, { $0.failures > 0 }) {
+                    try await self.waitForOwner(of: call)
+                }
                 let lease = try self.lease(for: call)
                 if TelemetryRecorder.isOn {
                     return try self.reply(of: try await self.tracedAttempt(call, on: lease, exchange), to: call)
@@ -70,9 +73,11 @@ extension ServiceClient {
         guard failure?.isSafe == true || call.isRepeatable && (failure != nil || Self.isTimeout(error)) else {
             return .stop
         }
-        let instances = directory.instances(of: call.service)
+        let instances = instances(for: call)
         let now = time.now()
-        let hasOther = endpoints.withLock { $0.hasOther(than: call.tries.tried, in: instances, at: now) }
+        let hasOther = endpoints.withLock {
+            $0.hasOther(than: call.tries.tried, in: instances, of: call.partition, at: now)
+        }
         if hasOther, !call.routing.isForOwner { return .retryElsewhere }
         return failure?.problem.retryAfter.map { .retryAfter($0) } ?? .retry
     }
@@ -108,11 +113,12 @@ extension ServiceClient {
     ///
     /// - Throws: `Problem` 503 when breakers refuse the first attempt; later, what an instance did tells more.
     func pick(for call: ClientCall) throws -> ClientEndpoints.Lease? {
-        let instances = directory.instances(of: call.service)
+        let instances = instances(for: call)
         let now = time.now()
         do {
             return try endpoints.withLock { endpoints throws(ResilienceError) in
-                let lease = try endpoints.pick(from: instances, call.routing, besides: call.tries.tried, at: now)
+                let lease = try endpoints.pick(
+                    from: instances, of: call.partition, call.routing, besides: call.tries.tried, at: now)
                 if let lease { call.tries.add(lease.endpoint.id) }
                 return lease
             }

@@ -14,6 +14,7 @@ extension ServiceClient {
     /// - Throws: `noInstance` after `timeout` or at the current deadline; `CancellationError`.
     @inline(never)
     func waitForDirectory(toCall service: String, timeout: Duration?) async throws {
+        if settings.partition?.host(of: service) != nil { return }
         if directory.instances(of: service).isEmpty, directory.freshness == .neverSynced {
             let limit = timeout ?? Deadline.current?.remaining(at: time.now()) ?? Self.maxDirectoryWait
             do {

@@ -1,3 +1,5 @@
+import ApusPlacement
+
 /// Calls that send and expect JSON.
 ///
 /// A `Problem` of 500 or more that one throws says which service failed, in `failedService`. A handler may throw it on: with
@@ -48,15 +50,18 @@ extension ServiceClient {
         do {
             return try unwrap(try await send(request, to: service)).value(from: service)
         } catch {
-            throw Self.blaming(service, for: error)
+            throw blaming(service, for: error)
         }
     }
 
     /// Sets `failedService` in a `Problem` of 500 or more that has none.
     @inline(never)
-    static func blaming(_ service: String, for error: any Error) -> any Error {
+    func blaming(_ service: String, for error: any Error) -> any Error {
         guard var problem = error as? Problem, problem.status >= 500 else { return error }
         problem.failedService = problem.failedService ?? service
+        if settings.partition != nil, PartitionRoute.current != nil, problem.failedService == service {
+            problem.headers[ServiceResponse.failedServiceHeader] = Self.otherPartition(of: service)
+        }
         return problem
     }
 

@@ -85,7 +85,7 @@ extension ServiceClient {
         do {
             return try await run(call, exchange).decode(from: call.service)
         } catch {
-            throw Self.blaming(call.service, for: error)
+            throw blaming(call.service, for: error)
         }
     }
 }

@@ -33,6 +33,7 @@ extension ServiceClient {
         if !isDirectoryRead.load(ordering: .relaxed) {
             try await waitForDirectory(toCall: service, timeout: callee(of: call).timeout)
         }
+        if mayCallPartitions { _ = try await choosePartition(of: call, callee(of: call), timeout: nil) }
         var last: Problem?
         while let lease = try pick(for: call) {
             var outcome = EndpointTable.Outcome.ignored

@@ -17,6 +17,8 @@ import Synchronization
 /// a breaker and outlier detection. The caller's deadline and trace are passed on.
 ///
 /// A call that is made before the directory has read the registry waits for that, within its deadline.
+///
+/// A call to a partitioned service goes to the owner of `PartitionRoute.current`. Each partition has its own policy state.
 public final class ServiceClient: Sendable {
     let directory: ServiceDirectory
     let http: HTTPClient
@@ -26,6 +28,7 @@ public final class ServiceClient: Sendable {
     let endpoints: Locked<ClientEndpoints>
     let policies: Locked<ClientPolicies>
     let connections: WireConnections
+    let partitionCalls: PartitionCallCounters?
     let meshClients = MeshHTTPClients()
     /// Whether a call has seen that the directory has read the registry; it saves later calls the directory's lock.
     let isDirectoryRead: Atomic<Bool> = Atomic(false)
@@ -45,6 +48,7 @@ public final class ServiceClient: Sendable {
         let table = EndpointTable.Configuration(
             balancing: settings.balancing, zone: settings.zone, breaker: settings.breaker, outliers: settings.outliers)
         endpoints = Locked(ClientEndpoints(table, seed: .random(in: 0 ... .max)))
+        partitionCalls = settings.partition.map { _ in PartitionCallCounters() }
         policies = Locked(ClientPolicies(settings.policy))
         connections = WireConnections(
             maxAnswerBytes: settings.maxResponseBytes, time: time, mutualTLS: settings.mutualTLS)
@@ -83,13 +87,16 @@ public final class ServiceClient: Sendable {
             if !isDirectoryRead.load(ordering: .relaxed) {
                 try await waitForDirectory(toCall: call.service, timeout: timeout ?? callee.timeout)
             }
+            let target: Callee =
+                mayCallPartitions
+                ? try await choosePartition(of: call, callee, timeout: timeout ?? callee.timeout) : callee
             let reply: ClientCall.Reply
             if let timeout = timeout ?? callee.timeout {
                 reply = try await Deadline(after: timeout, from: start).run(on: time, from: start) {
-                    try await self.attempts(call, callee, exchange)
+                    try await self.attempts(call, target, exchange)
                 }
             } else {
-                reply = try await attempts(call, callee, exchange)
+                reply = try await attempts(call, target, exchange)
             }
             callee.record(status: reply.status, took: time.now() - start)
             return reply

@@ -1,3 +1,4 @@
+public import ApusCoordination
 package import ApusHTTP
 public import ApusPlacement
 public import ApusResilience
@@ -32,6 +33,9 @@ public struct ServiceClientSettings: Sendable {
     /// A deadline that passes counts against the instance only when it had at least this long to answer: of a caller that
     /// comes with hardly any time left, the instance is not to blame.
     public var blameAfter = Duration.milliseconds(500)
+    /// The partition that the client belongs to. Without a `PartitionRoute.current`, calls to a partitioned service go
+    /// only to this partition and epoch; with nil, they go to partition 1.
+    public var partition: PartitionAnnouncement?
     /// For calls to instances that are in the mesh.
     package var mutualTLS: MutualTLS?
 

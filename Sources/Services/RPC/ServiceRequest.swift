@@ -17,7 +17,7 @@ public struct ServiceRequest: Sendable {
     /// the same instance. It is not sent.
     public var routingKey: String?
     /// What a declared method says of itself; it knows better than HTTP's methods.
-    var effect: RPCSignature.Effect?
+    package var effect: RPCSignature.Effect?
     /// That of a declared method.
     var name: String?
 
@@ -70,7 +70,7 @@ public struct ServiceRequest: Sendable {
 
     /// The path as it goes over the wire. The HTTP client would escape all of a path that is not spelled as a URL is, escapes
     /// included.
-    var target: String {
+    package var target: String {
         var target = ""
         var rest = path.utf8[...]
         while let byte = rest.popFirst() {

@@ -26,6 +26,9 @@ public struct GatewayRoute: Sendable, Hashable {
     /// With `Balancing.consistentHash`, requests go to the same instance when this header has the same value; without it, or
     /// with nil, when they have the same path.
     public var routingHeader: String?
+    /// The key by which requests to a partitioned service find their partition. A request without that key goes to any
+    /// partition. With nil, all requests go to partition 1. Services without partitions ignore it.
+    public var partitionKey: PartitionKeySource?
     /// Which pages of other origins may use the route; nil means what `GatewaySettings.cors` says.
     public var cors: CORSPolicy?
     /// Keeps the responses that allow it; nil for none.

@@ -11,7 +11,7 @@ struct GatewaySnapshot: Sendable, Hashable {
     init() {}
 
     init(_ worker: Worker) {
-        let sets = worker.pools.values.map(\.set)
+        let sets = worker.pools.values.flatMap(\.allSets)
         clients = worker.clients.count + (worker.parked?.count ?? 0)
         instances = sets.reduce(0) { $0 + $1.endpoints.count }
         exchanges = worker.clients.reduce(worker.detached.count) { $0 + $1.requestCount }

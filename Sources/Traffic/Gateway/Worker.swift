@@ -121,7 +121,7 @@ final class Worker {
             pool.closeIdle(at: now)
             guard pool.users == 0 else { continue }
             pools[plan] = nil
-            pool.set.removeAll()
+            for set in pool.allSets { set.removeAll() }
         }
     }
 
@@ -205,7 +205,7 @@ final class Worker {
         parked.take()?.close(of: nil)
         for request in detached.values { request.end() }
         tasks.abandon()
-        for pool in pools.values { pool.set.removeAll() }
+        for set in pools.values.flatMap(\.allSets) { set.removeAll() }
         pools = [:]
     }
 

@@ -33,6 +33,47 @@ import Testing
                 == #"{"host":"h","id":"1","metadata":{},"port":1,"service":"s","weight":100}"#)
     }
 
+    private mutating func announce(_ port: Int, number: Int, epoch: Int64 = 1, slots: Set<Int> = []) throws {
+        let label = PartitionLabel(number: number, epoch: epoch, slots: slots)
+        try apply(.put, port...port) { instance in
+            instance.metadata = label.metadata
+            #expect(instance.partition == label)
+        }
+    }
+
+    private var owners: [Int: [Int]]? { table.partitions["s"]?.owners.mapValues { $0.instances.map(\.port) } }
+
+    @Test mutating func `the highest epoch owns a partition, and unlabelled instances stay ignored in a handover`()
+        throws
+    {
+        try apply(.put, 1...1) { $0.metadata = ["partition": "1", "partition.epoch": "1", "partition.slots": "f"] }
+        #expect(owners == nil)
+        try announce(2, number: 1, epoch: 10)
+        try announce(3, number: 1, epoch: 9, slots: [0])
+        #expect(owners == [1: [2]] && table.partitions["s"]?.partition(ofSlot: 0) == nil)
+        try apply(.delete, 2...3)
+        #expect(owners == [:])
+        try apply(.put, 4...4)
+        #expect(owners == nil)
+    }
+
+    @Test(arguments: [1, 2]) mutating func `a slot stays with its partition while two announce it`(source: Int) throws {
+        try announce(source, number: source, slots: [0, 6, 255])
+        try announce(3 - source, number: 3 - source, slots: [255])
+        #expect(table.partitions["s"]?.partition(ofSlot: 255) == source)
+        try announce(source, number: source, slots: [0, 6])
+        #expect(table.partitions["s"]?.partition(ofSlot: 255) == 3 - source)
+    }
+
+    @Test mutating func `self-preservation keeps each partition until it has a new owner`() throws {
+        for number in 1...5 { try announce(number, number: number) }
+        try apply(.delete, 1...5)
+        try announce(6, number: 1, epoch: 2)
+        #expect(ports == [2, 3, 4, 5, 6])
+        try apply(.put, 6...6) { $0.isDraining = true }
+        #expect(ports == [2, 3, 4, 5])
+    }
+
     @Test mutating func `critical and draining instances are listed but not called`() throws {
         try apply(.put, 0...1)
         try apply(.put, 2...2) { $0.health = .warning }

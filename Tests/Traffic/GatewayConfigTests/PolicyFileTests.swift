@@ -10,9 +10,11 @@ import Testing
         let (api, web) = try await (Backend("api"), Backend("web"))
         let text = """
             admin: 0
+            partitionKey: {header: X-Tenant}
             routes:
               - to: 127.0.0.1:\(web.port)
-              - {path: /api, rewrite: /, to: ['http://127.0.0.1:\(api.port)/']}
+                partitionKey: none
+              - {path: /api, rewrite: /, partitionKey: tokenSubject, to: ['http://127.0.0.1:\(api.port)/']}
               - {host: old.example, redirect: {host: new.example, status: 308}}
             """
         try await serve(text, backends: [api, web]) { gateway async throws in
@@ -43,6 +45,7 @@ import Testing
             "1: routes[0].requestHeaders.remove: the gateway manages"
         ),
         ("routes: [{to: a, canary: {to: b, steps: []}}]", "1: routes[0].canary.steps: expected two or more"),
+        ("routes: [{to: a, partitionKey: user}]", "1: routes[0].partitionKey: expected tokenSubject or none"),
         ("listen: 1\n---\nlisten: 2", "3: listen: already set at p.yaml:1"),
         ("routes:\n\t- to: a", "2: indented with a tab"),
         (istio("EnvoyFilter", "it", "{}"), "2: kind: EnvoyFilter"),

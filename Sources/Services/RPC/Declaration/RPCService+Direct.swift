@@ -1,3 +1,5 @@
+import ApusPlacement
+
 extension RPCService {
     /// Calls a method in the current task, with its values encoded and decoded as in frames.
     ///
@@ -5,7 +7,9 @@ extension RPCService {
     ///
     /// - Throws: the handler's error, unchanged; `Problem` 501 for an unknown method, or 400 for one with streams.
     package func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> Output {
-        let output = try await RPCMethodTable([self]).callEncoded(method.signature.name, input)
+        let output = try await PartitionRoute.$current.withValue(nil) {
+            try await RPCMethodTable([self]).callEncoded(method.signature.name, input)
+        }
         return try ClientCall.Reply.output(output).decode(from: name)
     }
 }

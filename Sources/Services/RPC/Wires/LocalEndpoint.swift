@@ -1,5 +1,6 @@
 import ApusChannels
 import ApusCoordination
+import ApusPlacement
 import ApusPrimitives
 import NIOCore
 
@@ -8,37 +9,17 @@ package final class LocalEndpoint: Sendable {
     /// In the metadata of an instance, the `token` of its endpoint.
     package static let metadataKey = "rpc.local"
 
-    /// A method whose values have no class in them, so that they are isolated without a copy.
-    private struct Direct {
-        let input: ObjectIdentifier
-        let output: ObjectIdentifier
-        let name: String
-        let body: @Sendable (any RPCPayload) async throws -> ByteBuffer
-    }
-
     private static let all = Locked<[String: LocalEndpoint]>([:])
-    private static let skipped: any Error = Problem(status: 500, detail: "A middleware did not run the call.")
 
     /// Random, since a host in another process may have the same name and address.
     package let token = (0..<2).map { _ in String(UInt64.random(in: 0 ... .max), radix: 36) }.joined()
-    private let methods: RPCMethodTable
-    /// Searched by type first, which is cheaper than hashing a name.
-    private let direct: [Direct]
-    private let state = Locked((isOpen: true, calls: 0))
+    /// Closing releases the methods, because their handlers may hold a client that holds this endpoint.
+    private let state: Locked<(methods: LocalMethods?, calls: Int)>
     private let drained = Signal<Void>()
 
     /// It can be found until it is closed.
     package init(_ services: [RPCService]) {
-        let methods = RPCMethodTable(services)
-        self.methods = methods
-        direct = services.flatMap(\.handlers).compactMap { handler in
-            guard methods[handler.signature.name] === handler, case .unary(let body) = handler.body,
-                SchemaRecorder.hasOnlyValues(handler.input), SchemaRecorder.hasOnlyValues(handler.output)
-            else { return nil }
-            return Direct(
-                input: ObjectIdentifier(handler.input), output: ObjectIdentifier(handler.output),
-                name: handler.signature.name, body: body)
-        }
+        state = Locked((methods: LocalMethods(services), calls: 0))
         Self.all.withLock { $0[token] = self }
     }
 
@@ -49,7 +30,8 @@ package final class LocalEndpoint: Sendable {
     /// Takes no more calls: they go to the host's port, and learn there what became of it.
     package func close() {
         Self.all.withLock { $0[token] = nil }
-        update { $0.isOpen = false }
+        // The handlers are released outside the lock.
+        withExtendedLifetime(state.withLock { $0.methods }) { update { $0.methods = nil } }
     }
 
     /// Returns when it is closed and the last call has ended.
@@ -63,22 +45,70 @@ package final class LocalEndpoint: Sendable {
     func call<Input: Encodable, Output>(_ name: String, _ input: Input, returning output: Output.Type) async throws -> (
         any RPCPayload
     )? {
-        let isOpen = state.withLock { state in
+        let methods: LocalMethods? = state.withLock { state in
             state.calls += 1
-            return state.isOpen
+            return state.methods
         }
         defer { update { $0.calls -= 1 } }
-        guard isOpen else { return nil }
+        guard let methods else { return nil }
         do {
-            if Self.hasCallerOrCredentials() { return try await runIsolated(name, input, returning: output) }
-            return try await run(name, input, returning: output)
+            if Self.needsIsolation() { return try await methods.runIsolated(name, input, returning: output) }
+            return try await methods.run(name, input, returning: output)
         } catch {
             throw Self.problem(of: error)
         }
     }
 
+    @inline(never)
+    private static func needsIsolation() -> Bool {
+        CallCredentials.current != nil || Caller.current.subject != nil || PartitionRoute.current != nil
+    }
+
+    @inline(never)
+    private static func problem(of error: any Error) -> any Error {
+        Task.isCancelled ? error : Problem(answering: error) ?? .internalError()
+    }
+
+    private func update(_ change: (inout (methods: LocalMethods?, calls: Int)) -> Void) {
+        let isDrained = state.withLock { state in
+            change(&state)
+            return state.methods == nil && state.calls == 0
+        }
+        if isDrained { drained.send() }
+    }
+}
+
+/// The methods of an open endpoint.
+private final class LocalMethods: Sendable {
+    /// A method whose values have no class in them, so that they are isolated without a copy.
+    private struct Direct {
+        let input: ObjectIdentifier
+        let output: ObjectIdentifier
+        let name: String
+        let body: @Sendable (any RPCPayload) async throws -> ByteBuffer
+    }
+
+    private static let skipped: any Error = Problem(status: 500, detail: "A middleware did not run the call.")
+
+    private let methods: RPCMethodTable
+    /// Searched by type first, which is cheaper than hashing a name.
+    private let direct: [Direct]
+
+    init(_ services: [RPCService]) {
+        let methods = RPCMethodTable(services)
+        self.methods = methods
+        direct = services.flatMap(\.handlers).compactMap { handler in
+            guard methods[handler.signature.name] === handler, case .unary(let body) = handler.body,
+                SchemaRecorder.hasOnlyValues(handler.input), SchemaRecorder.hasOnlyValues(handler.output)
+            else { return nil }
+            return Direct(
+                input: ObjectIdentifier(handler.input), output: ObjectIdentifier(handler.output),
+                name: handler.signature.name, body: body)
+        }
+    }
+
     @inline(__always)
-    private func run<Input: Encodable, Output>(
+    func run<Input: Encodable, Output>(
         _ name: String, _ input: Input, returning output: Output.Type
     ) async throws -> any RPCPayload {
         guard let index = indexOfDirect(name, Input.self, output) else {
@@ -92,31 +122,15 @@ package final class LocalEndpoint: Sendable {
 
     /// Runs a call so that the callee learns only what a socket would carry: the outgoing token.
     @inline(never)
-    private func runIsolated<Output>(
+    func runIsolated<Output>(
         _ name: String, _ input: some Encodable, returning output: Output.Type
     ) async throws -> any RPCPayload {
         let fields = CallCredentials.outgoingToken.map { [$0.field] } ?? []
         return try await Caller.anonymously {
-            try await CallCredentials.receiving(fields) { try await run(name, input, returning: output) }
+            try await CallCredentials.receiving(fields) {
+                try await PartitionRoute.$current.withValue(nil) { try await run(name, input, returning: output) }
+            }
         }
-    }
-
-    @inline(never)
-    private static func hasCallerOrCredentials() -> Bool {
-        CallCredentials.current != nil || Caller.current.subject != nil
-    }
-
-    @inline(never)
-    private static func problem(of error: any Error) -> any Error {
-        Task.isCancelled ? error : Problem(answering: error) ?? .internalError()
-    }
-
-    private func update(_ change: (inout (isOpen: Bool, calls: Int)) -> Void) {
-        let isDrained = state.withLock { state in
-            change(&state)
-            return !state.isOpen && state.calls == 0
-        }
-        if isDrained { drained.send() }
     }
 
     @inline(never)

@@ -4,6 +4,7 @@ package struct RouteOptions: Sendable {
     package var cors: CORSPolicy?
     package var cache: ResponseCache?
     package var compression: ResponseCompression?
+    package var partitionKey: PartitionKeySource?
 
     package init() {}
 
@@ -14,6 +15,7 @@ package struct RouteOptions: Sendable {
             ("cors", cors?.summary),
             ("cache", cache.map { "responses that allow it, up to \($0.maxEntryBytes) bytes each" }),
             ("compression", compression.map { "gzip, level \($0.level), from \($0.minimumBytes) bytes" }),
+            ("partition", partitionKey.map { "by \($0)" }),
         ]
     }
 }
@@ -25,6 +27,7 @@ extension GatewayRoute {
         options.cors = cors
         options.cache = cache
         options.compression = compression
+        options.partitionKey = partitionKey
         return options
     }
 }

@@ -15,6 +15,7 @@ final class Forwarding {
     var timeout: Duration?
     var retries = RetryPlan()
     var cors: CORSPolicy?
+    var partitionKey: PartitionKeySource?
     /// Whether CONNECT opens a tunnel to an instance.
     var allowsConnect = false
 

@@ -140,7 +140,11 @@ final class Request {
     }
 
     private func forward(by forwarding: Forwarding) {
-        guard let pool = forwarding.pool else { return respond(.noDestination) }
+        guard var pool = forwarding.pool else { return respond(.noDestination) }
+        if let partitions = pool.partitions, partitions.isPartitioned(at: started) {
+            guard let chosen = self.pool(among: partitions, by: forwarding) else { return }
+            pool = chosen
+        }
         let exchange = Exchange(self, by: forwarding, to: pool)
         self.exchange = exchange
         if let held = heldBody.take() { pass(held, to: exchange) }

@@ -83,6 +83,7 @@ final class RouteTarget {
         forwarding.timeout = route.traffic.timeout
         forwarding.retries = route.traffic.retry
         forwarding.cors = route.options.cors ?? worker.settings.cors
+        forwarding.partitionKey = route.options.partitionKey
         forwarding.allowsConnect = match.isTunnel
         forwarding.filters = filters
         if !destination.requestHeaders.isEmpty {

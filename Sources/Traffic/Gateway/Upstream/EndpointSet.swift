@@ -19,7 +19,7 @@ final class EndpointSet {
     let service: String
     /// In the order of the table.
     private(set) var endpoints: [Endpoint] = []
-    private let instances: @Sendable (String) -> [ServiceInstance]
+    private let instances: (String) -> [ServiceInstance]
     private(set) var budget: RetryBudget
     private var table: EndpointTable
     private var refreshed: NIODeadline?
@@ -27,7 +27,7 @@ final class EndpointSet {
     init(
         service: String, table configuration: EndpointTable.Configuration = EndpointTable.Configuration(),
         retryBudget: RetryBudget.Configuration = RetryBudget.Configuration(), seed: UInt64,
-        instances: @escaping @Sendable (String) -> [ServiceInstance]
+        instances: @escaping (String) -> [ServiceInstance]
     ) {
         self.service = service
         self.instances = instances
@@ -89,9 +89,13 @@ final class EndpointSet {
         table.update([])
     }
 
-    /// Takes over what the directory says; instances that stay keep their health and their connections.
     private func refresh(at now: NIODeadline) {
         if let refreshed, now < refreshed + Self.maxAge, !endpoints.isEmpty { return }
+        reload(at: now)
+    }
+
+    /// Reads the instances again. Those that stay keep their health and their connections.
+    func reload(at now: NIODeadline) {
         refreshed = now
         let current = instances(service)
         guard current.count != endpoints.count || !zip(current, endpoints).allSatisfy({ $0 == $1.instance }) else {

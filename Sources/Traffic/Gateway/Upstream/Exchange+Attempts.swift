@@ -12,7 +12,10 @@ extension Exchange {
     /// Finds an instance and sends the request, now or when connected.
     func place(again: Bool, at now: NIODeadline) {
         placed = placed.flatMap { set.placeAgain($0, at: now) } ?? choose(at: now)
-        guard let placed else { return act(on: state.nowhereToGo()) }
+        guard let placed else {
+            if !waitsForOwner(at: now) { act(on: state.nowhereToGo()) }
+            return
+        }
         isPlaced = true
         state.placed()
         chooseProtocol(for: placed.endpoint)

@@ -14,6 +14,8 @@ final class UpstreamPool {
     let plan: UpstreamCluster
     let set: EndpointSet
     let worker: Worker
+    /// Nil for fixed addresses, and for the pool of a partition.
+    let partitions: PartitionPools?
     var tls: UpstreamTLS.Contexts?
     /// The `Forwarding`s that lead here. The worker removes a pool without any.
     var users = 0
@@ -27,14 +29,29 @@ final class UpstreamPool {
     private var pending = Deque<Exchange>()
     private var isServingPending = false
 
-    init(_ plan: UpstreamCluster, worker: Worker, seed: UInt64) {
+    convenience init(_ plan: UpstreamCluster, worker: Worker, seed: UInt64) {
+        self.init(plan, worker: worker, seed: seed, partitions: PartitionPools(plan, worker: worker)) {
+            [registered = worker.core.instances] _ in
+            // The first partition may register between the choice of the pool and that of the instance.
+            plan.instances { registered($0).filter { $0.partition == nil } }
+        }
+    }
+
+    init(
+        _ plan: UpstreamCluster, worker: Worker, seed: UInt64, partitions: PartitionPools?,
+        instances: @escaping (String) -> [ServiceInstance]
+    ) {
+        self.partitions = partitions
         self.plan = plan
         self.worker = worker
         idleTimeout = TimeAmount(plan.limits.idleTimeout ?? worker.settings.upstreamIdleTimeout)
         set = EndpointSet(
-            service: plan.name, table: plan.table, retryBudget: plan.retryBudget ?? .init(), seed: seed
-        ) { [registered = worker.core.instances] _ in plan.instances(registered: registered) }
+            service: plan.name, table: plan.table, retryBudget: plan.retryBudget ?? .init(), seed: seed,
+            instances: instances)
     }
+
+    /// The instances of this pool, and those of each partition.
+    var allSets: [EndpointSet] { [set] + (partitions?.pools.values.map(\.set) ?? []) }
 
     func usesHTTP2(for request: Request, isMultiplexed: Bool = false) -> Bool {
         guard !request.head.wantsWebSocket, request.head.method != .connect else { return false }
@@ -67,7 +84,8 @@ final class UpstreamPool {
     }
 
     func closeIdle(at now: NIODeadline) {
-        set.closeIdle(since: now - idleTimeout)
+        partitions?.refresh(at: now)
+        for set in allSets { set.closeIdle(since: now - idleTimeout) }
     }
 
     // MARK: HTTP/1.1

@@ -1,0 +1,114 @@
+import ApusCoordination
+import ApusObservability
+import ApusPlacement
+import ApusPrimitives
+import ApusResilience
+import CoreMetrics
+
+/// Counts the calls of a client that belongs to a partition.
+struct PartitionCallCounters: Sendable {
+    let local: Counter = counter("local")
+    let remote: Counter = counter("remote")
+
+    private static func counter(_ scope: String) -> Counter {
+        Counter(
+            label: "apus_partition_calls_total", dimensions: [("scope", scope)],
+            factory: ApusObservability.lateBoundMetrics)
+    }
+}
+
+extension ServiceClient {
+    /// Whether calls need `choosePartition`.
+    var mayCallPartitions: Bool { settings.partition != nil || directory.hasPartitions }
+
+    /// Returns the `ServiceResponse.failedServiceHeader` for the failure of another partition. It differs from the name of
+    /// the service, so that callers do not blame the instance of that service which passes the failure on.
+    package static func otherPartition(of service: String) -> String { "\(service)-partition" }
+
+    /// Sets the partition of a call, and returns the callee that has the policy for it. Waits during a handover.
+    ///
+    /// - Throws: `Problem` 503 if the partition has no owner in time, or 400 for an invalid number; `CancellationError`.
+    @inline(never)
+    func choosePartition(of call: ClientCall, _ callee: Callee, timeout: Duration?) async throws -> Callee {
+        var isOwn: Bool = false
+        defer { (isOwn ? partitionCalls?.local : partitionCalls?.remote)?.increment() }
+        if try !resolve(call) { try await wait(for: call, timeout: timeout) { try resolve(call) } }
+        guard let number = call.partition else { return callee }
+        isOwn = number == settings.partition?.number
+        return isOwn ? callee : callee.partition(number, on: time, logger)
+    }
+
+    /// Waits before an attempt if the owner has left since the call began.
+    @inline(never)
+    func waitForOwner(of call: ClientCall) async throws {
+        do {
+            try await wait(for: call, timeout: nil) { try hasOwner(call) }
+        } catch is Problem {
+            // The attempt finds no instance, and reports whether an earlier one may have been carried out.
+        }
+    }
+
+    /// Returns the instances that may get a call.
+    func instances(for call: ClientCall) -> [ServiceInstance] {
+        guard let number = call.partition else { return directory.unpartitionedInstances(of: call.service) }
+        let own: PartitionAnnouncement? = settings.partition?.number == number ? settings.partition : nil
+        switch own?.host(of: call.service) {
+        case .serving(let instances): return instances
+        case .starting, .stopped: return []
+        case nil:
+            let owner: ServicePartitions.Owner? = directory.partitions(of: call.service)?.owners[number]
+            return own == nil || own?.epoch == owner?.epoch ? owner?.instances ?? [] : []
+        }
+    }
+
+    /// Sets the partition of a call if its service has partitions. Returns false if the call must wait.
+    @inline(never)
+    private func resolve(_ call: ClientCall) throws -> Bool {
+        let own: PartitionAnnouncement? = settings.partition
+        let host: PartitionAnnouncement.Host? = own?.host(of: call.service)
+        call.partition = nil
+        guard host != nil || directory.partitions(of: call.service) != nil else { return true }
+        switch PartitionRoute.current {
+        case nil:
+            call.partition = own?.number ?? 1
+            if case .serving = host { return true }
+        case .partition(let number):
+            guard number > 0 else { throw Problem.badRequest("Partitions are numbered from 1, not \(number).") }
+            call.partition = number
+        case .key(let key): call.partition = partition(ofSlot: PartitionRoute.slot(of: key), in: call.service)
+        }
+        return try call.partition != nil && hasOwner(call)
+    }
+
+    /// A partition knows its own slots sooner than the registry does.
+    private func partition(ofSlot slot: Int, in service: String) -> Int? {
+        if let own = settings.partition, own.label.slots.contains(slot) { return own.number }
+        let number: Int? = directory.partitions(of: service)?.partition(ofSlot: slot)
+        return number == settings.partition?.number ? nil : number
+    }
+
+    /// - Throws: `Problem` 503 if the client's own partition is stopping, which a wait would only delay.
+    private func hasOwner(_ call: ClientCall) throws -> Bool {
+        guard instances(for: call).isEmpty else { return true }
+        if let own = settings.partition, own.number == call.partition, case .stopped = own.host(of: call.service) {
+            throw noOwner(call)
+        }
+        return false
+    }
+
+    @inline(never)
+    private func wait(for call: ClientCall, timeout: Duration?, until isReady: () throws -> Bool) async throws {
+        let start: MonotonicTime = time.now()
+        var limit: Duration = min(ServicePartitions.maxWait, timeout ?? ServicePartitions.maxWait)
+        if let deadline = Deadline.current { limit = min(limit, deadline.remaining(at: start)) }
+        while try !isReady() {
+            guard time.now() - start + ServicePartitions.pollInterval < limit else { throw noOwner(call) }
+            try await time.sleep(for: ServicePartitions.pollInterval)
+        }
+    }
+
+    private func noOwner(_ call: ClientCall) -> Problem {
+        .notSent(
+            "The partition of this call to \(call.service) has no owner.", policy: "partition", retryAfter: .seconds(1))
+    }
+}

@@ -1,0 +1,49 @@
+import ApusHTTP
+import ApusJSON
+import ApusText
+
+/// The part of a request that has its partition key.
+///
+/// The key only chooses an instance. The service must find the key itself, and check that the caller may use it.
+public struct PartitionKeySource: Sendable, Hashable, CustomStringConvertible {
+    private struct Claims: Decodable {
+        let sub: String
+    }
+
+    private static let subjectStart: [UInt8] = Array(#""sub":""#.utf8)
+
+    /// Nil for the subject of the token.
+    private let header: String?
+
+    /// The user that the route's access policy has verified, or else the unverified `sub` claim of the bearer token.
+    public static let tokenSubject: PartitionKeySource = PartitionKeySource(header: nil)
+
+    /// The value of the first header with this name, in any case, after the route's changes to the headers.
+    public static func header(_ name: String) -> PartitionKeySource { PartitionKeySource(header: name.lowercased()) }
+
+    public var description: String { header.map { "the header \($0)" } ?? "the subject of the token" }
+
+    func key(of request: Request) -> String? {
+        let key: String? =
+            if let header {
+                request.headers(header).first
+            } else {
+                request.user ?? request.headers("authorization").first.flatMap(Self.subject)
+            }
+        return key?.isEmpty == false ? key : nil
+    }
+
+    /// Returns the subject of the JWT in an `Authorization` header.
+    private static func subject(of field: String) -> String? {
+        let parts: [ArraySlice<UInt8>] = Array(field.utf8).split(separator: UInt8(ascii: "."), maxSplits: 2)
+        guard parts.count == 3, let claims = Base64.url.decode(parts[1]) else { return nil }
+        // Without escapes and nested objects, this text can only be the claim itself.
+        if !claims.dropFirst().contains(where: { $0 == UInt8(ascii: "\\") || $0 == UInt8(ascii: "{") }),
+            let start = claims.indices.first(where: { claims[$0...].starts(with: subjectStart) })
+        {
+            let value: ArraySlice<UInt8> = claims[(start + subjectStart.count)...].prefix { $0 != UInt8(ascii: "\"") }
+            return String(decoding: value, as: UTF8.self)
+        }
+        return try? JSONCoding.decode(Claims.self, from: claims).sub
+    }
+}

@@ -1,0 +1,62 @@
+import ApusCoordination
+import ApusPlacement
+import ApusPrimitives
+import ApusTraffic
+import NIOCore
+
+/// The partitions of a registered service on one event loop. Each has its own pool, and with it its own limits, retry
+/// budget and outlier detection.
+final class PartitionPools {
+    private let service: String
+    private let plan: UpstreamCluster
+    private let worker: Worker
+    private var registered: [ServiceInstance] = []
+    private var refreshed: NIODeadline = .distantPast
+    /// Nil while the service has no partitions.
+    private var map: ServicePartitions?
+    /// By the number of the partition.
+    private(set) var pools: [Int: UpstreamPool] = [:]
+
+    /// Returns nil for a cluster with fixed addresses.
+    init?(_ plan: UpstreamCluster, worker: Worker) {
+        guard case .registry(let service, _) = plan.source else { return nil }
+        self.service = service
+        self.plan = plan
+        self.worker = worker
+    }
+
+    func isPartitioned(at now: NIODeadline) -> Bool {
+        if registered.isEmpty || now >= refreshed + EndpointSet.maxAge { refresh(at: now) }
+        return map != nil
+    }
+
+    /// Returns the pool for a request, or nil while its partition has no owner.
+    func pool(for request: Request, by source: PartitionKeySource?) -> UpstreamPool? {
+        guard let source else { return map?.owners[1] == nil ? nil : pools[1] }
+        guard let key = source.key(of: request) else { return anyPool() }
+        return map?.partition(ofSlot: PartitionRoute.slot(of: key)).flatMap { pools[$0] }
+    }
+
+    func refresh(at now: NIODeadline) {
+        refreshed = now
+        let current: [ServiceInstance] = worker.core.instances(service)
+        guard exchange(&registered, with: current) != current else { return }
+        map = ServicePartitions(plan.instances { _ in current }, after: map)
+        for (number, _) in map?.owners ?? [:] where pools[number] == nil {
+            pools[number] = UpstreamPool(plan, worker: worker, seed: worker.random.next(), partitions: nil) {
+                [weak self] _ in self?.map?.owners[number]?.instances ?? []
+            }
+        }
+        for pool in pools.values { pool.set.reload(at: now) }
+        pools = pools.filter { !$0.value.set.endpoints.isEmpty || $0.value.requests > 0 }
+    }
+
+    /// Prefers healthy partitions, and among them those of this process.
+    private func anyPool() -> UpstreamPool? {
+        let now: NIODeadline = .now()
+        let owned: [UpstreamPool] = pools.values.filter { !$0.set.endpoints.isEmpty }
+        let healthy: [UpstreamPool] = owned.filter { $0.set.hasAlternative(to: [], at: now) }
+        let local: [UpstreamPool] = healthy.filter { $0.set.endpoints[0].instance.isInLocalPartition }
+        return [local, healthy, owned].first { !$0.isEmpty }?.randomElement(using: &worker.random)
+    }
+}

@@ -1,0 +1,50 @@
+import ApusCoordination
+import ApusHTTP
+import ApusJSON
+import NIOCore
+
+extension Request {
+    private static let noOwner: OwnResponse = OwnResponse(
+        .unavailable("The partition of this request has no owner.", policy: "partition", retryAfter: .seconds(1)))
+
+    /// Returns the pool of the request's partition. With nil, the request has got a response or is resumed later.
+    func pool(among partitions: PartitionPools, by forwarding: Forwarding) -> UpstreamPool? {
+        if !headers(ServicePartitions.forwardedHeader).isEmpty {
+            edit(HeadEdits(remove: [ServicePartitions.forwardedHeader]))
+        }
+        if let pool = partitions.pool(for: self, by: forwarding.partitionKey) {
+            pool.tls = forwarding.pool?.tls
+            return pool
+        }
+        guard let next = nextOwnerPoll(after: .now()) else {
+            respond(Self.noOwner)
+            return nil
+        }
+        loop.assumeIsolated().scheduleTask(deadline: next) {
+            guard self.downstream != nil else { return }
+            partitions.refresh(at: .now())
+            self.resume(.pass)
+        }
+        return nil
+    }
+
+    /// Returns when to look for the partition's owner again, or nil if the request has no time left for that.
+    func nextOwnerPoll(after now: NIODeadline) -> NIODeadline? {
+        var limit: Duration = min(ServicePartitions.maxWait, worker.settings.stallTimeout)
+        if let timeout = forwarding?.timeout { limit = min(limit, timeout) }
+        if let asked = head.timeoutMilliseconds { limit = min(limit, .milliseconds(asked)) }
+        let next: NIODeadline = now + TimeAmount(ServicePartitions.pollInterval)
+        return next < started + injectedDelay + TimeAmount(limit) ? next : nil
+    }
+}
+
+extension Exchange {
+    /// Delays the next attempt if the owner of the request's partition has gone. Returns false if it cannot wait.
+    func waitsForOwner(at now: NIODeadline) -> Bool {
+        guard pool !== forwarding.pool, let next = request.nextOwnerPoll(after: now) else { return false }
+        forwarding.pool?.partitions?.refresh(at: now)
+        attemptDue = next
+        request.downstream?.dueChanged(due)
+        return true
+    }
+}
