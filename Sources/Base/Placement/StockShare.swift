@@ -4,6 +4,7 @@
 /// that says how many were given in all, so one that is lost, doubled or late does no harm. Store the share before you send one.
 ///
 /// The escrow method (O'Neil, TODS 1986), as a bounded counter (Balegas et al., SRDS 2015).
+@available(*, deprecated, message: "Use StockLedger, or StockPool for partitions.")
 public struct StockShare<Holder: Hashable & Codable & Sendable>: Hashable, Codable, Sendable {
     /// All that `giver` has ever given to `taker`.
     public struct Transfer: Hashable, Codable, Sendable {

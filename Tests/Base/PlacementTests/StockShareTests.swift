@@ -6,6 +6,7 @@ import Testing
 
 /// Sites sell from their shares over a network that loses, doubles and reorders, and restart from what they have stored.
 struct StockShareTests {
+    @available(*, deprecated)
     private struct World {
         enum Message {
             case request(from: Int, to: Int, wanted: UInt64, received: UInt64)
@@ -54,6 +55,7 @@ struct StockShareTests {
         }
     }
 
+    @available(*, deprecated)
     @Test func `no piece is sold twice under faults, and every piece once the network is well`() throws {
         for seed in Search.seeds(100, of: 1...20_000) {
             var random = SeededRandom(seed: seed)
@@ -77,6 +79,7 @@ struct StockShareTests {
         }
     }
 
+    @available(*, deprecated)
     @Test func `a repeated request moves nothing more until the first pieces have arrived`() {
         var (rich, poor) = (StockShare(of: "a", pieces: 100), StockShare(of: "b", pieces: 0))
         let first = rich.give(to: "b", wanted: 1, received: 0)

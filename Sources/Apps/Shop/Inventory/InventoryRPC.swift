@@ -1,5 +1,6 @@
 import ApusApp
 import ApusRPC
+import ApusSecurity
 
 /// What other services call of the inventory. `commit` and `release` take an order's ID; in a TCC they are its confirm
 /// and its cancel.
@@ -18,15 +19,31 @@ enum InventoryRPC {
     static let audit = RPCMethod<String, [Discrepancy]>("shop.Inventory.Audit", .safe)
     /// Takes the IDs of orders.
     static let reservations = RPCMethod<[String], [Books.Reservation]>("shop.Inventory.Reservations", .safe)
+    /// A partition's call to the home. It is not retried, because the home would lend the units of its orders again.
+    static let borrow: RPCMethod<StockExchange.Request, StockExchange.Response> = RPCMethod("shop.Inventory.Borrow")
+    /// The home's call to another partition: see `StockBorrower.sync`.
+    static let sync: RPCMethod<NoContent, Bool> = RPCMethod("shop.Inventory.Sync", .idempotent)
 
     static func serving(_ inventory: InventoryService) -> RPCService {
         let (database, auditor) = (inventory.store.database, StockAuditor(database: inventory.store.database))
         return RPCService("shop.Inventory") { service in
-            service.on(stock) { _ in try await inventory.store.stock() }
-            service.on(restock) { try await inventory.restock($0) }
-            service.on(audit) { try await auditor.findings(settledBefore: $0) }
+            service.on(stock) { _ in try await inventory.stock() }
+            if let borrower = inventory.borrower {
+                service.on(sync) { _ in try await borrower.sync() }
+            } else {
+                service.on(restock) { try await inventory.restock($0) }
+            }
+            if let lender = inventory.lender {
+                service.on(borrow) {
+                    try await lender.respond(to: $0, terms: inventory.lineTerms, now: inventory.clock.milliseconds)
+                }
+            }
+            // A move changes the rows of ended orders, so each check would have to count everything.
+            service.on(audit) { inventory.store.isMoving() ? [] : try await auditor.findings(settledBefore: $0) }
             service.on(reservations) { try await Books.reservations(of: $0, in: database) }
-            service.on(products) { InventoryAPI.ProductList(products: try await inventory.products(ids: $0)) }
+            service.on(products) {
+                InventoryAPI.ProductList(products: try await inventory.products(ids: $0, isLocal: true))
+            }
             service.on(reserve) { try await inventory.reserve($0.request, token: $0.token, waits: true).state }
             service.on(hold) {
                 try await inventory.reserve($0.request, token: $0.token, waits: true, isTry: true).state

@@ -21,31 +21,52 @@ final class InventoryService: Sendable {
     let tunables: SettingValues
     /// Nil for a shop on its own.
     private let shares: StockShares?
+    /// Nil except in the home partition.
+    let lender: StockLender?
+    /// Nil except in the other partitions.
+    let borrower: StockBorrower?
 
     init(
         database: any SQLDatabase, tunables: SettingValues = .defaults, clock: WallClock = .system,
-        shares: StockShares? = nil
+        shares: StockShares? = nil, lender: StockLender? = nil, borrower: StockBorrower? = nil,
+        isMoving: @escaping @Sendable () -> Bool = { false }
     ) {
         self.shares = shares
-        store = InventoryStore(database: database, site: shares?.site.name)
+        self.lender = lender
+        self.borrower = borrower
+        store = InventoryStore(database: database, site: shares?.site.name, isLender: lender != nil, isMoving: isMoving)
         self.tunables = tunables
         self.clock = clock
     }
 
-    func products() async throws -> [Product] {
-        shown(try await store.products())
+    var lineTerms: StockLine.Terms {
+        StockLine.Terms(
+            maxLength: tunables[InventoryTunable.lineLength], patience: tunables[InventoryTunable.lineSeconds] * 1000)
     }
 
-    /// Those of `ids` that exist.
+    func stock() async throws -> [InventoryAPI.Stock] {
+        let local = try await store.stock()
+        return try await lender?.totals(of: local) ?? local
+    }
+
+    func products() async throws -> [Product] {
+        let local = try await store.products()
+        return shown(try await lender?.totals(of: local) ?? local)
+    }
+
+    /// Returns those of `ids` that exist. With `isLocal`, the units of other partitions are left out, which saves a query.
     ///
     /// - Throws: `Problem` 422 for more than `maxLines`.
-    func products(ids: [String]) async throws -> [Product] {
+    func products(ids: [String], isLocal: Bool = false) async throws -> [Product] {
         guard ids.count <= Self.maxLines else {
             throw FieldErrors.fail("ids", "must have at most \(Self.maxLines) identifiers")
         }
         var ids = ids.compactMap(Identifiers.productID)
         if ids.count > 1 { ids = Set(ids).sorted() }
-        return ids.isEmpty ? [] : shown(try await store.products(ids: ids))
+        guard !ids.isEmpty else { return [] }
+        let local = try await store.products(ids: ids)
+        guard !isLocal, let lender else { return shown(local) }
+        return shown(try await lender.totals(of: local))
     }
 
     private func shown(_ products: [Product]) -> [Product] { shares?.shown(products) ?? products }
@@ -56,16 +77,21 @@ final class InventoryService: Sendable {
         return product
     }
 
-    /// - Throws: `Problem`: 404, 422 naming the field.
+    /// - Throws: `Problem`: 404, 422 naming the field, 503 while a partition is unavailable.
     func restock(_ request: InventoryAPI.Restock) async throws -> Product {
         guard (0...Self.maxStock).contains(request.available) else {
             throw FieldErrors.fail("available", "must be 0 to \(Self.maxStock)")
         }
         let id = try await product(request.productID).id
-        if let shares {
+        func write() async throws {
+            guard let shares else { return try await store.restock(id, available: request.available) }
             try await shares.restock(id, available: request.available)
+        }
+        if let recall = lender?.recall {
+            try await recall.withAllUnits(of: id, write)
+            await recall.refresh()
         } else {
-            try await store.restock(id, available: request.available)
+            try await write()
         }
         return try await product(id)
     }
@@ -74,7 +100,8 @@ final class InventoryService: Sendable {
     ///   - waits: the caller asks again, or releases, if the `out-of-stock` has a `position` in the product's line.
     ///   - isTry: the caller will commit or release, whatever happens. There is no lease, so the commit cannot fail.
     /// - Throws: `Problem`: 422 naming the field, 409 `out-of-stock`, `unknown-product`, `reservation-released`,
-    ///   `reservation-differs` or `stale-fencing-token`.
+    ///   `reservation-differs` or `stale-fencing-token`. While the units may be in another partition, 409 `stock-unconfirmed` if
+    ///   the caller waits, and otherwise 503.
     func reserve(_ request: InventoryAPI.ReserveRequest, token: ClaimToken, waits: Bool = false, isTry: Bool = false)
         async throws
         -> Reservation
@@ -97,31 +124,45 @@ final class InventoryService: Sendable {
         try await shares?.waitUntilSettled(for: request.orderID)
         let now = clock.milliseconds
         let lease = tunables[InventoryTunable.reservationSeconds] * 1000
-        let terms = StockLine.Terms(
-            maxLength: tunables[InventoryTunable.lineLength], patience: tunables[InventoryTunable.lineSeconds] * 1000)
+        // The only queue is that of the home partition.
+        let terms = waits && borrower == nil ? lineTerms : nil
+        let expiresAt = isTry ? nil : now + lease
         while true {
-            let outcome = try await store.reserve(
-                request.lines, for: request.orderID, token: token.value, expiresAt: isTry ? nil : now + lease, now: now,
-                waiting: waits ? terms : nil)
-            // The call's deadline bounds the turns.
-            guard case .outOfStock(let shortage) = outcome,
+            var outcome = try await store.reserve(
+                request.lines, for: request.orderID, token: token.value, expiresAt: expiresAt, now: now,
+                waiting: terms, mayTake: borrower?.hasShare(of: request.lines) ?? true)
+            if let borrower, outcome.lacksUnits {
+                outcome = try await borrower.borrow(
+                    for: .init(orderID: request.orderID, lines: Reservation.sorted(request.lines), waits: waits)
+                ) {
+                    try await store.reserve(
+                        request.lines, for: request.orderID, token: token.value, expiresAt: expiresAt, now: now)
+                }
+            }
+            // The call's deadline bounds the iterations.
+            guard case .outOfStock(let shortage) = outcome, !shortage.isUnconfirmed,
                 try await shares?.borrow(shortage.requested - shortage.available, of: shortage.productID) == true
-            else { return try Self.reservation(of: request.orderID, token: token, outcome) }
+            else { return try reservation(of: request.orderID, token: token, waits: waits, outcome) }
         }
     }
 
     /// - Throws: `Problem`: 404 `no-reservation`, 409 as for `reserve`.
     func commit(orderID: String, token: ClaimToken) async throws -> Reservation {
         try Self.check(orderID)
-        return try Self.reservation(
-            of: orderID, token: token,
-            try await store.commit(orderID: orderID, token: token.value, now: clock.milliseconds))
+        let now = clock.milliseconds
+        var outcome = try await store.commit(orderID: orderID, token: token.value, now: now, mayTake: borrower == nil)
+        if let borrower, outcome.lacksUnits, let expired = try await store.reservation(orderID: orderID) {
+            outcome = try await borrower.borrow(for: .init(orderID: nil, lines: expired.lines, waits: false)) {
+                try await store.commit(orderID: orderID, token: token.value, now: now)
+            }
+        }
+        return try reservation(of: orderID, token: token, outcome)
     }
 
     /// - Throws: `Problem` 409 `stale-fencing-token`.
     func release(orderID: String, token: ClaimToken) async throws -> Reservation {
         try Self.check(orderID)
-        return try Self.reservation(
+        return try reservation(
             of: orderID, token: token,
             try await store.release(orderID: orderID, token: token.value, now: clock.milliseconds))
     }
@@ -134,6 +175,7 @@ final class InventoryService: Sendable {
         try await store.boundWaits(
             now: clock.milliseconds, lease: tunables[InventoryTunable.reservationSeconds] * 1000,
             lineTimeout: tunables[InventoryTunable.lineSeconds] * 1000)
+        try await lender?.dropAbsentOrders(now: clock.milliseconds)
         var total = 0
         while true {
             let count = try await store.expireReservations(now: clock.milliseconds, limit: Self.sweepBatch)
@@ -146,12 +188,18 @@ final class InventoryService: Sendable {
         guard Identifiers.isRecordID(orderID) else { throw FieldErrors.fail("order_id", "must be an identifier") }
     }
 
-    private static func reservation(
-        of orderID: String, token: ClaimToken, _ outcome: ReservationOutcome
+    private func reservation(
+        of orderID: String, token: ClaimToken, waits: Bool = false, _ outcome: ReservationOutcome
     ) throws -> Reservation {
         switch outcome {
-        case .done(let reservation): return reservation
-        case .outOfStock(let shortage): throw outOfStock(shortage)
+        case .done(let reservation):
+            borrower?.record(reservation)
+            return reservation
+        case .outOfStock(let found):
+            let shortage = lender?.review(found, of: orderID, now: clock.milliseconds) ?? found
+            throw shortage.isUnconfirmed && shortage.position == nil
+                ? Self.unconfirmed(waits: waits) : Self.outOfStock(shortage)
+        case .unconfirmed: throw Self.unconfirmed(waits: waits)
         case .unknownProduct(let id):
             throw Problem(
                 "unknown-product", status: 409, title: "Unknown Product", detail: "There is no product “\(id)”.",
@@ -172,6 +220,13 @@ final class InventoryService: Sendable {
                 extensions: ["order_id": .string(orderID)])
         case .superseded(let highest): throw Problem.staleFencingToken(given: token.value, highest: highest)
         }
+    }
+
+    /// A saga gets a 409, which neither opens a circuit breaker nor is retried by the client.
+    private static func unconfirmed(waits: Bool) -> Problem {
+        let detail = "The stock for this order may be in another partition. Please try again shortly."
+        guard waits else { return .unavailable(detail, policy: "partition", retryAfter: .seconds(1)) }
+        return Problem("stock-unconfirmed", status: 409, title: "Stock Unconfirmed", detail: detail)
     }
 
     private static func outOfStock(_ shortage: ReservationOutcome.Shortage) -> Problem {

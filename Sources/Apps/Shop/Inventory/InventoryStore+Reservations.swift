@@ -14,8 +14,17 @@ enum ReservationOutcome: Hashable, Sendable {
     case differs
     /// A coordinator with this higher fencing token has taken the order over.
     case superseded(by: Int64)
+    /// The home partition must decide, and has not done so yet.
+    case unconfirmed
 
-    struct Shortage: Hashable, Sendable {
+    var lacksUnits: Bool {
+        switch self {
+        case .outOfStock, .unconfirmed: true
+        default: false
+        }
+    }
+
+    struct Shortage: Codable, Hashable, Sendable {
         let productID: String
         let requested: Int64
         let available: Int64
@@ -24,6 +33,8 @@ enum ReservationOutcome: Hashable, Sendable {
         let ordersAhead: Int64
         /// Set when the order waits in the product's line: from 1.
         var position: Int64?
+        /// Whether other partitions may have the units, so that the order must not be rejected.
+        var isUnconfirmed: Bool = false
     }
 }
 
@@ -37,15 +48,16 @@ extension InventoryStore {
     ///   - waiting: the terms on which the order joins a line if its shortage may pass; nil when it does not wait.
     func reserve(
         _ lines: [Reservation.Line], for orderID: String, token: Int64, expiresAt: Int64?, now: Int64,
-        waiting: StockLine.Terms? = nil
+        waiting: StockLine.Terms? = nil, mayTake: Bool = true
     ) async throws -> ReservationOutcome {
         let action = ReservationStep.Action.reserve(Reservation.sorted(lines), expiresAt: expiresAt, waiting: waiting)
-        return try await step(ReservationStep(action: action, orderID: orderID, token: token, now: now))
+        return try await step(
+            ReservationStep(action: action, orderID: orderID, token: token, now: now, mayTake: mayTake))
     }
 
     /// Sells what is set aside. When the lease has ended meanwhile, takes the stock again if it is there and nobody waits for it.
-    func commit(orderID: String, token: Int64, now: Int64) async throws -> ReservationOutcome {
-        try await step(ReservationStep(action: .commit, orderID: orderID, token: token, now: now))
+    func commit(orderID: String, token: Int64, now: Int64, mayTake: Bool = true) async throws -> ReservationOutcome {
+        try await step(ReservationStep(action: .commit, orderID: orderID, token: token, now: now, mayTake: mayTake))
     }
 
     /// Puts everything back, whatever has happened so far, and refuses what may still arrive for this order.
@@ -56,7 +68,8 @@ extension InventoryStore {
     /// Starts the leases and the waits in line again that began before the clock was set back. All times are in milliseconds.
     func boundWaits(now: Int64, lease: Int64, lineTimeout: Int64) async throws {
         let future = now + WallClock.toleranceMilliseconds
-        _ = try await database.transaction { connection in
+        _ = try await database.transaction { [isMoving] connection in
+            guard !isMoving() else { return 0 }
             try connection.execute(
                 """
                 UPDATE reservations SET expires_at = \(now + lease), updated_at = \(now)
@@ -71,7 +84,9 @@ extension InventoryStore {
     ///
     /// - Returns: how many were ended; fewer than `limit` means that none is left.
     func expireReservations(now: Int64, limit: Int) async throws -> Int {
-        try await database.transaction { [site] connection in
+        try await database.transaction { [site, isLender, isMoving] connection in
+            // The copy of a moving reservation would give its units back a second time.
+            guard !isMoving() else { return 0 }
             let due: [String] = try connection.query(
                 """
                 SELECT order_id FROM reservations
@@ -80,7 +95,7 @@ extension InventoryStore {
             ).map { try $0.decode(at: 0) }
             let reservations = try ReservationBook.find(due, connection)
             let productIDs = Set(reservations.flatMap { $0?.lines ?? [] }.map(\.productID))
-            var book = try ReservationBook(of: productIDs, site: site, connection)
+            var book = try ReservationBook(of: productIDs, site: site, isLender: isLender, connection)
             for case (let orderID, let found?) in zip(due, reservations) {
                 try book.move(found.lines, from: .reserved, to: .available)
                 book.put(

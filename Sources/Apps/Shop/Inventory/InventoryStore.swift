@@ -5,13 +5,22 @@ final class InventoryStore: Sendable {
     let database: any SQLDatabase
     /// The site whose share the rows show; nil for a shop on its own.
     let site: String?
+    /// Whether this is the home partition.
+    let isLender: Bool
+    /// Returns whether the database may have reservations that another partition serves.
+    let isMoving: @Sendable () -> Bool
     /// Reservations, commits and releases share one batch, so that a product's row is updated once for all of them.
     let step: SQLBatch<ReservationStep, ReservationOutcome>
 
-    init(database: any SQLDatabase, site: String? = nil) {
+    init(
+        database: any SQLDatabase, site: String? = nil, isLender: Bool = false,
+        isMoving: @escaping @Sendable () -> Bool = { false }
+    ) {
         self.database = database
         self.site = site
-        step = database.batched(key: { $0.orderID }) { try ReservationStep.run($0, site: site, $1) }
+        self.isLender = isLender
+        self.isMoving = isMoving
+        step = database.batched(key: { $0.orderID }) { try ReservationStep.run($0, site: site, isLender: isLender, $1) }
     }
 
     /// `initial = available + reserved + sold` holds in every row at every moment: the database checks it.
@@ -71,14 +80,12 @@ final class InventoryStore: Sendable {
         StockLine.migration,
     ]
 
-    func products() async throws -> [Product] {
-        try await database.query(
-            """
-            SELECT id, name, description, price, currency, available FROM products
-            ORDER BY position, id LIMIT \(Catalogue.maxProducts)
-            """
-        ).map(Self.product)
-    }
+    static let allProducts: SQLQuery = """
+        SELECT id, name, description, price, currency, available FROM products
+        ORDER BY position, id LIMIT \(Catalogue.maxProducts)
+        """
+
+    func products() async throws -> [Product] { try await database.query(Self.allProducts).map(Self.product) }
 
     /// Returns those of `ids` that exist, in the same order.
     ///
@@ -113,7 +120,7 @@ final class InventoryStore: Sendable {
         }
     }
 
-    private static func product(_ row: SQLRow) throws -> Product {
+    static func product(_ row: SQLRow) throws -> Product {
         Product(
             id: try row.decode(at: 0), name: try row.decode(at: 1), description: try row.decode(at: 2),
             price: try row.decode(at: 3), currency: try row.decode(at: 4), available: try row.decode(at: 5))

@@ -1,3 +1,4 @@
+import ApusPlacement
 import ApusSQL
 
 /// Stock and reservations inside one transaction. They are read once and changed in memory, and `save` writes all changes.
@@ -50,6 +51,8 @@ struct ReservationBook {
         var pieces: Pieces
         /// False only if no order waits for the product.
         var mayHaveLine: Bool
+        /// The difference between all partitions and this database. Nil until an order has lacked units.
+        var elsewhere: (available: Int64, unsold: Int64)?
 
         func change(in place: Place) -> Int64 { pieces[place] - stored[place] }
     }
@@ -59,15 +62,18 @@ struct ReservationBook {
     private let connection: any SQLConnection
     /// Nil for a shop on its own.
     private let site: String?
+    /// Whether other partitions may hold units.
+    private let isLender: Bool
     private var line: StockLine
     private var stock: [String: Stock] = [:]
     private var inserted: [Write] = []
     private var updated: [Write] = []
 
     /// - Parameter productIDs: all that will be taken or moved.
-    init(of productIDs: Set<String>, site: String?, _ connection: any SQLConnection) throws {
+    init(of productIDs: Set<String>, site: String?, isLender: Bool, _ connection: any SQLConnection) throws {
         self.connection = connection
         self.site = site
+        self.isLender = isLender
         line = StockLine(connection)
         try readStock(of: Array(productIDs))
     }
@@ -91,6 +97,8 @@ struct ReservationBook {
         }
     }
 
+    func has(_ productID: String) -> Bool { stock[productID] != nil }
+
     /// Reserves or sells all of `lines` out of what is available, or nothing. What those ahead in a line wait for is theirs.
     ///
     /// - Parameter orderID: its place in the lines; nil is behind everybody.
@@ -102,17 +110,21 @@ struct ReservationBook {
         for wanted in lines {
             guard let product = stock[wanted.productID] else { return .unknownProduct(wanted.productID) }
             let available = product.pieces.available
-            let mayPass = available + product.pieces.reserved >= wanted.quantity
+            let mayPass =
+                try available >= wanted.quantity
+                || available + product.pieces.reserved + elsewhere(wanted.productID).unsold >= wanted.quantity
             var ahead: (orders: Int64, pieces: Int64) = (0, 0)
             if mayPass, product.mayHaveLine, let waiting = try line.ahead(of: orderID, for: wanted.productID, now: now)
             {
                 (hasLine, ahead) = (true, waiting)
             }
             guard available - ahead.pieces < wanted.quantity else { continue }
+            let isElsewhere = try available + elsewhere(wanted.productID).available - ahead.pieces >= wanted.quantity
             let shortage = ReservationOutcome.outOfStock(
                 .init(
                     productID: wanted.productID, requested: wanted.quantity,
-                    available: max(0, available - ahead.pieces), mayPass: mayPass, ordersAhead: ahead.orders))
+                    available: max(0, available - ahead.pieces), mayPass: mayPass, ordersAhead: ahead.orders,
+                    isUnconfirmed: isElsewhere))
             guard mayPass else { return shortage }
             passing = passing ?? shortage
         }
@@ -134,7 +146,7 @@ struct ReservationBook {
             guard target == .available, let site else { continue }
             // The ledger works on the product's row, and the next order must see what it has left there.
             try writeStock([stock[index]])
-            try StockLedger.limitToShare(line.productID, at: site, connection)
+            try StockLedger.limitToShare(line.productID, at: site, isLender: isLender, connection)
             try readStock(of: [line.productID])
         }
     }
@@ -181,6 +193,17 @@ struct ReservationBook {
             }
         }
         try connection.execute(each: lines)
+    }
+
+    private mutating func elsewhere(_ productID: String) throws -> (available: Int64, unsold: Int64) {
+        guard isLender, let product = stock[productID] else { return (0, 0) }
+        if let known = product.elsewhere { return known }
+        guard let pool = try StockPool.read(at: StockPool.home, of: productID, connection)[productID] else {
+            return (0, 0)
+        }
+        let found = (pool.availableElsewhere, pool.unsold - product.stored.available - product.stored.reserved)
+        stock[productID]?.elsewhere = found
+        return found
     }
 
     private mutating func readStock(of productIDs: [String]) throws {

@@ -15,10 +15,12 @@ struct ReservationStep: Sendable {
     let token: Int64
     /// Milliseconds since 1970.
     let now: Int64
+    /// If false, a step that needs available units ends as `unconfirmed`.
+    var mayTake: Bool = true
 
     /// Runs the steps of different orders in the order of their arrival, and updates each product once.
     static func run(
-        _ steps: [ReservationStep], site: String?, _ connection: any SQLConnection
+        _ steps: [ReservationStep], site: String?, isLender: Bool = false, _ connection: any SQLConnection
     ) throws -> [ReservationOutcome] {
         let reservations = try ReservationBook.find(steps.map(\.orderID), connection)
         var productIDs: Set<String> = []
@@ -27,7 +29,7 @@ struct ReservationStep: Sendable {
             if case .reserve(let wanted, _, _) = step.action { lines = wanted }
             for line in lines { productIDs.insert(line.productID) }
         }
-        var book = try ReservationBook(of: productIDs, site: site, connection)
+        var book = try ReservationBook(of: productIDs, site: site, isLender: isLender, connection)
         let outcomes = try zip(steps, reservations).map { step, found -> ReservationOutcome in
             if let found, found.token > step.token { return .superseded(by: found.token) }
             switch step.action {
@@ -50,6 +52,7 @@ struct ReservationStep: Sendable {
             guard found.lines == lines else { return .differs }
         }
         let state = found?.state
+        if !mayTake, state == nil || state == .expired { return .unconfirmed }
         if state == nil || state == .expired, let obstacle = try book.take(lines, for: orderID, to: .reserved, now: now)
         {
             guard let waiting, case .outOfStock(var shortage) = obstacle, shortage.mayPass else { return obstacle }
@@ -67,6 +70,7 @@ struct ReservationStep: Sendable {
         guard let found else { return .noReservation }
         switch found.state {
         case .held: try book.move(found.lines, from: .reserved, to: .sold)
+        case .expired where !mayTake: return .unconfirmed
         case .expired: if let obstacle = try book.take(found.lines, for: nil, to: .sold, now: now) { return obstacle }
         case .committed: break
         case .released: return .released

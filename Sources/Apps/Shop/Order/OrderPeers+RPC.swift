@@ -93,6 +93,9 @@ extension Problem {
     /// What an answer means for the step of a saga.
     var asStepError: any Error {
         if slug == "stale-fencing-token" { return OrderClaimLost() }
+        if slug == "stock-unconfirmed" {
+            return SagaWait("stock from another partition", pause: .milliseconds(500))
+        }
         if slug == "out-of-stock", case .integer(let position) = extensions["position"] {
             // The further back, the less likely is a piece, and the more there are who ask.
             return SagaWait(

@@ -1,3 +1,4 @@
+import ApusPlacement
 import ApusSQL
 
 /// What a site has written down about all sites.

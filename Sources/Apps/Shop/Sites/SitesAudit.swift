@@ -1,4 +1,5 @@
 import ApusApp
+import ApusPlacement
 import ApusText
 
 /// Checks that the books of all sites agree with each other; `Books` checks those of each.

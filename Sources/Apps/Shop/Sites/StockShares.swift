@@ -2,6 +2,7 @@ import ApusApp
 import ApusCRDT
 import ApusChannels
 import ApusConsistency
+import ApusPlacement
 import ApusPrimitives
 import ApusRPC
 import ApusResilience
@@ -44,6 +45,8 @@ final class StockShares: Sendable {
     private let store: CRDTStore<Entries>
     private let database: any SQLDatabase
     private let client: PeerClient
+    /// Nil for a site without partitions.
+    private let recall: StockRecall?
     /// What each site last said it has.
     private let elsewhere = Locked<[String: [String: Int64]]>([:])
     /// By product: when the last borrowing ended, and what it returned.
@@ -56,11 +59,12 @@ final class StockShares: Sendable {
     /// `SiteOrders.Losses.reruns`. Until they have ended, no other order and no other site gets a piece.
     private let reruns = Locked<Set<String>>([])
 
-    init(_ platform: ShopPlatform, at site: ShopSite) {
+    init(_ platform: ShopPlatform, at site: ShopSite, recall: StockRecall?) {
+        self.recall = recall
         (self.site, database, client) = (site, platform.data.database, platform.client)
         store = platform.store(at: site) { product, entries, incoming, change in
             entries.merge(incoming)
-            try StockLedger(entries).apply(to: product, at: site.name, change.connection)
+            try StockLedger(entries).apply(to: product, at: site.name, isLender: recall != nil, change.connection)
         }
     }
 
@@ -87,12 +91,16 @@ final class StockShares: Sendable {
         }
     }
 
+    /// Returns whether an order may take units now. Nil stands for any order.
+    func admits(_ orderID: String?) -> Bool {
+        isSettled.withLock { $0 } || reruns.withLock { orderID.map($0.contains) ?? false }
+    }
+
     /// Before that, the rows may count pieces that were sold or given away after a backup.
     ///
     /// - Throws: `Problem` 503.
     func waitUntilSettled(for orderID: String? = nil) async throws {
-        guard !isSettled.withLock({ $0 }) else { return }
-        if let orderID, reruns.withLock({ $0.contains(orderID) }) { return }
+        guard !admits(orderID) else { return }
         do { try await Deadline.within(SiteReplica.patience) { [settling] in try await settling.value } } catch {
             throw site.notCaughtUp
         }
@@ -146,7 +154,7 @@ final class StockShares: Sendable {
     /// - Parameter wanted: by product; empty levels all products.
     /// - Returns: whether pieces have arrived.
     private func ask(_ other: String, for wanted: [String: Int64] = [:]) async throws -> Bool {
-        let (products, ledgers) = try await database.read { (try Books.products(in: $0), try StockLedger.read($0)) }
+        let (products, ledgers) = try await database.read { (try self.products(in: $0), try StockLedger.read($0)) }
         var shelves: [String: Request.Shelf] = [:]
         for product in products
         where wanted.isEmpty ? !site.isDraining && !isInDemand(product.id) : wanted[product.id] != nil {
@@ -167,7 +175,7 @@ final class StockShares: Sendable {
     private func answer(_ request: Request) async throws -> Reply {
         guard site.others.contains(request.site) else { throw FieldErrors.fail("site", "must be another site") }
         guard isSettled.withLock({ $0 }) else { return Reply() }
-        let (products, ledgers) = try await database.read { (try Books.products(in: $0), try StockLedger.read($0)) }
+        let (products, ledgers) = try await database.read { (try self.products(in: $0), try StockLedger.read($0)) }
         let (giver, taker, isLeaving) = (site.name, request.site, site.isDraining)
         var reply = Reply()
         for product in products {
@@ -177,17 +185,47 @@ final class StockShares: Sendable {
             let gift: @Sendable (StockLedger, Books.Product) -> Int64 = { ledger, row in
                 ledger.given(by: giver, to: taker) > shelf.received
                     ? 0
-                    : StockLedger.pieces(
+                    : StockLedger.units(
                         toGive: row.available, to: shelf.available, wanted: shelf.wanted, isLeaving: isLeaving)
             }
             if ledger.given(by: giver, to: taker) > shelf.received { reply.hasPiecesOnTheirWay = true }
             guard gift(ledger, product) > 0, shelf.wanted > 0 || isLeaving || !isInDemand(product.id) else { continue }
             reply.hasPiecesOnTheirWay = true
-            reply.available[product.id] = try await change(product.id) { ledger, row, _ in
-                (StockLedger.gift(from: giver, to: taker), gift(ledger, row))
-            }
+            reply.available[product.id] = try await give(product.id, to: taker, wanted: shelf.wanted, gift)
         }
         return reply
+    }
+
+    /// Gives only from the shelf of this database, after recalling the shares of other partitions if an order needs more.
+    ///
+    /// - Returns: the units that the site has available afterwards.
+    private func give(
+        _ product: String, to taker: String, wanted: Int64,
+        _ gift: @escaping @Sendable (StockLedger, Books.Product) -> Int64
+    ) async throws -> Int64 {
+        func transfer() async throws -> Int64 {
+            try await change(product) { [giver = site.name] ledger, row, connection in
+                let shelf: Int64 =
+                    try connection.queryValue("SELECT available FROM products WHERE id = \(product)") ?? 0
+                return (StockLedger.gift(from: giver, to: taker), min(shelf, gift(ledger, row)))
+            }
+        }
+        guard let recall,
+            let pool = try await database.read({ try StockPool.read(at: StockPool.home, of: product, $0)[product] }),
+            wanted > pool.available, pool.availableElsewhere > 0
+        else { return try await transfer() }
+        return try await recall.withAllUnits(of: product, transfer)
+    }
+
+    /// Returns the stock of the whole site.
+    private func products(in connection: any SQLConnection) throws -> [Books.Product] {
+        guard recall != nil else { return try Books.products(in: connection) }
+        return try StockPool.read(at: StockPool.home, connection).map { id, pool in
+            Books.Product(
+                id: id, initial: pool.supply, available: pool.available + pool.availableElsewhere,
+                reserved: pool.totalReserved,
+                sold: pool.totalSold)
+        }
     }
 
     /// Writes off the pieces of orders that a restore has lost, and enters this site into each product's ledger.
@@ -197,7 +235,7 @@ final class StockShares: Sendable {
             ? SiteOrders.Losses(areKnown: true) : try await client.call(SiteOrders.lostMethod, NoContent(), of: .order)
         guard losses.areKnown else { throw site.notCaughtUp }
         let (products, ledgers, known) = try await database.read {
-            (try Books.products(in: $0), try StockLedger.read($0), try StockLedger.lost($0))
+            (try self.products(in: $0), try StockLedger.read($0), try StockLedger.lost($0))
         }
         for product in products {
             let (ledger, gone) = (ledgers[product.id], max(losses.pieces[product.id] ?? 0, known[product.id] ?? 0))
@@ -233,9 +271,9 @@ final class StockShares: Sendable {
         _ decide:
             @escaping @Sendable (StockLedger, Books.Product, any SQLConnection) throws -> (entry: String, pieces: Int64)
     ) async throws -> Int64 {
-        try await store.update(product, .eventual) { [site] entries, change in
+        try await store.update(product, .eventual) { [self] entries, change in
             func row() throws -> Books.Product {
-                guard let row = try Books.products(in: change.connection).first(where: { $0.id == product }) else {
+                guard let row = try products(in: change.connection).first(where: { $0.id == product }) else {
                     throw InventoryService.noSuchProduct
                 }
                 return row
@@ -245,7 +283,7 @@ final class StockShares: Sendable {
             if pieces != 0 || ledger.entries[entry] == nil {
                 entries.update(entry) { $0.add(pieces, at: change.replica) }
             }
-            try StockLedger(entries).apply(to: product, at: site.name, change.connection)
+            try StockLedger(entries).apply(to: product, at: site.name, isLender: recall != nil, change.connection)
             return try row().available
         }.value
     }

@@ -1,3 +1,4 @@
+import ApusPlacement
 import ApusPrimitives
 import ApusSQL
 import Testing

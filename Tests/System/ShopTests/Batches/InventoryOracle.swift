@@ -1,3 +1,4 @@
+import ApusPlacement
 import ApusSQL
 
 @testable import shop

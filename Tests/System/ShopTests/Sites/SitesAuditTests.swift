@@ -1,4 +1,5 @@
 import ApusApp
+import ApusPlacement
 import Testing
 
 @testable import shop

@@ -1,3 +1,4 @@
+import ApusPlacement
 import ApusPrimitives
 import ApusSQL
 import TestSupport
@@ -20,7 +21,7 @@ struct StockLedgerTests {
             case 0: sold[site] += min(available(site), .random(in: 0...2, using: &random))
             case 1 where site != other:
                 ledgers[site].entries[StockLedger.gift(from: names[site], to: names[other]), default: 0] +=
-                    StockLedger.pieces(
+                    StockLedger.units(
                         toGive: available(site), to: available(other), wanted: .random(in: 0...5, using: &random),
                         isLeaving: Int.random(in: 0..<10, using: &random) == 0)
                 sent.append(ledgers[site])
@@ -55,10 +56,10 @@ struct StockLedgerTests {
 
     @Test func `levelling comes to rest`() {
         for (one, other) in (0...40).flatMap({ one in (0...40).map { (Int64(one), Int64($0)) } }) {
-            let gift = StockLedger.pieces(toGive: one, to: other, wanted: 0, isLeaving: false)
+            let gift = StockLedger.units(toGive: one, to: other, wanted: 0, isLeaving: false)
             guard gift > 0 else { continue }
-            #expect(StockLedger.pieces(toGive: one - gift, to: other + gift, wanted: 0, isLeaving: false) == 0)
-            #expect(StockLedger.pieces(toGive: other + gift, to: one - gift, wanted: 0, isLeaving: false) == 0)
+            #expect(StockLedger.units(toGive: one - gift, to: other + gift, wanted: 0, isLeaving: false) == 0)
+            #expect(StockLedger.units(toGive: other + gift, to: one - gift, wanted: 0, isLeaving: false) == 0)
         }
     }
 }

@@ -1,0 +1,97 @@
+import ApusPlacement
+import ApusSQL
+
+extension StockPool {
+    /// `moved_stock` has the units of the reservations that moves have inserted, minus those that they have deleted.
+    static let migration: SQLMigration = SQLMigration(
+        "loans", group: "inventory-partition",
+        statements: [
+            """
+            CREATE TABLE stock_loans (
+                product_id TEXT NOT NULL,
+                borrower BIGINT NOT NULL,
+                version BIGINT NOT NULL,
+                lent BIGINT NOT NULL,
+                returned BIGINT NOT NULL,
+                reserved BIGINT NOT NULL,
+                sold BIGINT NOT NULL,
+                is_leaving BIGINT NOT NULL,
+                max_share BIGINT NOT NULL,
+                PRIMARY KEY (product_id, borrower)
+            )
+            """,
+            "CREATE TABLE moved_stock (product_id TEXT PRIMARY KEY, reserved BIGINT NOT NULL, sold BIGINT NOT NULL)",
+        ])
+
+    /// Returns the pools of all products by ID, or only that of `product`.
+    static func read(at partition: Int, of product: String? = nil, _ connection: any SQLConnection) throws -> [String:
+        StockPool]
+    {
+        let condition: SQLQuery = if let product { "id = \(product)" } else { "1 = 1" }
+        let rows = try connection.query(
+            """
+            SELECT id, available, products.reserved - COALESCE(moved.reserved, 0), products.sold - COALESCE(moved.sold, 0),
+                borrower, version, lent, returned, loans.reserved, loans.sold, is_leaving, max_share
+            FROM products LEFT JOIN moved_stock AS moved ON moved.product_id = id
+                LEFT JOIN stock_loans AS loans ON loans.product_id = id
+            WHERE \(condition)
+            """)
+        var pools: [String: StockPool] = [:]
+        for row in rows {
+            let id: String = try row.decode(at: 0)
+            var pool = pools.removeValue(forKey: id) ?? StockPool(at: partition)
+            pool.available = try row.decode(at: 1)
+            pool.reserved = try row.decode(at: 2)
+            pool.sold = try row.decode(at: 3)
+            if row.values[4] != .null {
+                var report = Report()
+                report.version = try row.decode(at: 5)
+                report.returned = try row.decode(at: 7)
+                report.reserved = try row.decode(at: 8)
+                report.sold = try row.decode(at: 9)
+                report.isLeaving = try row.decode(at: 10, as: Int64.self) != 0
+                pool.restore(report, lent: try row.decode(at: 6), of: try row.decode(at: 4))
+                pool.maxShare = try row.decode(at: 11)
+            }
+            pools[id] = pool
+        }
+        return pools
+    }
+
+    /// Calls `body` with the pool of each product, and stores what it changes in the shelf and in the loan of one borrower.
+    ///
+    /// - Returns: the results of `body` by product, except those that are nil.
+    static func update<Value>(
+        at partition: Int, borrower: Int, _ connection: any SQLConnection,
+        _ body: (String, inout StockPool) throws -> Value?
+    ) throws -> [String: Value] {
+        var results: [String: Value] = [:]
+        var shelves: [SQLQuery] = []
+        var loans: [SQLQuery] = []
+        for (id, stored) in try read(at: partition, connection) {
+            var pool = stored
+            results[id] = try body(id, &pool)
+            guard pool != stored, let report = pool.reports[borrower] else { continue }
+            let available = pool.available - stored.available
+            let reserved = pool.reserved - stored.reserved
+            if available != 0 || reserved != 0 {
+                shelves.append(
+                    """
+                    UPDATE products SET available = available + \(available), reserved = reserved + \(reserved),
+                        initial = initial + \(available + reserved) WHERE id = \(id)
+                    """)
+            }
+            loans.append(
+                """
+                INSERT INTO stock_loans (product_id, borrower, version, lent, returned, reserved, sold, is_leaving, max_share)
+                VALUES (\(id), \(borrower), \(report.version), \(pool.lent(to: borrower)), \(report.returned),
+                    \(report.reserved), \(report.sold), \(report.isLeaving ? 1 : 0), \(pool.maxShare))
+                ON CONFLICT (product_id, borrower) DO UPDATE SET version = excluded.version, lent = excluded.lent,
+                    returned = excluded.returned, reserved = excluded.reserved, sold = excluded.sold,
+                    is_leaving = excluded.is_leaving, max_share = excluded.max_share
+                """)
+        }
+        try connection.execute(each: shelves + loans)
+        return results
+    }
+}

@@ -1,0 +1,163 @@
+/// The stock of one product as one partition stores it. The home partition lends shares to the others, and recalls scarce stock.
+///
+/// In an exchange, a borrower calls `report`, the home calls `accept`, perhaps `lend`, and `grant`, and the borrower calls `receive`.
+/// Store the pool before a message leaves. Messages may then be lost, late or duplicated. All counts must stay below 2^56.
+public struct StockPool: Sendable, Equatable {
+    /// A borrower's message to the home.
+    public struct Report: Codable, Sendable, Equatable {
+        /// Increases whenever another field changes.
+        public var version: Int64 = 0
+        /// The total of all units that the borrower has returned.
+        public var returned: Int64 = 0
+        /// The borrower's `reserved`.
+        public var reserved: Int64 = 0
+        /// The borrower's `sold`.
+        public var sold: Int64 = 0
+        /// Whether the borrower is being removed, and must get nothing more.
+        public var isLeaving: Bool = false
+
+        public init() {}
+    }
+
+    /// The home's response.
+    public struct Grant: Codable, Sendable, Equatable {
+        /// The total of all units that the home has lent to this borrower.
+        public let lent: Int64
+        /// The borrower's new `maxShare`.
+        public let maxShare: Int64
+    }
+
+    /// The number of the home partition.
+    public static let home: Int = 1
+    /// The smallest share that is lent ahead of orders. Stock is scarce below twice this number for each partition.
+    public static let minShare: Int64 = 8
+
+    /// The number of the partition that stores this pool.
+    public let partition: Int
+    /// The units on this partition's shelf.
+    public var available: Int64
+    /// The net number of units that this partition has reserved. A reservation that moves changes neither this nor `sold`, so
+    /// both can be negative, and their sums over all partitions are right at every moment of a move.
+    public var reserved: Int64 = 0
+    /// The net number of units that this partition has sold.
+    public var sold: Int64 = 0
+    /// The most units that a borrower may keep. While it is 0, each order must get its units from the home.
+    public var maxShare: Int64 = 0
+    /// The latest report of each borrower, including removed ones. A borrower has only its own.
+    public private(set) var reports: [Int: Report] = [:]
+    private var ledger: StockLedger = StockLedger()
+
+    /// - Parameter available: at the beginning, the whole stock for the home and 0 for a borrower.
+    public init(at partition: Int, available: Int64 = 0) {
+        self.partition = partition
+        self.available = available
+    }
+
+    /// Loads the stored values of `reports[borrower]` and `lent(to:)`.
+    public mutating func restore(_ report: Report, lent: Int64, of borrower: Int) {
+        reports[borrower] = report
+        record(lent, from: Self.home, to: borrower)
+        record(report.returned, from: borrower, to: Self.home)
+    }
+
+    /// Returns the total of all units that were lent to a borrower, as far as this partition knows.
+    public func lent(to borrower: Int) -> Int64 { ledger.given(by: String(Self.home), to: String(borrower)) }
+
+    @discardableResult
+    private mutating func record(_ total: Int64, from giver: Int, to taker: Int) -> Int64 {
+        ledger.record(total: total, from: String(giver), to: String(taker))
+    }
+}
+
+// MARK: At a borrower
+
+extension StockPool {
+    /// Returns the units that the next report gives back.
+    ///
+    /// - Parameter earmarked: the units that were lent for orders which are about to take them.
+    public func surplus(keeping earmarked: Int64 = 0) -> Int64 {
+        available - earmarked > maxShare ? available - earmarked - maxShare / 2 : 0
+    }
+
+    /// Takes the surplus off the shelf, and returns the message for the home.
+    ///
+    /// A borrower that is leaving may be removed once its shelf is empty after the response to such a report.
+    public mutating func report(keeping earmarked: Int64 = 0, isLeaving: Bool = false) -> Report {
+        let units = isLeaving ? available : surplus(keeping: earmarked)
+        var report = reports[partition] ?? Report()
+        available -= units
+        report.returned += units
+        report.reserved = reserved
+        report.sold = sold
+        report.isLeaving = isLeaving
+        if report != reports[partition] { report.version += 1 }
+        reports[partition] = report
+        record(report.returned, from: partition, to: Self.home)
+        return report
+    }
+
+    /// Puts the units that are new in the home's response on the shelf.
+    public mutating func receive(_ grant: Grant) {
+        available += record(grant.lent, from: Self.home, to: partition)
+        maxShare = grant.maxShare
+    }
+}
+
+// MARK: At the home
+
+extension StockPool {
+    /// The units that are in transit or on the shelves of borrowers, according to their latest reports.
+    public var availableElsewhere: Int64 { reports.keys.reduce(0) { $0 + held(by: $1) } }
+
+    /// The units that are reserved in all partitions, according to the latest reports.
+    public var totalReserved: Int64 { reports.values.reduce(reserved) { $0 + $1.reserved } }
+
+    /// The units that are sold in all partitions, according to the latest reports.
+    public var totalSold: Int64 { reports.values.reduce(sold) { $0 + $1.sold } }
+
+    /// The units that may be available, in transit or reserved anywhere. The product is sold out for an order that needs more.
+    ///
+    /// Late reports only make it larger, except that a sale which a borrower undoes counts once it is reported.
+    public var unsold: Int64 { available + availableElsewhere + totalReserved }
+
+    /// All units, sold or not. It does not depend on the age of the reports.
+    public var supply: Int64 { unsold + totalSold }
+
+    /// Puts the units that a borrower has returned on the shelf. It ignores a late or duplicated report.
+    public mutating func accept(_ report: Report, from borrower: Int) {
+        guard report.version > reports[borrower]?.version ?? 0 else { return }
+        reports[borrower] = report
+        available += record(report.returned, from: borrower, to: Self.home)
+    }
+
+    /// Takes units off the shelf for a borrower, which gets them with the next grant.
+    ///
+    /// - Returns: false, with nothing changed, if too few are available, or the borrower is leaving or has never reported.
+    @discardableResult
+    public mutating func lend(_ units: Int64, to borrower: Int) -> Bool {
+        guard units >= 0, units <= available, reports[borrower]?.isLeaving == false else { return false }
+        available -= units
+        record(lent(to: borrower) + units, from: Self.home, to: borrower)
+        return true
+    }
+
+    /// Tops a borrower up if it has used half of its share, and returns the response to its report.
+    ///
+    /// - Parameters:
+    ///   - partitions: their number, including the home.
+    ///   - isRecalling: whether all units must come home even if there are plenty, for example because orders are queued.
+    public mutating func grant(to borrower: Int, partitions: Int, isRecalling: Bool = false) -> Grant {
+        // The home keeps at least half, from which it tops up the partitions that sell fastest.
+        let share = (available + availableElsewhere) / 2 / Int64(max(2, partitions))
+        guard !isRecalling, available > 0, share >= Self.minShare, reports[borrower]?.isLeaving == false else {
+            return Grant(lent: lent(to: borrower), maxShare: 0)
+        }
+        let held = held(by: borrower)
+        if held <= share / 2 { lend(min(share - held, available / 2), to: borrower) }
+        return Grant(lent: lent(to: borrower), maxShare: 2 * share)
+    }
+
+    private func held(by borrower: Int) -> Int64 {
+        reports[borrower].map { ledger.share(of: String(borrower)) - $0.reserved - $0.sold } ?? 0
+    }
+}

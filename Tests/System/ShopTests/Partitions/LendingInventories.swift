@@ -1,0 +1,124 @@
+import ApusApp
+import ApusPlacement
+import ApusPrimitives
+import ApusRPC
+import ApusSQL
+import ApusSecurity
+import ApusTransactions
+import Logging
+import ServiceLifecycle
+import TestSupport
+import Testing
+
+@testable import shop
+
+/// The inventories of three partitions in one process. They exchange stock only on demand, and never periodically.
+final class LendingInventories: Sendable {
+    enum Result: Equatable {
+        case held, soldOut, unconfirmed
+        case queued(Int64)
+    }
+
+    struct Conditions {
+        var unreachable: Set<Int> = []
+        var losesResponses: Bool = false
+        var leaving: Set<Int> = []
+        var isMoving: Bool = false
+    }
+
+    static let product: String = "wind-vane"
+
+    let clock: MovableClock = MovableClock()
+    let conditions: Locked<Conditions> = Locked(Conditions())
+    let requests: Locked<[StockExchange.Request]> = Locked([])
+    private let services: Locked<[InventoryService]> = Locked([])
+
+    subscript(number: Int) -> InventoryService { services.withLock { $0[number - 1] } }
+
+    static func run(on engine: StoreEngine = .sqlite, stock: Int64, _ body: (LendingInventories) async throws -> Void)
+        async throws
+    {
+        let shop = LendingInventories()
+        defer { shop.services.withLock { $0 = [] } }
+        for number in 1...3 { try await shop.add(number, on: engine) }
+        try await withThrowingTaskGroup(of: Void.self) { tasks in
+            defer { tasks.cancelAll() }
+            let logger = Logger(label: "lending") { _ in SwiftLogNoOpLogHandler() }
+            for number in 2...3 {
+                tasks.addTask {
+                    try await shop[number].borrower?.exchanges(interval: .seconds(3600), logger: logger).run()
+                }
+            }
+            _ = try await shop[1].restock(.init(productID: product, available: stock))
+            try await shop.sync()
+            try await body(shop)
+        }
+    }
+
+    func sync() async throws {
+        for number in 2...3 { try await self[number].borrower?.sync() }
+    }
+
+    func reserve(_ order: String, at number: Int, units: Int64 = 1, with others: [(String, Int64)] = []) async throws
+        -> Result
+    {
+        do {
+            let request = InventoryServiceTests.request(order, [(Self.product, units)] + others)
+            _ = try await self[number].reserve(request, token: ClaimToken(1), waits: true)
+            return .held
+        } catch let problem as Problem where problem.slug == "out-of-stock" || problem.slug == "stock-unconfirmed" {
+            guard problem.asStepError is SagaWait else { return .soldOut }
+            guard case .integer(let position) = problem.extensions["position"] else { return .unconfirmed }
+            return .queued(position)
+        }
+    }
+
+    func commit(_ order: String, at number: Int) async throws {
+        _ = try await self[number].commit(orderID: order, token: ClaimToken(1))
+    }
+
+    func release(_ order: String, at number: Int) async throws {
+        _ = try await self[number].release(orderID: order, token: ClaimToken(1))
+    }
+
+    /// Audits each database and their sum, and returns the units that are available, reserved and sold.
+    func audit() async throws -> [Int64] {
+        try await sync()
+        var pools: [Int: [String: StockPool]] = [:]
+        for number in 1...3 {
+            let database = self[number].store.database
+            pools[number] = try await database.read { try StockPool.read(at: number, $0) }
+            #expect(try await StockAuditor(database: database).findings(settledBefore: "0") == [])
+        }
+        let stock = PartitionedStock(pools)
+        let rows = try await self[1].store.database.read { try Books.products(in: $0) }.map(stock.total)
+        #expect(stock.discrepancies + rows.flatMap { $0.discrepancies(held: $0.reserved, committed: $0.sold) } == [])
+        return rows.filter { $0.id == Self.product }.flatMap { [$0.available, $0.reserved, $0.sold] }
+    }
+
+    private func add(_ number: Int, on engine: StoreEngine) async throws {
+        let database = try await engine.database(InventoryStore.migrations + InventoryStore.partitioning.migrations)
+        try await database.transaction { try InventoryStore.partitioning.afterCreation?(number, $0) }
+        let recall = StockRecall(
+            database: database, borrowers: { [2, 3] }, sync: { try await self[$0].borrower?.sync() })
+        let borrower = StockBorrower(
+            number, database: database, isLeaving: { self.conditions.withLock { $0.leaving.contains(number) } },
+            call: { try await self.deliver($0) })
+        let service = InventoryService(
+            database: database, clock: clock.clock,
+            lender: number == 1 ? StockLender(database: database, recall: recall) : nil,
+            borrower: number == 1 ? nil : borrower, isMoving: { self.conditions.withLock { $0.isMoving } })
+        services.withLock { $0.append(service) }
+    }
+
+    private func deliver(_ request: StockExchange.Request) async throws -> StockExchange.Response {
+        let known = conditions.withLock { $0 }
+        guard !known.unreachable.contains(request.borrower), let lender = self[1].lender else {
+            throw Problem.unavailable("No route.")
+        }
+        requests.withLock { $0.append(request) }
+        let response = try await lender.respond(to: request, terms: self[1].lineTerms, now: clock.clock.milliseconds)
+        guard !known.losesResponses || request.demands.isEmpty else { throw Problem.unavailable("No response.") }
+        return response
+    }
+}

@@ -1,0 +1,141 @@
+import ApusApp
+import ApusPlacement
+import ApusPrimitives
+import ApusRPC
+import ApusSQL
+import TestSupport
+import Testing
+
+@testable import shop
+
+struct StockLendingTests {
+    private let product: String = LendingInventories.product
+
+    @Test(arguments: StoreEngine.allCases)
+    func `plentiful stock is sold locally, and restocking and prices cover all partitions`(engine: StoreEngine)
+        async throws
+    {
+        try await LendingInventories.run(on: engine, stock: 6_000) { shop in
+            for order in 0..<20 { try #require(try await shop.reserve("o\(order)", at: 2) == .held) }
+            #expect(shop.requests.withLock { $0.flatMap(\.demands).count } == 0)
+            try await shop[1].store.database.execute("UPDATE products SET price = 7 WHERE id = \(product)")
+            #expect(try await shop.audit() == [5_980, 20, 0])
+            #expect(try await shop[3].product(product).price.minorUnits == 7)
+            #expect(try await shop[1].product(product).available == 5_980)
+            #expect(try await shop[1].stock().first { $0.id == product }?.reserved == 20)
+            #expect(try await shop[1].restock(.init(productID: product, available: 3)).available == 3)
+            #expect(try await shop.audit() == [3, 20, 0])
+        }
+    }
+
+    @Test(arguments: StoreEngine.allCases)
+    func `a flash sale sells exactly the stock`(engine: StoreEngine) async throws {
+        try await LendingInventories.run(on: engine, stock: 60) { shop in
+            try await withThrowingDiscardingTaskGroup { tasks in
+                for index in 100..<160 {
+                    tasks.addTask {
+                        let number = index % 3 + 1
+                        var result = LendingInventories.Result.unconfirmed
+                        try await eventually {
+                            result = try await shop.reserve(
+                                "o\(index)", at: number, units: 2, with: [("enamel-mug", 1)])
+                            if result == .held || result == .soldOut { return true }
+                            try await shop.sync()
+                            return false
+                        }
+                        guard result == .held, index % 5 != 0 else {
+                            return try await shop.release("o\(index)", at: number)
+                        }
+                        try await shop.commit("o\(index)", at: number)
+                    }
+                }
+            }
+            #expect(try await shop.audit() == [0, 0, 60])
+        }
+    }
+
+    @Test func `the last unit goes to the earliest order of any partition that still waits`() async throws {
+        try await LendingInventories.run(stock: 1) { shop in
+            #expect(try await shop.reserve("A", at: 2) == .held)
+            #expect(try await shop.reserve("B", at: 3) == .queued(1))
+            #expect(try await shop.reserve("C", at: 1) == .queued(2))
+            try await shop.release("A", at: 2)
+            #expect(try await shop.reserve("D", at: 2) == .queued(3))
+            try await shop.release("B", at: 3)
+            try await shop.sync()
+            shop.clock.advance(seconds: 16)
+            #expect(try await shop.reserve("D", at: 2) == .queued(2))
+            try await shop[1].sweep()
+            #expect(try await shop.reserve("D", at: 2) == .held)
+            try await shop.commit("D", at: 2)
+            #expect(try await shop.audit() == [0, 0, 1])
+            #expect(try await shop.reserve("E", at: 3) == .soldOut)
+        }
+    }
+
+    @Test func `nothing is sold out while a partition with units is unreachable`() async throws {
+        try await LendingInventories.run(stock: 60) { shop in
+            shop.conditions.withLock { $0.unreachable = [3] }
+            #expect(try await shop.reserve("A", at: 3) == .held)
+            #expect(try await shop.reserve("B", at: 3, units: 20) == .unconfirmed)
+            #expect(try await shop.reserve("C", at: 2, units: 59) == .queued(1))
+            shop.clock.advance(seconds: 100)
+            #expect(try await shop.reserve("C", at: 2, units: 59) == .unconfirmed)
+            await #expect(throws: Problem.self) { try await shop[1].restock(.init(productID: product, available: 0)) }
+            shop.conditions.withLock { $0.unreachable = [] }
+            try await eventually {
+                try await shop.sync()
+                return try await shop.reserve("D", at: 2, units: 59) == .held
+            }
+            #expect(try await shop.audit() == [0, 60, 0])
+        }
+    }
+
+    @Test func `units that an order never collects return home`() async throws {
+        try await LendingInventories.run(stock: 1) { shop in
+            shop.conditions.withLock { $0.losesResponses = true }
+            #expect(try await shop.reserve("A", at: 2) == .unconfirmed)
+            try await shop.sync()
+            #expect(try await shop.reserve("B", at: 1) == .held)
+        }
+    }
+
+    @Test(arguments: StoreEngine.allCases)
+    func `a moving reservation counts once, and a removed partition leaves nothing behind`(engine: StoreEngine)
+        async throws
+    {
+        try await LendingInventories.run(on: engine, stock: 60) { shop in
+            let tables = InventoryStore.partitioning.tables[0]
+            #expect(try await shop.reserve("A", at: 2, units: 2) == .held)
+            shop.conditions.withLock { $0.isMoving = true }
+            try await shop[1].store.database.transaction { connection in
+                try connection.execute("INSERT INTO reservations VALUES ('A', 'held', 1, 1, 0)")
+                try connection.execute("INSERT INTO reservation_lines VALUES ('A', \(product), 2)")
+                try tables.afterInsert?([.text("A")], connection)
+            }
+            #expect(try await shop[1].sweep() == 0)
+            #expect(try await shop.audit() == [58, 2, 0])
+            try await shop.commit("A", at: 1)
+            #expect(try await shop.audit() == [58, 0, 2])
+            #expect(try await shop.reserve("B", at: 3, units: 59) == .soldOut)
+            try await shop[2].store.database.transaction { connection in
+                try tables.beforeDelete?([.text("A"), .text("unknown")], connection)
+                try connection.execute(each: ["DELETE FROM reservation_lines", "DELETE FROM reservations"])
+            }
+            shop.conditions.withLock { $0.leaving = [2, 3] }
+            #expect(try await shop.audit() == [58, 0, 2])
+            #expect(try await shop[1].products(ids: [product], isLocal: true).first?.available == 58)
+        }
+    }
+
+    @Test func `the share of a site includes what its partitions have borrowed`() async throws {
+        try await LendingInventories.run(stock: 60) { shop in
+            let database = shop[1].store.database
+            try await database.migrate([StockLedger.migration])
+            try await database.transaction {
+                try StockLedger(entries: ["a": 60, "a>b": 5]).apply(to: product, at: "a", isLender: true, $0)
+            }
+            #expect(try await shop.audit() == [55, 0, 0])
+        }
+    }
+}
