@@ -20,23 +20,30 @@ extension DataLayout {
         else {
             throw AppError("--to: \(destination.path) already exists")
         }
-        let sources = try await DatabaseSet(self, startingAt: settings.location)
-        defer { sources.close() }
+        try await DatabaseSet.reading(self, startingAt: settings.location) {
+            try await backup($0, settings, to: destination, report: report)
+        }
+    }
+
+    private func backup(_ sources: DatabaseSet, _ settings: DataSettings, to destination: URL, report: (String) -> Void)
+        async throws
+    {
         try await DataRecord(self, in: settings.directory).checkAll(sources)
         var notes = try await sources.omissions()
 
         let draft = URL(filePath: "\(destination.path).partial-\(UUID().uuidString)", directoryHint: .isDirectory)
-        defer { try? files.removeItem(at: draft) }
+        defer { try? FileManager.default.removeItem(at: draft) }
         try DataDirectory(self, at: draft, setting: "--to")
         for source in sources.all where source.schema.hasKey {
             let digest = try await source.database.read { try source.keyDigest($0) }
             let key = try KeyFile(source.schema, of: self, in: settings.keyDirectory).read(matching: digest)
             try KeyFile(source.schema, of: self, in: draft).readOrCreate(key)
         }
+        let placement = PartitionPlacement(identity: UUID().uuidString)
         var rows = 0
         try await sources.readSnapshots(whileLocked: beginCopyingMessages(from: settings.directory, to: draft)) {
             source, snapshot in
-            rows += try await copy(source, in: snapshot, to: draft, notes: &notes)
+            rows += try await copy(source, in: snapshot, to: draft, placement, notes: &notes)
         }
         var registry = DirectoryMirror(DataDirectory.registry, from: settings.directory, to: draft)
         try registry.synchronize()
@@ -64,14 +71,24 @@ extension DataLayout {
         return { try mirror.synchronize() }
     }
 
-    private func copy(_ source: StoredDatabase, in snapshot: any SQLDatabase, to draft: URL, notes: inout [String])
+    private func copy(
+        _ source: StoredDatabase, in snapshot: any SQLDatabase, to draft: URL, _ placement: PartitionPlacement,
+        notes: inout [String]
+    )
         async throws -> Int
     {
         let copy = try await TableCopy(of: source, in: snapshot)
         let file = try await source.counterpart(at: .directory(draft))
         defer { file.close() }
+        func write(_ fill: (HeldTransaction) async throws -> Int) async throws -> Int {
+            try await HeldTransaction.write(to: file) { transaction in
+                let rows = try await fill(transaction)
+                try await transaction.transaction { try placement.apply(to: file, $0) }
+                return rows
+            }
+        }
         do {
-            return try await HeldTransaction.write(to: file) { try await copy.run(to: file, in: $0) }
+            return try await write { try await copy.run(to: file, in: $0) }
         } catch {
             let failure = error as? SQLError
             // Only a schema or value that SQLite rejects is a reason. An error from the source has failed its transaction too.
@@ -79,8 +96,8 @@ extension DataLayout {
                 (try? await snapshot.query("SELECT 1")) != nil
             else { throw error }
             notes.append(
-                "\(source.schema.name) can be restored only to PostgreSQL (\(failure?.message ?? "\(error)")).")
-            return try await HeldTransaction.write(to: file) { try await copy.archive(to: file, in: $0) }
+                "\(source.schema.storedName) can be restored only to PostgreSQL (\(failure?.message ?? "\(error)")).")
+            return try await write { try await copy.archive(to: file, in: $0) }
         }
     }
 }

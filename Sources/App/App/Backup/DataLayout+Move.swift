@@ -9,6 +9,7 @@ extension DataLayout {
     /// Moves the databases one after the other. Running components pause their writes, and continue at the target.
     ///
     /// After an error or an interruption the application keeps working, and the same call completes the move.
+    /// Partitions with a location of their own stay there. A move is rejected during a resharding.
     ///
     /// - Parameters:
     ///   - target: an empty location, or one that this data has left.
@@ -18,8 +19,9 @@ extension DataLayout {
     public func move(from source: DataLocation, to target: DataLocation, keys: URL? = nil, report: (String) -> Void)
         async throws
     {
-        let sources = try await DatabaseSet(self, startingAt: source)
+        let sources = try await DatabaseSet(self, startingAt: source, includesRemote: false)
         defer { sources.close() }
+        try await checkIsNotResharding(sources)
         var keys = keys
         if case .directory(let directory) = source {
             keys = keys ?? directory
@@ -34,8 +36,14 @@ extension DataLayout {
         }
         try await sources.omissions().forEach(report)
         for move in moves { try await move.announce() }
-        for move in moves { report(try await run(move)) }
+        // The catalog moves last, so that a partition that is added meanwhile is still found beside it.
+        for move in moves.filter({ !$0.source.hasCatalog }) + moves.filter(\.source.hasCatalog) {
+            report(try await run(move, of: sources))
+        }
         report("The data of all services is in \(targets.all.first?.location ?? target).")
+        for member in sources.partitions?.catalog.members ?? [] where member.address != nil {
+            report("Partition \(member.number) stays in \(try member.location(first: target)).")
+        }
 
         guard case .directory(let directory) = target else { return }
         let files: [String] = schemas.filter(\.hasKey).map { "\($0.name).key" } + ["\(DataDirectory.registry)/"]
@@ -46,17 +54,27 @@ extension DataLayout {
                 + "from its old data \(terms.directory).")
     }
 
+    /// A copy lacks the triggers by which a resharding learns of changes.
+    private func checkIsNotResharding(_ sources: DatabaseSet) async throws {
+        guard let known = sources.partitions else { return }
+        let current = try await known.current()
+        guard !current.isResharding, current.members == known.catalog.members else {
+            throw AppError("a resharding is in progress; wait for its end with `\(application) reshard`")
+        }
+    }
+
     /// Returns the line for the operator.
-    private func run(_ move: DatabaseMove, attempt: Int = 1) async throws -> String {
-        let name = move.source.schema.name
+    private func run(_ move: DatabaseMove, of sources: DatabaseSet, attempt: Int = 1) async throws -> String {
+        let name = move.source.schema.storedName
         do {
             let began = ContinuousClock.now
-            let rows = try await move.run()
+            let rows = try await move.run { try await checkIsNotResharding(sources) }
             let pause = String(format: "%.2f", began.duration(to: .now) / .seconds(1))
-            let label = name.padding(toLength: schemas.map(\.name.utf16.count).max() ?? 0, withPad: " ", startingAt: 0)
+            let width = sources.all.map(\.schema.storedName.utf16.count).max() ?? 0
+            let label = name.padding(toLength: width, withPad: " ", startingAt: 0)
             return "\(label)  \(rows) rows copied and verified; writes paused for \(pause) s"
         } catch let error as SQLError where error.code == .conflict && attempt < Self.maxMoveAttempts {
-            return try await run(move, attempt: attempt + 1)
+            return try await run(move, of: sources, attempt: attempt + 1)
         } catch {
             throw AppError("\(name): \(error); nothing is lost, and the same command continues the move", cause: error)
         }

@@ -9,9 +9,12 @@ extension DataLayout {
     ///
     /// - Parameters:
     ///   - path: the directory that `backup` wrote.
+    ///   - partitions: the locations of partitions, by their numbers from 2. All others are restored beside the first.
     ///   - report: receives lines for the operator, which include everything that was left out.
     /// - Throws: `AppError`, `SQLError`, or an error about a file.
-    public func restore(_ settings: DataSettings, from path: String, report: (String) -> Void) async throws {
+    public func restore(
+        _ settings: DataSettings, from path: String, partitions: [Int: DataLocation] = [:], report: (String) -> Void
+    ) async throws {
         try DataDirectory(self, at: settings.directory)
         let unpacked = settings.directory.appending(path: "restore-\(UUID().uuidString)", directoryHint: .isDirectory)
         defer { try? FileManager.default.removeItem(at: unpacked) }
@@ -19,27 +22,44 @@ extension DataLayout {
             self, into: unpacked)
         let sources = try await DatabaseSet(self, startingAt: .directory(unpacked))
         defer { sources.close() }
+        let further: [Int] = sources.partitions?.catalog.members.dropFirst().map(\.number) ?? []
+        if let number = partitions.keys.sorted().first(where: { !further.contains($0) }) {
+            throw AppError.invalid(
+                number == 1
+                    ? "--partition: \(terms.dataSetting) or \(terms.databaseSetting) is the location of partition 1"
+                    : "--partition: the backup has no partition \(number)")
+        }
+        let elsewhere = partitions.filter { $0.value.description != settings.location.description }
+        let notes: [String] = further.compactMap { number in
+            elsewhere[number].map { "Partition \(number) is in \($0)." }
+        }
         var copies: [TableCopy] = []
         for source in sources.all { copies.append(try await TableCopy(of: source, in: source.database)) }
-        for schema in sources.absent {
+        // A catalog that is left at the target would connect the restored data to other partitions.
+        let lacksCatalog = sources.partitions == nil && !partitionedSchemas.isEmpty
+        for schema in sources.absent + (lacksCatalog ? [controlSchema] : []) {
             guard let newer = try await StoredDatabase.existing(schema, of: self, at: settings.location) else {
                 continue
             }
             newer.close()
             throw newer.occupiedError(advice: Self.occupiedAdvice)
         }
-        let targets = try await DatabaseSet(like: sources, at: settings.location)
+        for case .directory(let url) in elsewhere.values { try DataDirectory(self, at: url, setting: "--partition") }
+        let targets = try await DatabaseSet(like: sources, at: settings.location, elsewhere: elsewhere)
         defer { targets.close() }
-        let (residence, vacant) = try await plan(backup, for: targets)
+        // An interrupted restore continues only with the same locations, which its catalog may have already.
+        let (residence, vacant) = try await plan(backup + notes.joined(), for: targets)
+        let placement = PartitionPlacement(identity: residence.identity, locations: elsewhere)
         try restoreFiles(of: sources, from: unpacked, settings)
 
         var rows = 0
         for (copy, target) in zip(copies, targets.all) where vacant.contains(target.fileName) {
             let key = try KeyFile(target.schema, of: self, in: unpacked).read()
-            rows += try await fill(target, with: copy, key: target.schema.hasKey ? key : nil, as: residence)
+            rows += try await fill(target, with: copy, key: target.schema.hasKey ? key : nil, placement, as: residence)
         }
         for target in targets.all { try await target.activate(residence) }
         report("\(rows) rows were restored to \(targets.all.first?.location ?? settings.location) and verified.")
+        notes.forEach(report)
         try await sources.omissions().forEach(report)
     }
 
@@ -91,14 +111,19 @@ extension DataLayout {
             try mirror.synchronize()
         }
         // The directory may have had other data before. The next start records what is restored.
-        let record = DataRecord(self, in: settings.directory).record
+        let known = DataRecord(self, in: settings.directory)
+        try known.forgetPartitions(except: [])
+        let record = known.record
         let replaced: [String] =
             try record.read()?.entries.keys.filter { directories.contains(String($0.prefix { $0 != "/" })) } ?? []
         try record.forget(
             replaced + sources.all.map(\.fileName) + sources.absent.map { $0.fileName() } + [DataDirectory.registry])
     }
 
-    private func fill(_ target: StoredDatabase, with copy: TableCopy, key: [UInt8]?, as residence: Residence)
+    private func fill(
+        _ target: StoredDatabase, with copy: TableCopy, key: [UInt8]?, _ placement: PartitionPlacement,
+        as residence: Residence
+    )
         async throws -> Int
     {
         try await HeldTransaction.write(to: target) { transaction in
@@ -108,6 +133,7 @@ extension DataLayout {
             let rows = try await copy.run(to: target, in: transaction)
             try await transaction.transaction { connection in
                 try SQLMigration.apply(target.currentMigrations(connection), on: connection)
+                try placement.apply(to: target, connection)
                 try target.mark.succeed(nil, connection)
                 try target.schema.afterDataLoss?(connection)
                 if let key { _ = try target.keyDigest(orRecord: KeyFile.digest(key), connection) }

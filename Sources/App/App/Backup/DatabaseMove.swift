@@ -56,12 +56,15 @@ struct DatabaseMove {
     }
 
     /// Returns the number of rows.
-    func run() async throws -> Int {
+    ///
+    /// - Parameter check: runs once the source accepts no writes, and can prevent the move.
+    func run(check: () async throws -> Void) async throws -> Int {
         let origin = try await HeldTransaction.begin(at: source, writes: true)
         defer { origin.rollBack() }
         guard try await origin.read({ try source.residence($0)?.state }) == .live else {
             throw AppError("another move has taken the data from \(source)")
         }
+        try await check()
         let arrival = Residence(
             identity: identity, state: .arriving, move: UUID().uuidString, other: source.location.secretText)
         let rows = try await HeldTransaction.write(to: target) { try await fill($0, from: origin, as: arrival) }

@@ -2,50 +2,61 @@ import ApusSQL
 import ApusStorage
 import Foundation
 
-/// The databases of an application, open for maintenance: the main ones in the order of the layout, then further shards.
+/// The databases of an application, open for maintenance: the main ones in the order of the layout, further shards, and
+/// then those of partitions.
 struct DatabaseSet: Sendable {
+    private static let maxAttempts: Int = 4
+
     private(set) var all: [StoredDatabase] = []
     /// The schemas without data, such as those of components that have not run yet.
     private(set) var absent: [DatabaseSchema] = []
+    /// Nil for data without partitions.
+    private(set) var partitions: StoredCatalog?
 
     /// Opens the databases that are in use, wherever moves have taken them from `location`.
-    init(_ layout: DataLayout, startingAt location: DataLocation) async throws {
-        try layout.validate()
+    ///
+    /// - Parameter includesRemote: whether to open the partitions that have a location of their own.
+    init(_ layout: DataLayout, startingAt location: DataLocation, includesRemote: Bool = true) async throws {
         do {
-            for schema in layout.schemas {
-                if let stored = try await StoredDatabase.existing(schema, of: layout, at: location) {
-                    all.append(try await stored.followingMoves())
-                } else {
-                    absent.append(schema)
-                }
-            }
-            if let missing = absent.first(where: { $0.isRequired || all.isEmpty }) {
-                let name = if case .server = location { layout.identifier(missing.name) } else { missing.fileName() }
-                throw AppError(
-                    "\(location) does not hold a complete \(layout.terms.deployment): \(name) has no data; "
-                        + (missing.isRequired
-                            ? layout.restoreAdvice : "check the location, or start \(layout.application) first"))
-            }
-            for stored in all {
-                try await stored.checkShards()
-                for number in stride(from: 2, through: try await stored.shards()?.count ?? 1, by: 1) {
-                    all.append(try await stored.openShard(number))
-                }
-            }
+            try await open(layout, at: location, includesRemote: includesRemote)
         } catch {
             close()
             throw error
         }
     }
 
-    /// Opens or creates a database at `location` for each of `sources`.
-    init(like sources: DatabaseSet, at location: DataLocation) async throws {
+    /// Opens or creates a database at `location` for each of `sources`, except in the partitions that go `elsewhere`.
+    init(like sources: DatabaseSet, at location: DataLocation, elsewhere: [Int: DataLocation] = [:]) async throws {
         do {
-            for source in sources.all { all.append(try await source.counterpart(at: location)) }
+            for source in sources.all {
+                all.append(try await source.counterpart(at: elsewhere[source.schema.partition] ?? location))
+            }
             for stored in all { try await stored.database.migrate([]) }
         } catch {
             close()
             throw error
+        }
+    }
+
+    private init() {}
+
+    /// Calls `body` with all databases. After an error it begins again if a partition was added or removed meanwhile.
+    static func reading<T>(
+        _ layout: DataLayout, startingAt location: DataLocation, _ body: (DatabaseSet) async throws -> T
+    ) async throws -> T {
+        var attempt = 1
+        while true {
+            var databases = DatabaseSet()
+            defer { databases.close() }
+            do {
+                try await databases.open(layout, at: location, includesRemote: true)
+                return try await body(databases)
+            } catch {
+                guard attempt < maxAttempts, let known = databases.partitions, let current = try? await known.current(),
+                    current.members != known.catalog.members
+                else { throw error }
+                attempt += 1
+            }
         }
     }
 
@@ -65,33 +76,47 @@ struct DatabaseSet: Sendable {
             }
         }
         unknown.subtract(all.flatMap { [$0.fileName, $0.namespace] } + absent.map { $0.fileName() })
+        // The catalog decides which partitions have data.
+        if let layout = partitions?.control.layout {
+            unknown = unknown.filter { layout.partition(ofDatabase: $0) == nil }
+        }
         return absent.map { "\($0.name) is not included: it has no data yet." }
             + unknown.sorted().map { "\($0) is not included: it belongs to no component of this version." }
     }
 
-    /// Calls `visit` with a snapshot of each database. All snapshots are of the same moment.
-    ///
-    /// - Parameter whileLocked: runs at that moment, while no database accepts writes.
-    func readSnapshots(
-        whileLocked: (() throws -> Void)?, _ visit: (StoredDatabase, any SQLDatabase) async throws -> Void
-    ) async throws {
-        var locks: [HeldTransaction] = []
-        var snapshots: [HeldTransaction] = []
-        defer { for transaction in locks + snapshots { transaction.rollBack() } }
-        let isOneServer = all.allSatisfy { $0.isOnServer && $0.location == all[0].location }
-        // Separate databases have a common moment only while nobody writes to any of them.
-        if !isOneServer || whileLocked != nil {
-            for stored in all { locks.append(try await .begin(at: stored, writes: true)) }
+    private mutating func open(_ layout: DataLayout, at location: DataLocation, includesRemote: Bool) async throws {
+        try layout.validate()
+        for schema in layout.schemas {
+            if let stored = try await StoredDatabase.existing(schema, of: layout, at: location) {
+                all.append(try await stored.followingMoves())
+            } else {
+                absent.append(schema)
+            }
         }
-        for stored in all.prefix(isOneServer ? 1 : all.count) {
-            snapshots.append(try await .begin(at: stored, writes: false))
+        func incomplete(without schema: DatabaseSchema, isLost: Bool) -> AppError {
+            AppError(
+                "\(location) does not hold a complete \(layout.terms.deployment): "
+                    + "\(layout.name(of: schema, at: location)) has no data; "
+                    + (isLost ? layout.restoreAdvice : "check the location, or start \(layout.application) first"))
         }
-        try whileLocked?()
-        for lock in locks { try await lock.commit() }
-        for (index, stored) in all.enumerated() {
-            let snapshot = snapshots[isOneServer ? 0 : index]
-            if isOneServer { try await snapshot.execute("SET LOCAL search_path = \(raw: stored.namespace)") }
-            try await visit(stored, snapshot)
+        let main = all
+        if let missing = absent.first(where: { $0.isRequired || main.isEmpty }) {
+            throw incomplete(without: missing, isLost: missing.isRequired)
+        }
+        for stored in main {
+            try await stored.checkShards()
+            for number in stride(from: 2, through: try await stored.shards()?.count ?? 1, by: 1) {
+                all.append(try await stored.openShard(number))
+            }
+        }
+        guard let found = try await StoredCatalog(beside: main) else { return }
+        partitions = found
+        all.append(found.control)
+        if let missing = absent.first(where: { found.catalog.components.contains($0.name) }) {
+            throw incomplete(without: missing, isLost: true)
+        }
+        for member in found.catalog.members.dropFirst() where includesRemote || member.address == nil {
+            all += try await found.open(member)
         }
     }
 }

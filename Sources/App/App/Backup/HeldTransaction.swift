@@ -21,16 +21,30 @@ final class HeldTransaction: SQLDatabase {
 
     /// Returns once it has its snapshot and, if it `writes`, keeps all other writers out.
     static func begin(at stored: StoredDatabase, writes: Bool) async throws -> HeldTransaction {
-        let held = HeldTransaction()
-        // This is not a child task, because held transactions do not end in the order in which they began.
-        Task { await held.hold(stored, writes: writes) }
+        try await begin(atEach: [stored], writes: writes)[0]
+    }
+
+    /// Begins a transaction in each database concurrently. After an error, none is open.
+    static func begin(atEach databases: [StoredDatabase], writes: Bool) async throws -> [HeldTransaction] {
+        let all: [HeldTransaction] = databases.map { stored in
+            let held = HeldTransaction()
+            // This is not a child task, because held transactions do not end in the order in which they began.
+            Task { await held.hold(stored, writes: writes) }
+            return held
+        }
         do {
-            try await held.opened.value
+            for held in all { try await held.opened.value }
         } catch {
-            held.rollBack()
+            for held in all { held.rollBack() }
             throw error
         }
-        return held
+        return all
+    }
+
+    /// Commits the transactions concurrently.
+    static func commit(_ all: [HeldTransaction]) async throws {
+        for held in all { held.add(.commit) }
+        for held in all { try await held.ended.value }
     }
 
     /// Runs `body` in a write transaction, which is committed unless `body` throws.
@@ -58,10 +72,7 @@ final class HeldTransaction: SQLDatabase {
         try await read(body)
     }
 
-    func commit() async throws {
-        add(.commit)
-        try await ended.value
-    }
+    func commit() async throws { try await Self.commit([self]) }
 
     /// Does nothing after `commit`.
     func rollBack() { add(.rollBack) }

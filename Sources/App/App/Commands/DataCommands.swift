@@ -20,9 +20,12 @@ struct RestoreCommand<A: App>: AsyncParsableCommand {
     }
 
     @Option(help: ArgumentHelp("The directory that `backup` wrote.", valueName: "directory")) var from: String
+    @OptionGroup var options: RestoreOptions
 
     func run() async throws {
-        try await A.layout.restore(AppEnvironment(of: A.name).data, from: from) { print($0) }
+        try await A.layout.restore(AppEnvironment(of: A.name).data, from: from, partitions: options.locations()) {
+            print($0)
+        }
     }
 }
 

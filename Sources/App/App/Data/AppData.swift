@@ -39,6 +39,9 @@ public final class AppData: Sendable {
         self.logger = logger
     }
 
+    /// Whether this process runs components whose data is partitioned.
+    public var isPartitioned: Bool { partitions != nil }
+
     /// Returns a component's main database followed by its further shards, or nothing if it has no open database.
     ///
     /// For a partitioned component it is that of the first partition, without its fence.

@@ -16,6 +16,7 @@ public final class ComponentDatabase: SQLDatabase {
     /// The name of its SQLite file, which identifies it on either engine.
     public let name: String
     let mark: DatabaseMark
+    let isControl: Bool
     private let health: DatabaseHealth
     /// Nil once it is closed.
     private let stored: Locked<StoredDatabase?>
@@ -29,6 +30,7 @@ public final class ComponentDatabase: SQLDatabase {
         self.stored = Locked(stored)
         self.logger = logger
         mark = stored.mark
+        isControl = stored.isControl
         name = stored.fileName
         health = DatabaseHealth(logger: logger)
     }

@@ -35,6 +35,11 @@ public struct DataDirectory: Sendable {
     /// Returns the path of the file that every process locks while it runs on the data directory at `url`.
     public static func lockPath(in url: URL) -> String { url.appending(path: "\(registry)/lock").path }
 
+    /// Returns whether the data directory at `url` has a file with the catalog of partitions.
+    public static func hasPartitions(in url: URL) -> Bool {
+        DiskFolder(path: url.path).has("\(DataLayout.controlName).db")
+    }
+
     /// Checks that those of the paths that were recorded have not been lost or replaced. Call it before opening them.
     ///
     /// - Parameters:

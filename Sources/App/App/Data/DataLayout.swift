@@ -46,20 +46,42 @@ public struct DataLayout: Sendable {
     public func withDatabases<T>(
         _ settings: DataSettings, _ body: ([(name: String, database: any SQLDatabase)]) async throws -> T
     ) async throws -> T {
-        let databases = try await DatabaseSet(self, startingAt: settings.location)
-        defer { databases.close() }
-        return try await body(databases.all.map { ($0.schema.name, $0.database) })
+        try await withStoredDatabases(settings) { all, _ in try await body(all.map { ($0.schema.name, $0.database) }) }
     }
 
-    /// Calls `visit` with a snapshot of each existing database. All are of the same moment, even while the application runs.
+    /// Calls `body` with the components' databases in all partitions, and with the map of the keys, which a running
+    /// resharding can outdate. Nothing is created or migrated.
     ///
-    /// - Throws: `AppError` if there is no data, `SQLError`, or the error of `visit`.
-    public func readSnapshots(
-        at location: DataLocation, _ visit: (StoredDatabase, _ snapshot: any SQLDatabase) async throws -> Void
-    ) async throws {
-        let databases = try await DatabaseSet(self, startingAt: location)
+    /// - Throws: `AppError` if there is no data, `SQLError`, or the error of `body`.
+    public func withStoredDatabases<T>(
+        _ settings: DataSettings, _ body: ([StoredDatabase], PartitionMap) async throws -> T
+    ) async throws -> T {
+        let databases = try await DatabaseSet(self, startingAt: settings.location)
         defer { databases.close() }
-        try await databases.readSnapshots(whileLocked: nil, visit)
+        var map = PartitionMap()
+        for stored in databases.all { try await map.add(stored, in: stored.database) }
+        return try await body(databases.all.filter { !$0.isControl }, map)
+    }
+
+    /// Calls `visit` with a snapshot of each component's databases. All are of the same moment, even while the application runs.
+    ///
+    /// If a partition is added or removed meanwhile, it begins again with `initial`.
+    ///
+    /// - Returns: the value that `visit` has built, and the map of the keys at that moment.
+    /// - Throws: `AppError` if there is no data, `SQLError`, or the error of `visit`.
+    public func readSnapshots<T>(
+        at location: DataLocation, into initial: T,
+        _ visit: (inout T, StoredDatabase, _ snapshot: any SQLDatabase) async throws -> Void
+    ) async throws -> (value: T, map: PartitionMap) {
+        try await DatabaseSet.reading(self, startingAt: location) { databases in
+            var value = initial
+            var map = PartitionMap()
+            try await databases.readSnapshots(whileLocked: nil) { stored, snapshot in
+                try await map.add(stored, in: snapshot)
+                if !stored.isControl { try await visit(&value, stored, snapshot) }
+            }
+            return (value, map)
+        }
     }
 
     var restoreAdvice: String { "put it back, or restore a backup with `\(application) restore`" }
@@ -72,11 +94,27 @@ public struct DataLayout: Sendable {
         return text.first?.isNumber == true || ["pg_", "sqlite_"].contains(where: text.hasPrefix) ? "_" + text : text
     }
 
+    /// Returns the name of a database's file or PostgreSQL schema.
+    func name(of schema: DatabaseSchema, at location: DataLocation) -> String {
+        if case .server = location { identifier(schema.storedName) } else { schema.fileName() }
+    }
+
+    /// Returns the partition of a file or PostgreSQL schema that only partitioned data has, and nil for any other name.
+    func partition(ofDatabase name: String) -> Int? {
+        guard !partitionedSchemas.isEmpty else { return nil }
+        let number = name.firstMatch(of: /[-_]p(\d+)(?:\.db)?$/).flatMap { Int($0.1) } ?? 1
+        let candidates = number > 1 ? schemas(ofPartition: number) : [controlSchema]
+        return candidates.contains { name == $0.fileName() || name == identifier($0.storedName) } ? number : nil
+    }
+
     func validate() throws {
         var names: [String: String] = [:]
         for schema in schemas {
             guard schema.name.wholeMatch(of: /\w[\w.\-]*/) != nil else {
                 throw AppError("'\(schema.name)' cannot name a database; use letters, digits, '-' and '_'")
+            }
+            guard partition(ofDatabase: identifier(schema.name)) == nil else {
+                throw AppError("'\(schema.name)' is the name of a partition's database; rename the component")
             }
             if let other = names.updateValue(schema.name, forKey: identifier(schema.name)) {
                 throw AppError("'\(other)' and '\(schema.name)' would share a database; rename one of them")

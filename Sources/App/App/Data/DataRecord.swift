@@ -10,13 +10,18 @@ struct DataRecord: Sendable {
     static let interval: Duration = .seconds(5)
 
     let record: Installation
-    private let layout: DataLayout
+    let layout: DataLayout
     private let directory: DiskFolder
 
     init(_ layout: DataLayout, in data: URL) {
         self.layout = layout
         directory = DiskFolder(path: data.path)
         record = Installation(directory: directory.path, advice: layout.restoreAdvice)
+    }
+
+    /// The record for a database without which the others are useless.
+    private var inseparable: Installation {
+        Installation(directory: directory.path, advice: layout.restoreAdvice, wayOut: .newDirectory)
     }
 
     /// Returns the path of the file by which an operator gives up the part called `name`.
@@ -28,10 +33,7 @@ struct DataRecord: Sendable {
     ///
     /// - Throws: `InstallationError`, `AppError`, `SQLError`.
     func check(_ stored: StoredDatabase) async throws {
-        // The other shards are useless without this one.
-        let record =
-            stored.shard == 1
-            ? record : Installation(directory: directory.path, advice: layout.restoreAdvice, wayOut: .newDirectory)
+        let record = stored.shard == 1 ? record : inseparable
         for attempt in 1...Self.maxInspections {
             let mark = try await stored.readMark()
             let parts = [Installation.Part.inspected(stored.fileName, at: stored.description, mark: mark)]
@@ -44,6 +46,16 @@ struct DataRecord: Sendable {
         }
         if try await stored.isVacant() {
             try await checkMayBeNew(stored.schema, at: stored.location, called: stored.description)
+        }
+    }
+
+    /// Checks the further shards before they are merged, after which an older copy could no longer be noticed.
+    func checkShards(of first: StoredDatabase) async throws {
+        guard let shards = try await first.shards(), shards.isComplete else { return }
+        for number in stride(from: 2, through: shards.count, by: 1) {
+            let shard = try await first.openShard(number, acceptsMerged: true)
+            defer { shard.close() }
+            do { try await check(shard) } catch { if try await !shard.isMerged() { throw error } }
         }
     }
 
@@ -85,7 +97,9 @@ struct DataRecord: Sendable {
         var failure: (any Error)?
         for database in databases {
             do {
-                parts.append(.inspected(database.name, mark: try await database.transaction(database.mark.advance)))
+                let mark = try await database.transaction(database.mark.advance)
+                let part = Installation.Part.inspected(database.name, mark: mark)
+                if database.isControl { try inseparable.add([part]) } else { parts.append(part) }
             } catch {
                 failure = error
             }

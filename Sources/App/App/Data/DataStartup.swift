@@ -6,7 +6,7 @@ import Logging
 /// Finds, checks and migrates the databases of a process that starts.
 struct DataStartup {
     let layout: DataLayout
-    let settings: DataSettings
+    private(set) var settings: DataSettings
     let logger: Logger
     private(set) var databases: [String: [ComponentDatabase]] = [:]
     private(set) var keys: [String: [UInt8]] = [:]
@@ -22,6 +22,7 @@ struct DataStartup {
             // None is migrated until all are known to be there.
             var found: [StoredDatabase] = []
             for schema in schemas { found.append(try await find(schema)) }
+            if try await record.checkPartitions(beside: found) { settings.isPartitioned = true }
             for stored in found {
                 do { try await migrate(stored) } catch { throw explained(error, at: stored) }
             }
@@ -32,7 +33,7 @@ struct DataStartup {
             }
             let all = schemas.flatMap { databases[$0.name] ?? [] }
             do {
-                try await record.advance(all)
+                try await record.advance(all + (partitions.map { [$0.control] } ?? []))
             } catch let error as SQLError where error.code == .readOnly || error.code == .full {
                 // The components serve reads, and become ready when writes succeed again.
                 logger.warning("a database takes no writes", metadata: ["error": "\(error)"])
@@ -92,12 +93,15 @@ struct DataStartup {
         let key = try await keyFile?.key(for: stored, in: record) ?? []
         try await stored.migrate(adding: isNew || settings.upgradesData ? schema.formatMigrations : [])
         try await stored.checkShards()
+        let isPartitioned = settings.isPartitioned && schema.partitioning != nil
+        if isPartitioned { try await record.checkShards(of: stored) }
         try await schema.afterMigration?(stored)
         try await keyFile?.record(key, at: stored, in: record)
         try await record.adoptIfGivenUp(stored)
         keys[schema.name] = key
 
         guard let sharding = schema.sharding, let shards = try await stored.shards() else { return }
+        guard !isPartitioned else { throw AppError("\(schema.name) cannot have both shards and partitions") }
         // The first shard decides the formats of new shards too, which an earlier version may have to open.
         let formats = try await stored.hasBegun(schema.formatMigrations) ? schema.formatMigrations : []
         for number in stride(from: 2, through: shards.count, by: 1) {

@@ -2,7 +2,7 @@ import ApusPostgres
 import ApusSQL
 import Foundation
 
-/// The row that says whether a component's data is in use at a location. Only moves and restores write it.
+/// The row that says whether a component's data is in use at a location. Only moves, restores and merges write it.
 ///
 /// Where the data is not in use, its tables are renamed ("parked"), so that no statement of any process can reach them.
 struct Residence: Sendable {
@@ -15,6 +15,8 @@ struct Residence: Sendable {
         case arriving
         /// The data comes from a backup. This becomes `live` once all databases are restored.
         case restoring
+        /// This shard is being merged into the first one, or has been.
+        case merged
     }
 
     /// Identifies the data across moves, so that no process follows or overwrites the data of another installation.
@@ -26,14 +28,14 @@ struct Residence: Sendable {
 }
 
 extension StoredDatabase {
-    private static let parked: String = "parked_"
+    static let parked: String = "parked_"
     private static let maxMoves: Int = 16
     /// PostgreSQL truncates names after 63 bytes.
     private static let maxNameBytes: Int = 63 - parked.utf8.count
 
     var residenceTable: String { layout.identifier("residence") }
 
-    /// Returns false if the data has moved away, or if a move or restore to this location is incomplete.
+    /// Returns false if the data has moved away or was merged, or if a move or restore to this location is incomplete.
     public func isInUse() async throws -> Bool {
         try await database.read { try self.residence($0)?.state } ?? .live == .live
     }
@@ -128,7 +130,7 @@ extension StoredDatabase {
         }
     }
 
-    /// Returns nil if the data is in use here.
+    /// Returns nil unless the data is in use elsewhere.
     private func pointer(after previous: Residence?) async throws -> Residence? {
         let found = try await database.read { try self.residence($0) }
         if let previous, found?.identity != previous.identity {
@@ -136,7 +138,7 @@ extension StoredDatabase {
                 "after `\(layout.application) move`, the data of \(schema.name) should be in \(self), which is empty or has other data"
             )
         }
-        guard let found, found.state != .live else { return nil }
+        guard let found, found.state != .live, found.state != .merged else { return nil }
         guard found.state != .restoring else {
             throw AppError("the restore into \(location) is incomplete; run `\(layout.application) restore` again")
         }

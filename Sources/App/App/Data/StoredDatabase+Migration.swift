@@ -5,7 +5,15 @@ extension StoredDatabase {
     ///
     /// - Throws: `SQLError`.
     public func migrate(adding additions: [SQLMigration] = []) async throws {
-        try await database.migrate(database.read { try self.currentMigrations(adding: additions, $0) })
+        let list = try await database.read { try self.currentMigrations(adding: additions, $0) }
+        do {
+            try await database.migrate(list)
+        } catch let error as SQLError where error.code == .unknownMigration {
+            // Another process may have begun an optional list since the history was read.
+            let count = try await database.read { try self.currentMigrations(adding: additions, $0).count }
+            guard count > list.count else { throw error }
+            try await migrate(adding: additions)
+        }
     }
 
     func currentMigrations(adding additions: [SQLMigration] = [], _ connection: any SQLConnection) throws

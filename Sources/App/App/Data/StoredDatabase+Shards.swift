@@ -12,14 +12,16 @@ extension StoredDatabase {
         // The state is read last, because another process may be creating the shards.
         guard schema.sharding != nil, let second = try await Self.existing(schema, shard: 2, of: layout, at: location)
         else { return }
-        second.close()
-        guard try await shards() != nil else {
+        defer { second.close() }
+        guard try await shards() == nil else { return }
+        // A merge leaves the further shards behind, out of use.
+        guard try await hasBegun(schema.sharding?.migrations ?? []), try await !second.isInUse() else {
             throw AppError("\(self) is new, or older than the further shards of \(schema.name) beside it; put it back")
         }
     }
 
     /// Opens a further shard, wherever it is in use.
-    func openShard(_ number: Int, creates: Bool = false) async throws -> StoredDatabase {
+    func openShard(_ number: Int, creates: Bool = false, acceptsMerged: Bool = false) async throws -> StoredDatabase {
         let stored = try await StoredDatabase(
             schema, shard: number, of: layout, at: location, for: purpose, creates: creates
         ).followingMoves()
@@ -28,6 +30,15 @@ extension StoredDatabase {
             throw AppError(
                 "\(stored) is empty, and should have shard \(number) of \(schema.name); \(layout.restoreAdvice)")
         }
+        if !acceptsMerged, try await stored.isMerged() {
+            stored.close()
+            throw AppError(
+                "the merge of the shards of \(schema.name) is incomplete; repeat the start that partitions the data")
+        }
         return stored
+    }
+
+    func isMerged() async throws -> Bool {
+        try await database.read { try self.residence($0)?.state } == .merged
     }
 }

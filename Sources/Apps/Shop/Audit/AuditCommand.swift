@@ -16,6 +16,9 @@ struct AuditCommand: AsyncParsableCommand {
             shop first. \
             After a crash you can run it at once; it then lists the orders that the next start will complete.
 
+            A partitioned shop is read as of one moment, also on files while it runs, and during a resharding. Every row \
+            must be in the partition of its buyer, and every slot in exactly one partition.
+
             With --with it checks the sites of a shop, each and against each other: no piece is sold twice, no \
             Idempotency-Key has two confirmed orders, and every copy of an order has its order.
 

@@ -9,7 +9,8 @@ import Foundation
 final class AuditCopy: Sendable {
     private static let parts: [ShopPart] = [.user, .cart, .inventory, .payment, .order]
 
-    private let folder: URL
+    let folder: URL
+    /// Empty for a partitioned shop, whose catalog names its databases.
     let sites: [StoredDatabase]
 
     /// - Throws: `AppError`, with a line for a person.
@@ -61,13 +62,19 @@ final class AuditCopy: Sendable {
         } catch let held as FileLock.HeldError {
             throw AppError(
                 "a shop is running on \(data.path(percentEncoded: false)) (process \(held.owner)) and "
-                    + "processing orders; stop it first")
+                    + "processing orders; stop it first", cause: held)
         } catch {
             throw AppError("cannot lock \(path): \(error)")
         }
     }
 
     private static func open(_ data: URL, in folder: URL) async throws -> [StoredDatabase] {
+        if DataDirectory.hasPartitions(in: data) {
+            for file in try FileManager.default.contentsOfDirectory(atPath: data.path) where file.hasSuffix(".db") {
+                try copy(file, from: data, to: folder)
+            }
+            return []
+        }
         var sites: [StoredDatabase] = []
         for part in parts {
             let first = try await open(part, shard: 1, data, in: folder)
@@ -80,13 +87,17 @@ final class AuditCopy: Sendable {
         return sites
     }
 
-    private static func open(_ part: ShopPart, shard: Int, _ data: URL, in folder: URL) async throws -> StoredDatabase {
-        let file = part.schema.fileName(ofShard: shard)
+    private static func copy(_ file: String, from data: URL, to folder: URL) throws {
         for name in [file, file + "-wal"] {
             let source = data.appending(path: name)
             guard FileManager.default.fileExists(atPath: source.path(percentEncoded: false)) else { continue }
             try FileManager.default.copyItem(at: source, to: folder.appending(path: name))
         }
+    }
+
+    private static func open(_ part: ShopPart, shard: Int, _ data: URL, in folder: URL) async throws -> StoredDatabase {
+        let file = part.schema.fileName(ofShard: shard)
+        try copy(file, from: data, to: folder)
         do {
             return try await StoredDatabase(part.schema, shard: shard, of: .shop, at: .directory(folder))
         } catch let failure as AppError {

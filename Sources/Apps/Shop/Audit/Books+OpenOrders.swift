@@ -2,7 +2,7 @@ extension Books {
     /// Takes out the orders whose sagas are under way, with all that they have done so far.
     mutating func leaveOutOpenOrders() {
         let open = Set(sagas.filter { ["running", "compensating"].contains($0.phase) }.map(\.id))
-            .intersection(orders.map(\.id)).union(drafts)
+            .intersection(orders.map(\.id)).union(drafts.keys)
         var (held, sold): (Quantities, Quantities) = ([:], [:])
         for reservation in reservations where open.contains(reservation.orderID) {
             if reservation.state == "held" { held.add(reservation.quantities) }

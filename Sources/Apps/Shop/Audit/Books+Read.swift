@@ -1,29 +1,59 @@
 import ApusApp
+import ApusPlacement
 import ApusSQL
+import Foundation
 
 extension Books {
     /// Reads what all services have written down.
     init(at location: DataLocation) async throws {
-        if case .directory(let folder) = location, let books = try await Books(AuditCopy(of: folder)) {
-            self = books
+        guard case .directory(let folder) = location else {
+            self = try await Self.snapshot(at: location)
             return
         }
-        self.init()
-        var isRunning = false
-        try await DataLayout.shop.readSnapshots(at: location) { site, snapshot in
-            // A coordinator polls, so it always has a connection.
-            if site.fileName == ShopPart.order.schema.fileName() { isRunning = try await site.hasClients() }
-            try await read(site, snapshot)
+        if DataDirectory.hasPartitions(in: folder) {
+            self = try await Self.partitioned(in: folder)
+        } else if let books = try await Books(AuditCopy(of: folder)) {
+            self = books
+        } else {
+            self = try await Self.snapshot(at: location)
         }
-        if isRunning { leaveOutOpenOrders() }
     }
 
-    /// Nil when the data of a service has moved away.
+    /// Reads a running shop in place, and a stopped one from a copy, which leaves its files as they are.
+    private static func partitioned(in folder: URL) async throws -> Books {
+        let copy: AuditCopy
+        do {
+            copy = try await AuditCopy(of: folder)
+        } catch let error as AppError where error.cause is FileLock.HeldError {
+            return try await snapshot(at: .directory(folder), isRunning: true)
+        }
+        defer { withExtendedLifetime(copy) {} }
+        do {
+            return try await snapshot(at: .directory(copy.folder))
+        } catch {
+            throw AppError("\(error)".replacing(copy.folder.path, with: folder.path), cause: error)
+        }
+    }
+
+    private static func snapshot(at location: DataLocation, isRunning: Bool = false) async throws -> Books {
+        var isRunning = isRunning
+        let (partitions, map) = try await DataLayout.shop.readSnapshots(at: location, into: [Int: Books]()) {
+            partitions, site, snapshot in
+            // A coordinator polls, so it always has a connection.
+            if !isRunning, site.schema.name == ShopPart.order.rawValue { isRunning = try await site.hasClients() }
+            try await partitions[site.schema.partition, default: Books()].read(site, snapshot)
+        }
+        var books = Books(combining: partitions, by: map)
+        if isRunning { books.leaveOutOpenOrders() }
+        return books
+    }
+
+    /// Returns nil if the copy is incomplete, because data has moved away or belongs to a partition.
     private init?(_ copy: AuditCopy) async throws {
         defer { withExtendedLifetime(copy) {} }
         for site in copy.sites {
             do {
-                guard try await site.isInUse() else { return nil }
+                guard try await site.isInUse(), try await !site.isPartitioned() else { return nil }
                 try await read(site, site.database)
             } catch {
                 throw AppError("cannot read \(site.fileName): \(error)")
@@ -44,16 +74,20 @@ extension Books {
         switch part {
         case .auth, .mail, .dashboard, .gateway: break
         case .user: try await readUsers(database)
-        case .inventory: try await readInventory(database)
+        case .inventory:
+            try await readInventory(database)
+            if try await site.isPartitioned() {
+                pools = try await database.read { try StockPool.read(at: site.schema.partition, $0) }
+            }
         case .payment: try await readPayments(database)
         case .cart: try await readCarts(database)
         case .order:
             try await readOrders(database)
-            let ids: [String] = try await database.read { connection in
+            let rows: [SQLRow] = try await database.read { connection in
                 guard try site.tables(connection).contains("order_drafts") else { return [] }
-                return try connection.query("SELECT order_id FROM order_drafts").map { try $0.decode(at: 0) }
+                return try connection.query("SELECT order_id, user_id FROM order_drafts")
             }
-            drafts.formUnion(ids)
+            for row in rows { drafts[try row.decode(at: 0)] = try row.decode(at: 1, as: String.self) }
         }
     }
 
@@ -89,6 +123,7 @@ extension Books {
     }
 
     private mutating func readCarts(_ database: any SQLDatabase) async throws {
+        carts = try await database.query("SELECT user_id FROM carts ORDER BY user_id").map { try $0.decode(at: 0) }
         checkouts = try await database.read { connection in
             let lines = try Self.lines("checkout_lines", in: connection)
             return try connection.query("SELECT order_id, user_id, state FROM checkouts ORDER BY order_id").map { row in

@@ -19,7 +19,9 @@ extension Books {
             ["  confirmed", "\(count("confirmed"))"], ["  cancelled", "\(count("cancelled"))"],
             ["  pending", "\(count("pending"))"], ["  all", "\(orders.count)"],
         ])
-        return stock + "\nMoney\n" + money + "\nOrders\n" + counts
+        let partitions: [[String]] = orderCounts.sorted { $0.key < $1.key }.map { ["  \($0.key)", "\($0.value)"] }
+        let spread = partitions.isEmpty ? "" : "\nOrders by partition\n" + TextTable.text(partitions)
+        return stock + "\nMoney\n" + money + "\nOrders\n" + counts + spread
     }
 
     static func amount(_ minorUnits: Int64, in currency: String = Money.currency) -> String {

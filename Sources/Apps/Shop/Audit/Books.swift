@@ -1,3 +1,5 @@
+import ApusPlacement
+
 /// What the services of a shop have written down, side by side, to see whether they agree.
 struct Books: Sendable {
     struct Product: Sendable, Equatable {
@@ -66,15 +68,21 @@ struct Books: Sendable {
     var checkouts: [Checkout] = []
     var orders: [Order] = []
     var sagas: [Saga] = []
-    /// The IDs of the orders that may have taken a cart, and do not exist yet.
-    var drafts: Set<String> = []
+    /// The buyers of the orders that may have taken a cart and do not exist yet, by the ID of the order.
+    var drafts: [String: String] = [:]
     var users: Set<String> = []
-    /// What the databases said about their own files, by file.
+    /// The findings that arise while the databases are read: damaged files, and faults of the partitions.
     var damages: [Discrepancy] = []
     /// How many were being processed, in a shop that is running.
     var ordersLeftOut: Int?
     /// Nil for a shop on its own.
     var site: SiteBooks?
+    /// The buyers who have a cart.
+    var carts: [String] = []
+    /// The stock of one partition, by product.
+    var pools: [String: StockPool] = [:]
+    /// The number of orders in each partition, including open ones. It is empty for a shop without partitions.
+    var orderCounts: [Int: Int] = [:]
 }
 
 /// A place where two books, or a book and its own sum, disagree.

@@ -61,6 +61,9 @@ struct OrderShards: Sendable {
             try await first.migrate(adding: migrations)
             try await first.database.transaction { connection in
                 guard try plan(connection) == nil else { return }
+                guard try connection.query("SELECT 1 FROM order_shards").isEmpty else {
+                    throw AppError("--order-shards: the shards of this shop were merged; use --partitioned")
+                }
                 let last: String = try connection.queryValue("SELECT COALESCE(MAX(user_id), '') FROM orders") ?? ""
                 try connection.execute("INSERT INTO order_shards VALUES (\(count), \(last), 0)")
                 try fence(first, connection)

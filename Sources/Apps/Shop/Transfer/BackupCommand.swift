@@ -6,7 +6,7 @@ struct BackupCommand: AsyncParsableCommand {
         commandName: "backup",
         abstract: "Copy all data of a shop as of one moment, also while it runs.",
         discussion: """
-            Writes a new folder with the rows of all services, the keys, and the settings of the data folder's registry. \
+            Writes a new folder with the rows of all services and partitions, the keys, and the settings of the data folder's registry. \
             It appears complete or not at all, and can be restored to files or to PostgreSQL. Keep it secret.
 
             Mails and messages that have left the outbox are not included. For a control plane, use \

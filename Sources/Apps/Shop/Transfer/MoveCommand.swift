@@ -13,6 +13,8 @@ struct MoveCommand: AsyncParsableCommand {
             The keys and the registry stay in the data folder. Running processes must be of this version, and able to \
             use the address that is given here.
 
+            Partitions that have a location of their own stay there. A move is rejected during a resharding.
+
             Exit status: 0 if all data is at the new place; 1 if not (one line says why); 64 for an invalid flag.
 
             Examples:

@@ -9,6 +9,8 @@ struct RestoreCommand: AsyncParsableCommand {
             Never overwrites the data of a shop. The keys and settings go to the data folder. Orders that were open in \
             the backup continue at the next start, and all sessions end. If a restore is interrupted, run it again.
 
+            All partitions are restored to the same location, unless --partition names another.
+
             Exit status: 0 if all is restored; 1 if not (one line says why); 64 for an invalid flag.
             """)
 
@@ -16,11 +18,13 @@ struct RestoreCommand: AsyncParsableCommand {
     var from: String
 
     @OptionGroup var target: DataOptions
+    @OptionGroup var options: RestoreOptions
 
     func run() async throws {
         let settings = try target.settings().dataSettings
         try await reportingFailure {
-            try await DataLayout.shop.restore(settings, from: from, report: ClusterProcess.write)
+            try await DataLayout.shop.restore(
+                settings, from: from, partitions: options.locations(), report: ClusterProcess.write)
         }
     }
 }

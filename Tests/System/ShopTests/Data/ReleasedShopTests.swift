@@ -30,9 +30,29 @@ struct ReleasedShopTests {
             ("format-2/shop-shards", 38, true), ("format-2/shop-postgres", 14, true),
         ] as [(String, Int?, Bool)])
     func `a released shop opens whole`(sample: String, mails: Int?, upgrading: Bool) async throws {
+        try await check(sample, mails: mails, arguments: upgrading ? ["--upgrade-data"] : [])
+    }
+
+    @Test(
+        .timeLimit(.minutes(5)),
+        arguments: ([
+            ("format-2/shop-shards", 38), ("format-2/shop-postgres", 14), ("format-1/shop-data", nil),
+            ("format-2/shop-data", 14), ("format-2/shop-backup", nil),
+        ] as [(String, Int?)]).prefix(Search.count(2, of: 5)))
+    func `a released shop becomes two partitions whole`(sample: String, mails: Int?) async throws {
+        try await check(sample, mails: mails, arguments: ["--partitioned"]) { shop in
+            let result = try await shop.command(["reshard", "--to", "2"])
+            try #require(result.status == 0, "\(result.output)\n\(shop.log)")
+        }
+    }
+
+    private func check(
+        _ sample: String, mails: Int?, arguments: [String], afterStart: (LiveShop) async throws -> Void = { _ in }
+    ) async throws {
         let (isFirst, hasShards) = (sample.hasPrefix("format-1"), sample.hasSuffix("shards"))
-        let shop = try await open(sample, upgrading: upgrading)
+        let shop = try await open(sample, arguments: arguments)
         try await shop.start()
+        try await afterStart(shop)
         let names = ["ada", "bo", "zoe"] + (hasShards ? ["buyer1", "buyer6"] : [])
         var buyers: [Customer] = []
         for name in names {
@@ -64,7 +84,7 @@ struct ReleasedShopTests {
         #expect(try await shop.stop() == 0, "\(shop.log)")
     }
 
-    private func open(_ sample: String, upgrading: Bool) async throws -> LiveShop {
+    private func open(_ sample: String, arguments: [String]) async throws -> LiveShop {
         var (source, environment) = (folder.file("sample"), [String: String]())
         try await LiveShop.unpack(sample, to: source)
         if sample.hasSuffix("shards") { environment["SHOP_CARTS"] = "crdt" }
@@ -82,7 +102,7 @@ struct ReleasedShopTests {
         }
         environment["APUS_CLOCK_FILE"] = folder.file("clock")
         environment["LD_PRELOAD"] = try BuiltProgram.url("libAttackClock.so").path
-        let shop = try await LiveShop(arguments: upgrading ? ["--upgrade-data"] : [], environment: environment)
+        let shop = try await LiveShop(arguments: arguments, environment: environment)
         if sample.hasSuffix("backup") {
             try await LiveShop.expect(0, "verified", "restore", "--from", source, "--data", shop.data)
         } else {

@@ -126,9 +126,12 @@ final class LiveShop: Sendable {
     }
 
     /// Runs `shop audit` on the data.
-    func audit() async throws -> (status: Int32, output: String) {
+    func audit() async throws -> (status: Int32, output: String) { try await command(["audit"]) }
+
+    /// Runs a command on the data.
+    func command(_ arguments: [String]) async throws -> (status: Int32, output: String) {
         try await Self.run(
-            ["audit", "--data", data], environment: ProcessInfo.processInfo.environment.merging(environment) { $1 })
+            arguments + ["--data", data], environment: ProcessInfo.processInfo.environment.merging(environment) { $1 })
     }
 
     static func run(

@@ -1,0 +1,51 @@
+import ApusSQL
+
+extension DatabaseSet {
+    /// Calls `visit` with a snapshot of each database. All snapshots are of the same moment.
+    ///
+    /// - Parameter whileLocked: runs at that moment, while no database accepts writes.
+    /// - Throws: `AppError` if the data had other partitions at that moment than this set.
+    func readSnapshots(
+        whileLocked: (() throws -> Void)?, _ visit: (StoredDatabase, any SQLDatabase) async throws -> Void
+    ) async throws {
+        // The schemas of one PostgreSQL database share a snapshot.
+        var readers: [StoredDatabase] = []
+        let indices: [Int] = all.map { stored in
+            if stored.isOnServer, let index = readers.firstIndex(where: { $0.location == stored.location }) {
+                return index
+            }
+            readers.append(stored)
+            return readers.count - 1
+        }
+        var locks: [HeldTransaction] = []
+        var snapshots: [HeldTransaction] = []
+        defer { for transaction in locks + snapshots { transaction.rollBack() } }
+        // Separate databases have a common moment only while nobody writes to any of them.
+        if readers.count > 1 || whileLocked != nil {
+            // This opens the connections, and finds a database that hangs, before any other is paused.
+            for stored in all { try await HeldTransaction.write(to: stored) { _ in } }
+            // The first lock keeps two backups from deadlocking over the others.
+            locks = try await HeldTransaction.begin(atEach: Array(all.prefix(1)), writes: true)
+            locks += try await HeldTransaction.begin(atEach: Array(all.dropFirst()), writes: true)
+        }
+        snapshots = try await HeldTransaction.begin(atEach: readers, writes: false)
+        try whileLocked?()
+        // A commit proves that its lock has lasted until now.
+        try await HeldTransaction.commit(locks)
+
+        for (stored, index) in zip(all, indices) {
+            let snapshot = snapshots[index]
+            if stored.isOnServer { try await snapshot.execute("SET LOCAL search_path = \(raw: stored.namespace)") }
+            guard try await snapshot.read({ try hasSamePartitions(as: stored, $0) }) else {
+                throw AppError("the partitions changed while the data was read; run the command again")
+            }
+            try await visit(stored, snapshot)
+        }
+    }
+
+    private func hasSamePartitions(as stored: StoredDatabase, _ connection: any SQLConnection) throws -> Bool {
+        guard stored.schema.partitioning != nil else { return true }
+        guard let partitions else { return try !stored.tables(connection).contains(PartitionFence.table) }
+        return try !stored.hasCatalog || PartitionCatalog.read(connection)?.members == partitions.catalog.members
+    }
+}

@@ -1,0 +1,43 @@
+import ApusPlacement
+import ApusSQL
+
+/// The partition of each key, according to the stored states of the slots.
+///
+/// During a resharding two partitions can have rows of one key. Only those in `partition(of:)` are complete and current.
+public struct PartitionMap: Sendable {
+    /// The slots of each partition. It is empty for data without partitions.
+    var states: [Int: [Int: SlotState]] = [:]
+
+    /// Creates the map of data without partitions.
+    public init() {}
+
+    /// The numbers of all partitions, ascending; none for data without partitions.
+    public var partitions: [Int] { states.keys.sorted() }
+
+    /// Returns the partition whose rows of the key count: 1 for data without partitions, and nil if the key's slot is lost.
+    public func partition(of key: String) -> Int? {
+        states.isEmpty ? 1 : partitions(ofSlot: PartitionRoute.slot(of: key)).first
+    }
+
+    /// Returns whether a partition's rows of the key are copies that a resharding is still writing or deleting.
+    public func isCopy(_ key: String, in partition: Int) -> Bool {
+        let slot = PartitionRoute.slot(of: key)
+        return states[partition]?[slot] != nil && !counts(slot, in: partition)
+    }
+
+    /// Returns the partitions whose rows of a slot count, ascending. Intact partitioned data has exactly one for each slot.
+    public func partitions(ofSlot slot: Int) -> [Int] { partitions.filter { counts(slot, in: $0) } }
+
+    /// Returns whether slots are moving into or out of a partition.
+    public func isMoving(_ partition: Int) -> Bool { states[partition]?.values.contains { $0 != .owned } ?? false }
+
+    /// Adds the slots of a control database, and ignores any other database.
+    mutating func add(_ stored: StoredDatabase, in snapshot: any SQLDatabase) async throws {
+        if stored.isControl { states[stored.schema.partition] = try await snapshot.read { try SlotState.read($0) } }
+    }
+
+    private func counts(_ slot: Int, in partition: Int) -> Bool {
+        guard let state = states[partition]?[slot] else { return false }
+        return state.isServed || state.phase == .left && states[state.peer]?[slot]?.phase == .arriving
+    }
+}

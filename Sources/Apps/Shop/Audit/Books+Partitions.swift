@@ -1,0 +1,55 @@
+import ApusApp
+import ApusPlacement
+
+extension Books {
+    /// Combines the books of all partitions, without the copies that a resharding has made, and checks where each row is.
+    init(combining partitions: [Int: Books], by map: PartitionMap) {
+        let first = partitions[1] ?? Books()
+        guard !map.partitions.isEmpty else {
+            self = first
+            return
+        }
+        let stock = PartitionedStock(partitions.mapValues(\.pools))
+        self.init(products: first.products.map(stock.total), users: first.users, site: first.site)
+        damages = stock.discrepancies + Self.checkSlots(map)
+        let sorted = partitions.sorted { $0.key < $1.key }
+        var buyers: [String: String] = [:]
+        for (_, books) in sorted {
+            for order in books.orders { buyers[order.id] = order.userID }
+            buyers.merge(books.drafts) { known, _ in known }
+        }
+        for (number, books) in sorted {
+            var misplaced: [Discrepancy] = []
+            // A row without a buyer counts, so that the other checks report that it has no order.
+            func counts(_ kind: String, _ id: String, of buyer: String? = nil) -> Bool {
+                guard let buyer = buyer ?? buyers[id], let home = map.partition(of: buyer), home != number else {
+                    return true
+                }
+                guard !map.isCopy(buyer, in: number) else { return false }
+                misplaced.append(
+                    .init(subject: "\(kind) \(id)", text: "is in partition \(number), but its buyer is in \(home)"))
+                return true
+            }
+            let own = books.orders.filter { counts("order", $0.id, of: $0.userID) }
+            orderCounts[number] = own.count
+            orders += own
+            sagas += books.sagas.filter { counts("saga", $0.id) }
+            drafts.merge(books.drafts.filter { counts("draft", $0.key, of: $0.value) }) { known, _ in known }
+            carts += books.carts.filter { counts("cart", $0, of: $0) }
+            checkouts += books.checkouts.filter { counts("checkout", $0.orderID, of: $0.userID) }
+            reservations += books.reservations.filter { counts("reservation", $0.orderID) }
+            charges += books.charges.filter { counts("charge", $0.orderID) }
+            ledger += books.ledger.filter { counts("ledger entry", $0.orderID) }
+            damages += books.damages + misplaced
+        }
+    }
+
+    private static func checkSlots(_ map: PartitionMap) -> [Discrepancy] {
+        (0..<PartitionRoute.slotCount).compactMap { slot in
+            let numbers = map.partitions(ofSlot: slot).map { "\($0)" }
+            guard numbers.count != 1 else { return nil }
+            let text = numbers.isEmpty ? "no partition" : "the partitions \(numbers.joined(separator: ", "))"
+            return Discrepancy(subject: "slot \(slot)", text: "is in \(text)")
+        }
+    }
+}
