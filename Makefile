@@ -32,7 +32,7 @@ EDGE_SECONDS ?= 600
 # How long the thread sanitizer watches.
 TSAN_SECONDS ?= 20
 
-.PHONY: help install run run-cluster flash-sale profile-orders package check release-check test prove prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-dns bench-edge bench-gateway bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql bench-shards bench-sites bench-transactions smoke soak format lint tidy clean
+.PHONY: help install run run-cluster flash-sale profile-orders package check release-check test prove prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-dns bench-edge bench-gateway bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-scale bench-sql bench-shards bench-sites bench-transactions smoke soak format lint tidy clean
 
 help:
 	@echo 'Run:'
@@ -62,6 +62,7 @@ help:
 	@echo '  bench-anomaly       score the anomaly detectors on the Numenta Anomaly Benchmark;  NAB=DIRECTORY'
 	@echo '  bench-edge          take a fleet through updates and failures;  EDGE_NODES=5000 EDGE_SECONDS=600 CONFIGURATION=debug'
 	@echo '  bench-healing       twelve faults with and without the healer, exhausted connections, and quiet days;  SEED=1'
+	@echo '  bench-scale         the shop on 1, 2 and 4 partitions under equal CPU caps, and a resharding;  PROGRAMS=DIRECTORY'
 	@echo '  bench-sites         failover times of three sites, as root;  SITE_SEEDS="1 2 3"'
 	@echo '  profile-orders      profile an order, as root'
 	@echo '  resilience-figures  simulate overload and faults with and without the policies'
@@ -236,6 +237,11 @@ bench-messages:
 bench-rpc:
 	@scripts/prepare bench
 	Benchmarks/Services/rpc/run.py
+
+# Fails if a target is missed. PROGRAMS names a directory with shop and apus, which are otherwise built.
+bench-scale:
+	@scripts/prepare bench
+	Benchmarks/Apps/scale/run.py $(if $(PROGRAMS),--programs "$(PROGRAMS)")
 
 # What the shard layer adds to a read, and one PostgreSQL server beside four.
 bench-shards:

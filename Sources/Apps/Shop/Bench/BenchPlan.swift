@@ -47,6 +47,9 @@ struct BenchPlan: ParsableArguments, Sendable {
     @Option(help: .init("The most connections, 1 to 4,000.", valueName: "number"))
     var connections = 1_000
 
+    @Flag(help: "Omit the visitor who lists the products 20 times a second during orders and flash-sale.")
+    var noBrowsing: Bool = false
+
     var buyers: Int { givenBuyers ?? (scenario == .flashSale ? 10_000 : 64) }
 
     var products: [String] {

@@ -44,7 +44,7 @@ struct BenchRun: Sendable {
         tally.measure(window)
         try await withThrowingDiscardingTaskGroup { beside in
             beside.addTask { await showProgress(since: start) }
-            if plan.scenario != .boutique {
+            if plan.scenario != .boutique, !plan.noBrowsing {
                 beside.addTask(executorPreference: LoopExecutor(browser.loop)) { await browse() }
             }
             try await withThrowingDiscardingTaskGroup { crowd in
