@@ -176,8 +176,8 @@ class Benchmark:
                     start = time.monotonic()
                     step()
                     figures[name] = time.monotonic() - start
-                    # The gauge is updated once a second.
-                    time.sleep(1.5)
+                    # The gauge is updated every 250 ms.
+                    time.sleep(0.5)
                     waits += [value for _, value in shop.metric("apus_partition_switch_wait_seconds")]
                 figures["spare"] = end - time.monotonic()
             totals = generator.report["totals"]
