@@ -75,14 +75,19 @@ extension StoredDatabase {
     }
 
     /// Migrates the database and makes it part of its partition. Repeating it is harmless.
-    func enroll(in catalog: PartitionCatalog) async throws {
-        try await migrate(adding: schema.formatMigrations + partitionMigrations)
+    func enroll(in catalog: PartitionCatalog, adding optional: [SQLMigration] = []) async throws {
+        try await migrate(adding: schema.formatMigrations + partitionMigrations + optional)
         try await database.transaction { [self] connection in
             if let row = try PartitionFence.read(connection) {
                 guard row.identity == catalog.identity else { throw occupiedError(advice: "choose another location") }
                 return
             }
             try connection.execute("INSERT INTO apus_partition VALUES (\(catalog.identity), \(schema.partition), 0)")
+            // The first partition already has the rows that the migrations have seeded.
+            let groups: [StoredGroup] = schema.partition == 1 ? [] : try StoredGroup.all(in: self, connection)
+            for table in groups.filter(\.isKeyed).flatMap(\.tables).reversed() {
+                try connection.execute("DELETE FROM \(quoted: table.name)")
+            }
             try schema.partitioning?.afterCreation?(schema.partition, connection)
         }
     }

@@ -23,6 +23,8 @@ public final class Partition: Sendable {
     /// By the name of the component, and `DataLayout.controlName`.
     let databases: [String: ComponentDatabase]
     let control: ComponentDatabase
+    /// The databases as they were opened, beginning with the control database. They have no fence, so nothing may write to them.
+    let stored: [StoredDatabase]
     /// What its hosts put into the registry. As `ServiceClientSettings.partition`, it keeps calls within the partition.
     public let announcement: PartitionAnnouncement
     let state: Locked<State>
@@ -35,6 +37,7 @@ public final class Partition: Sendable {
         self.number = number
         self.set = set
         self.fence = fence
+        self.stored = stored
         control = opened[0]
         databases = Dictionary(uniqueKeysWithValues: zip(stored.map(\.schema.name), opened))
         announcement = PartitionAnnouncement(
@@ -138,6 +141,7 @@ public final class Partition: Sendable {
 
     /// Commits the state of some slots, and then acts on it. After an error the stored state is in doubt, so the owner restarts.
     func store(_ new: SlotState?, of slots: Set<Int>) async throws {
+        guard !slots.isEmpty else { return }
         do {
             // A cancelled caller must not leave the slots frozen.
             try await Task.detached { [control] in
@@ -167,7 +171,8 @@ public final class Partition: Sendable {
     }
 
     private static func wait(for change: Signal<Void>, atMost limit: Duration) async throws {
-        try? await Deadline.within(limit) { try await change.value }
+        // An inherited deadline that has passed would end each wait immediately, and the caller would spin.
+        await Deadline.$current.withValue(nil) { _ = try? await Deadline.within(limit) { try await change.value } }
         try Task.checkCancellation()
     }
 }

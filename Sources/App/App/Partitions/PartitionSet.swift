@@ -10,6 +10,7 @@ final class PartitionSet: Sendable {
     private let known: Locked<PartitionCatalog>
 
     var catalog: PartitionCatalog { known.withLock { $0 } }
+    var firstLocation: DataLocation { control.location ?? settings.location }
     var record: DataRecord { DataRecord(layout, in: settings.directory) }
 
     /// Makes the existing data the first partition if the settings ask for it. Returns nil for data without partitions.
@@ -42,6 +43,35 @@ final class PartitionSet: Sendable {
         self.layout = layout
         self.settings = settings
         control = ComponentDatabase(stored, logger: logger)
+    }
+
+    /// Opens the catalog for a command. Nothing is created or migrated.
+    init(existing layout: DataLayout, settings: DataSettings) async throws {
+        guard let schema = layout.partitionedSchemas.first else {
+            throw AppError("\(layout.application) has no partitioned component")
+        }
+        guard let first = try await StoredDatabase.existing(schema, of: layout, at: settings.location)?.followingMoves()
+        else {
+            throw AppError("\(settings.location) has no data; check the location, or start \(layout.application) first")
+        }
+        defer { first.close() }
+        guard let found = try await StoredCatalog(beside: [first]) else {
+            throw AppError(
+                "the data in \(first.location) is not partitioned; first restart \(layout.application) with partitions "
+                    + "(see `\(layout.application) run --help`)")
+        }
+        known = Locked(found.catalog)
+        self.layout = layout
+        self.settings = settings
+        control = ComponentDatabase(found.control, logger: Logger(label: layout.application))
+    }
+
+    /// Remembers a catalog that a command has just written, as its next version.
+    func adopt(written catalog: PartitionCatalog) {
+        known.withLock { known in
+            known = catalog
+            known.version += 1
+        }
     }
 
     /// Reads the catalog again.

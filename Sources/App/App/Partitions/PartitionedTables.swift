@@ -7,7 +7,7 @@ public struct PartitionedTables: Sendable {
         /// A column of the first table. Rows in which it is NULL are treated like `everywhere`.
         case column(String)
         /// The key of the row with the same ID in the first table of another group, which is committed earlier.
-        /// Rows without such a row belong to the first partition.
+        /// Rows without such a row never move, and the removal of their partition reports them.
         case parent(component: String, table: String)
         /// The rows never change, and belong to no key. A move copies those that the target lacks, and deletes none.
         case everywhere
@@ -26,7 +26,8 @@ public struct PartitionedTables: Sendable {
 
     /// - Parameters:
     ///   - id: an indexed column of text or integers. No two keys may have rows with the same ID.
-    ///   - children: further tables with their ID columns, each after those that it refers to.
+    ///   - children: further tables with their ID columns, each after those that it refers to. No table outside the group
+    ///     may have a foreign key to a keyed table.
     public init(_ table: String, id: String, key: Key, children: KeyValuePairs<String, String> = [:]) {
         self.init([(table, id)] + children.map { ($0.key, $0.value) }, key: key)
     }
@@ -47,7 +48,7 @@ extension DatabaseSchema {
         /// Runs in the transaction that makes a database part of a partition, with the partition's number. The first one has
         /// the existing data, and the others only what the migrations have written.
         public var afterCreation: (@Sendable (_ partition: Int, any SQLConnection) throws -> Void)?
-        /// Runs at the source before slots are switched, and returns a reason to wait, or nil.
+        /// Runs at the source before the copy and before each switch, and returns a reason to wait, or nil.
         public var obstacle: (@Sendable (any SQLConnection) throws -> String?)?
 
         public init(tables: [PartitionedTables]) {

@@ -1,0 +1,35 @@
+public import ArgumentParser
+
+/// The flags of the `reshard` command. Without any, it follows the resharding that is in progress.
+public struct ReshardOptions: ParsableArguments, Sendable {
+    /// The locations of new partitions. One that already has a partition is skipped.
+    @Option(help: ArgumentHelp("Add a partition at a postgres:// URL or in a directory.", valueName: "location"))
+    public var add: [String] = []
+
+    /// The numbers of the partitions to remove, from 2. One that was already removed is skipped.
+    @Option(help: ArgumentHelp("Move the keys of a partition to the others, and remove it.", valueName: "number"))
+    public var remove: [Int] = []
+
+    /// The total number of partitions, from 1 to 64. It excludes `add` and `remove`.
+    @Option(
+        help: ArgumentHelp(
+            "Change the number of partitions, by adding some beside the first or removing the newest.",
+            valueName: "count"))
+    public var to: Int?
+
+    public init() {}
+
+    /// - Throws: `ValidationError` for a number that is out of range, or flags that exclude each other.
+    public func validate() throws {
+        guard remove.allSatisfy({ $0 > 1 }) else {
+            throw ValidationError("--remove: give a number from 2; partition 1 has the catalog, and cannot be removed")
+        }
+        guard let to else { return }
+        guard add.isEmpty, remove.isEmpty else {
+            throw ValidationError("--to cannot be combined with --add or --remove")
+        }
+        guard (1...PartitionCatalog.maxPartitions).contains(to) else {
+            throw ValidationError("--to: the number of partitions must be from 1 to \(PartitionCatalog.maxPartitions)")
+        }
+    }
+}

@@ -1,0 +1,49 @@
+import ServiceLifecycle
+
+/// Carries out the reshardings in the catalog for one partition, while this process owns it.
+struct PartitionMover: Sendable {
+    static let method: RPCMethod<MoveRequest, MoveRequest.Response> = RPCMethod("ApusPartitions.Move", .idempotent)
+
+    static let migrations: [SQLMigration] = [
+        SQLMigration(
+            "1 moves", group: "apus.partition-moves",
+            statements: [
+                "CREATE TABLE apus_partition_changes (sequence INTEGER PRIMARY KEY, name TEXT NOT NULL, id TEXT NOT NULL)",
+                """
+                CREATE TABLE apus_partition_cursors (
+                    source BIGINT NOT NULL, name TEXT NOT NULL, id TEXT, position BIGINT NOT NULL, PRIMARY KEY (source, name))
+                """,
+                """
+                CREATE TABLE apus_partition_copies (
+                    id TEXT NOT NULL, name TEXT NOT NULL, slot BIGINT NOT NULL, PRIMARY KEY (id, name))
+                """,
+                "CREATE TABLE apus_partition_progress (report TEXT NOT NULL)",
+            ])
+    ]
+
+    /// How often the catalog in memory is checked for a resharding.
+    private static let interval: Duration = .milliseconds(200)
+
+    private let partition: Partition
+
+    /// Declares the method and the services of the mover in `context`.
+    init(_ partition: Partition, client: ServiceClient, in context: ComponentContext) {
+        self.partition = partition
+        let logger: Logger = context.logger
+        let source = MoveSource(partition, registry: context.store)
+        let work = PeriodicWork(name: "resharding", pause: { Self.interval }, logger: logger) {
+            guard partition.set.catalog.isResharding else { return }
+            // The copy in memory may be older than the slots that this owner has taken over.
+            let catalog: PartitionCatalog = try await partition.set.refresh()
+            guard catalog.isResharding else { return }
+            try await Resharding(catalog, at: partition, source: source, client: client, logger: logger).run()
+        }
+        context.serve(Self.method) { await source.respond(to: $0) }
+        context.run([work, PartitionMetrics(partition: partition)])
+    }
+
+    /// Installs the triggers that a restored database or a new table lacks. Call it before the partition serves.
+    func prepare() async throws {
+        if SlotTransfer.isLogNeeded(partition.slots) { try await ChangeCapture.set(isOn: true, in: partition) }
+    }
+}

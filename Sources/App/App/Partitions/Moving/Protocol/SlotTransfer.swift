@@ -1,0 +1,69 @@
+/// Decides how the states of the slots change that move from one partition to another. A value without I/O.
+///
+/// Each method takes the stored states of the deciding partition, and returns the slots that get the phase in its name.
+struct SlotTransfer: Sendable {
+    typealias States = [Int: SlotState]
+
+    let version: Int
+    let source: Int
+    let target: Int
+    let slots: Set<Int>
+
+    init(from source: Int, to target: Int, in catalog: PartitionCatalog) {
+        self.source = source
+        self.target = target
+        version = catalog.version
+        slots = catalog.movingSlots(from: source, to: target)
+    }
+
+    /// Returns the state to store for a phase.
+    func state(_ phase: SlotState.Phase) -> SlotState {
+        switch phase {
+        case .owned: .owned
+        case .leaving, .left, .gone: SlotState(phase: phase, peer: target)
+        case .arriving, .arrived: SlotState(phase: phase, peer: source)
+        }
+    }
+
+    /// Returns the slots that have a phase now, or no state.
+    func slots(_ phase: SlotState.Phase?, in states: States) -> Set<Int> { slots.filter { states[$0]?.phase == phase } }
+
+    /// Returns the target's request, which asks for no release.
+    func request(_ states: States) -> MoveRequest {
+        MoveRequest(version: version, target: target, arrived: slots(.arrived, in: states))
+    }
+
+    /// The target stores this before its first request.
+    func becomingArriving(_ states: States) -> Set<Int> { slots(nil, in: states) }
+
+    /// The source stores this at any request, once it logs changes.
+    func becomingLeaving(_ states: States) -> Set<Int> { slots(.owned, in: states) }
+
+    /// The source stores this for those that it can freeze. It releases no more while some wait for the target.
+    func becomingLeft(_ states: States, on request: MoveRequest) -> Set<Int> {
+        slots(.left, in: states).isEmpty ? slots(.leaving, in: states).intersection(request.release) : []
+    }
+
+    /// The target stores this once it has applied the log to an end that it has read after the response.
+    func becomingArrived(_ states: States, on response: MoveRequest.Response) -> Set<Int> {
+        slots(.arriving, in: states).intersection(response.left)
+    }
+
+    func becomingGone(_ states: States, on request: MoveRequest) -> Set<Int> {
+        slots(.left, in: states).intersection(request.arrived)
+    }
+
+    func becomingOwned(_ states: States, on response: MoveRequest.Response) -> Set<Int> {
+        slots(.arrived, in: states).intersection(response.published)
+    }
+
+    /// Returns whether a source must keep its log, and the rows that targets read.
+    static func isLogNeeded(_ states: States) -> Bool {
+        states.values.contains { $0.phase == .leaving || $0.phase == .left }
+    }
+
+    /// Returns whether the targets serve all slots that a source gives, so that it can delete their rows in one scan.
+    static func haveGone(_ slots: Set<Int>, _ states: States) -> Bool {
+        slots.allSatisfy { states[$0] == nil || states[$0]?.phase == .gone }
+    }
+}

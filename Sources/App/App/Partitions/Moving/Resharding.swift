@@ -1,0 +1,149 @@
+import ApusPlacement
+import ApusPrimitives
+
+/// One owner's part in carrying out one version of the catalog. Every step can be repeated.
+struct Resharding: Sendable {
+    private static let pollInterval: Duration = .milliseconds(50)
+    /// An error is reported, and retried less often, once it has lasted this long.
+    private static let reportDelay: Duration = .seconds(1)
+    private static let slowRetryInterval: Duration = .milliseconds(250)
+    private static let callTimeout: Duration = .seconds(5)
+
+    private let catalog: PartitionCatalog
+    private let partition: Partition
+    private let source: MoveSource
+    private let client: ServiceClient
+    private let logger: Logger
+    private let report: Locked<MoveReport>
+
+    init(
+        _ catalog: PartitionCatalog, at partition: Partition, source: MoveSource, client: ServiceClient, logger: Logger
+    ) {
+        self.catalog = catalog
+        self.partition = partition
+        self.source = source
+        self.client = client
+        self.logger = logger
+        report = Locked(MoveReport(version: catalog.version))
+    }
+
+    /// Returns when the catalog has a later version, and all work on this one has ended.
+    func run() async throws {
+        try await source.begin(catalog)
+        try await withThrowingTaskGroup(of: Void.self) { tasks in
+            defer { tasks.cancelAll() }
+            tasks.addTask { try await work() }
+            tasks.addTask {
+                while true {
+                    let current: MoveReport = report.withLock { $0 }
+                    try? await partition.control.transaction { try current.write($0) }
+                    try await Task.sleep(for: MoveReport.interval)
+                }
+            }
+            try await wait { partition.set.catalog.version != catalog.version }
+        }
+    }
+
+    private func work() async throws {
+        let sources: Set<Int> = Set(catalog.movingSlots(to: partition.number).map { catalog.origin[$0] })
+        try await Array(sources).mapConcurrently { try await pull(from: $0) }
+        let given: Set<Int> = catalog.movingSlots(from: partition.number)
+        try await wait { SlotTransfer.haveGone(given, partition.slots) }
+        try await retrying("clean up") { try await cleanUp(given) }
+        if !catalog.goal.contains(partition.number) { try await retrying("remove the partition", checkRemoval) }
+        await source.finish()
+        guard partition.number == 1 else { return }
+        for number in catalog.participants where number != 1 {
+            try await wait {
+                try await retrying("ask partition \(number) for its progress") {
+                    try await send(MoveRequest(version: catalog.version), to: number).isFinished
+                }
+            }
+        }
+        try await retrying("end the resharding", end)
+    }
+
+    private func pull(from number: Int) async throws {
+        var target = MoveTarget(partition, SlotTransfer(from: number, to: partition.number, in: catalog)) {
+            try await send($0, to: number)
+        }
+        defer { target.close() }
+        while !target.isFinished {
+            try await retrying("take slots from partition \(number)") { try await target.step() }
+            report.withLock { [count = target.scanned] in $0.scanned += count }
+        }
+    }
+
+    private func cleanUp(_ given: Set<Int>) async throws {
+        let gone: Set<Int> = given.intersection(partition.slots.keys)
+        if !gone.isEmpty {
+            try await ChangeCapture.set(isOn: false, in: partition)
+            try await partition.purge("apus_partition_changes", by: "sequence")
+            try await PartitionRows(partition.stored, of: partition).delete(gone)
+            try await partition.store(nil, of: gone)
+        }
+        try await partition.purge("apus_partition_copies", by: "id")
+        try await partition.purge("apus_partition_cursors", by: "source")
+    }
+
+    private func checkRemoval() async throws {
+        for isDone in partition.state.withLock({ $0.removalChecks }) {
+            guard try await isDone() else {
+                throw AppError("a component still has something to hand over, such as stock")
+            }
+        }
+        guard try await partition.outboxPositions().allSatisfy({ $0 == nil }) else {
+            throw AppError("it has not yet published the events in its outbox")
+        }
+        for line in try await PartitionRows(partition.stored, of: partition).leftovers() { logger.warning("\(line)") }
+    }
+
+    private func end() async throws {
+        var next: PartitionCatalog = catalog
+        next.endResharding()
+        if try await partition.control.transaction({ [next] in try next.write($0) }) {
+            logger.notice("the resharding is complete", metadata: ["partitions": "\(next.members.map(\.number))"])
+        }
+        try await partition.set.refresh()
+    }
+
+    private func send(_ request: MoveRequest, to number: Int) async throws -> MoveRequest.Response {
+        let response: MoveRequest.Response = try await Deadline.within(Self.callTimeout) {
+            try await PartitionRoute.$current.withValue(.partition(number)) {
+                try await client.call(PartitionMover.method, request, of: catalog.components[0], by: .frames)
+            }
+        }
+        if let failure = response.failure { throw AppError(failure) }
+        return response
+    }
+
+    private func wait(until condition: () async throws -> Bool) async throws {
+        while try await !condition() { try await Task.sleep(for: Self.pollInterval) }
+    }
+
+    /// Repeats `body` until it succeeds or the task is cancelled.
+    ///
+    /// - Parameter work: completes "cannot …".
+    private func retrying<Value>(_ work: String, _ body: () async throws -> Value) async throws -> Value {
+        let start = ContinuousClock.now
+        var outage = Outage(work, logger: logger)
+        defer { report.withLock { $0.problems[work] = nil } }
+        while true {
+            do {
+                try Task.checkCancellation()
+                try partition.checkLocation()
+                let value: Value = try await body()
+                outage.end()
+                return value
+            } catch {
+                try Task.checkCancellation()
+                let isLasting: Bool = ContinuousClock.now - start >= Self.reportDelay
+                if isLasting {
+                    outage.note(error)
+                    report.withLock { $0.problems[work] = (error as? SQLError)?.message ?? "\(error)" }
+                }
+                try await Task.sleep(for: isLasting ? Self.slowRetryInterval : Self.pollInterval)
+            }
+        }
+    }
+}
