@@ -15,7 +15,7 @@ struct Bookings: Component {
     static let migrations: [SQLMigration] = [
         SQLMigration(
             "1 bookings",
-            statements: ["CREATE TABLE bookings (id TEXT PRIMARY KEY, seat TEXT NOT NULL, buyer TEXT NOT NULL)"])
+            statements: ["CREATE TABLE bookings (id TEXT, seat TEXT NOT NULL, buyer TEXT, PRIMARY KEY (buyer, id))"])
     ]
     static let list: RPCMethod<NoContent, [String]> = .init("Bookings.List", .safe, rest: "GET /bookings")
     static let book: RPCMethod<BookingRequest, SagaOutcome> = .init(

@@ -14,6 +14,7 @@ extension SagaCoordinator {
     /// A database that fails is tried again for ever; nothing is thrown for it.
     public func run() async throws {
         monitor.markStarted()
+        defer { metrics.stopped() }
         await withGracefulShutdownHandler {
             while !isStopping, !Task.isCancelled {
                 do {
@@ -33,6 +34,9 @@ extension SagaCoordinator {
         await Task { await self.releaseClaims() }.value
     }
 
+    /// Adds the label `partition` to the gauges of this coordinator. Call it before `run`.
+    package func labelMetrics(partition: Int) { metrics.label(partition: partition) }
+
     var isStopping: Bool { active.withLock { $0.isStopping } }
 
     /// From taking over to stopping, or to the loss of the claims.
@@ -49,6 +53,7 @@ extension SagaCoordinator {
         try await withThrowingDiscardingTaskGroup { group in
             group.addTask { try await self.renewClaims(hasExpired) }
             group.addTask { await self.keepHouse() }
+            if let gate = store.gate { group.addTask { await gate.watch(for: self) } }
             var nextLook = time.now()
             var nextSave = nextLook + settings.pollInterval
             // A child that throws cancels the group, and not this task.
@@ -124,6 +129,7 @@ extension SagaCoordinator {
         let definition = definitions.withLock { $0[saga.record.name] }
         var hasEnded = false
         if let definition { hasEnded = await SagaExecution(saga, definition: definition, coordinator: self).run() }
+        saga.pass?.end()
         let (isNews, count) = changeCapacity { ($0.leave(saga.record.id, hasEnded: hasEnded), $0.ids.count) }
         metrics.counted(active: count)
         if isNews { announceNews() }

@@ -92,7 +92,7 @@ extension SagaCoordinator {
     private func finish(_ start: Start, isCreated: Bool) {
         switch start {
         case .admitted(let saga, let session):
-            if isCreated { saga.progress.saved(saga.record) }
+            if isCreated { saga.progress.saved(saga.record) } else { saga.pass?.end() }
             if changeCapacity({ $0.hand(over: saga, isCreated: isCreated, of: session) }) { announceNews() }
         case .queued(let id, let hasTrace):
             if isCreated { wake() } else if hasTrace { traces.forget(id) }
@@ -110,7 +110,7 @@ extension SagaCoordinator {
             state: try saga.encodeFixedState?(state) ?? SagaState.encode(state), createdAt: clock.wall())
     }
 
-    /// Nil unless a saga with these steps is registered.
+    /// Nil unless a saga with these steps is registered, and the gate admits it.
     private func begin(_ record: SagaRecord, fixedState: (any Sendable)?, trace: TraceContext?) -> ClaimedSaga? {
         guard let definition = definitions.withLock({ $0[record.name] }) else { return nil }
         var machine = machine(for: record, of: definition)
@@ -118,8 +118,13 @@ extension SagaCoordinator {
         guard case .save(let revision, .kept) = machine.step(.claimed(), at: clock.now(), using: &random).first else {
             return nil
         }
+        var pass: (any SagaPass)?
+        if let gate = store.gate {
+            pass = gate.enter(gate.key(of: record.id, state: record.state))
+            if pass == nil { return nil }
+        }
         return ClaimedSaga(
             record: machine.record, fencingToken: 1,
-            begun: .init(machine: machine, revision: revision, fixedState: fixedState, trace: trace))
+            begun: .init(machine: machine, revision: revision, fixedState: fixedState, trace: trace), pass: pass)
     }
 }

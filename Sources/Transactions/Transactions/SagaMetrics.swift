@@ -50,6 +50,7 @@ struct SagaMetrics: Sendable {
     // Every saga reports to these, and looking one up by its labels costs several times as much as reporting. They are bounded
     // by the registered sagas.
     private let ends = Locked<[End: Counter]>([:])
+    private let gaugeLabels: Locked<[(String, String)]> = Locked([])
     private let active = Locked<Meter?>(nil)
 
     /// A saga left the machine for good.
@@ -83,17 +84,29 @@ struct SagaMetrics: Sendable {
         ).increment()
     }
 
+    /// Labels the gauges, because a process can run the coordinators of several partitions.
+    func label(partition: Int) {
+        gaugeLabels.withLock { $0 = [("partition", String(partition))] }
+    }
+
+    /// Resets the gauges of a partition, which its next owner reports from now on.
+    func stopped() {
+        guard gaugeLabels.withLock({ !$0.isEmpty }) else { return }
+        counted(overdue: 0)
+        counted(stuck: 0)
+    }
+
     func counted(overdue: Int) {
-        Meter(label: "apus_saga_overdue").set(Double(overdue))
+        Meter(label: "apus_saga_overdue", dimensions: gaugeLabels.withLock { $0 }).set(Double(overdue))
     }
 
     func counted(stuck: Int) {
-        Meter(label: "apus_saga_stuck").set(Double(stuck))
+        Meter(label: "apus_saga_stuck", dimensions: gaugeLabels.withLock { $0 }).set(Double(stuck))
     }
 
     func counted(active count: Int) {
         if let meter = active.withLock({ $0 }) { return meter.set(Double(count)) }
-        let meter = Meter(label: "apus_saga_active")
+        let meter = Meter(label: "apus_saga_active", dimensions: gaugeLabels.withLock { $0 })
         active.withLock { $0 = meter }
         meter.set(Double(count))
     }

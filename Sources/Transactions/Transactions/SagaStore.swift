@@ -23,8 +23,11 @@ final class ClaimedSaga: Sendable {
     let fencingToken: Int64
     let begun: Begun?
     let progress: SagaProgress
+    /// Nil for a coordinator without a gate.
+    let pass: (any SagaPass)?
 
-    init(record: SagaRecord, fencingToken: Int64, begun: Begun? = nil) {
+    init(record: SagaRecord, fencingToken: Int64, begun: Begun? = nil, pass: (any SagaPass)? = nil) {
+        self.pass = pass
         self.record = record
         self.fencingToken = fencingToken
         self.begun = begun
@@ -50,6 +53,7 @@ final class SagaStore: Sendable {
     /// Synchronized by `takeOver` and `claim`.
     let clock: SteadyClock
     let saves: SQLBatch<Save.Call, Bool>
+    let gating: Locked<Gating> = Locked(Gating())
     /// Whether the database had `compactMigration` at the last `takeOver` or `claim`.
     private let isCompact = Locked(false)
 
@@ -120,15 +124,20 @@ final class SagaStore: Sendable {
     ) async throws -> (sagas: [ClaimedSaga], nextDue: Int64?) {
         try await database.transaction { [self] connection in
             if !isCompact.withLock({ $0 }) { try readFormat(in: connection) }
-            let due = try connection.query(
-                """
-                SELECT id FROM apus_sagas WHERE due_at_ms <= \(now) AND ended_at_ms IS NULL AND name IN (\(list: names))
-                ORDER BY due_at_ms LIMIT \(limit + active.count)
-                """)
-            let ids = try due.map { try $0.decode("id", as: String.self) }.filter { !active.contains($0) }
-            let count = room(min(ids.count, limit))
-            let claimed = try claim(ids.prefix(count), until: expiry, in: connection)
-            if ids.count > count {
+            func dueIDs(_ count: Int) throws -> [String] {
+                try connection.query(
+                    """
+                    SELECT id FROM apus_sagas WHERE due_at_ms <= \(now) AND ended_at_ms IS NULL AND name IN (\(list: names))
+                    ORDER BY due_at_ms LIMIT \(count + active.count)
+                    """
+                ).map { try $0.decode("id", as: String.self) }.filter { !active.contains($0) }
+            }
+            let due: [(id: String, pass: (any SagaPass)?)] =
+                try gate.map { try admit(limit, by: $0, in: connection, due: dueIDs) }
+                ?? dueIDs(limit).map { ($0, nil) }
+            let count = room(min(due.count, limit))
+            let claimed = try claim(due.prefix(count), until: expiry, in: connection)
+            if due.count > count {
                 try clock.synchronize(in: connection, isNeeded: true)
                 return (claimed, now)
             }
@@ -139,13 +148,17 @@ final class SagaStore: Sendable {
                 ORDER BY due_at_ms LIMIT 1
                 """)
             try clock.synchronize(in: connection, isNeeded: next != nil)
-            return (claimed, next)
+            guard let next, gate?.isMoving == true else { return (claimed, next) }
+            return (claimed, max(next, now + Self.movingIntervalMilliseconds))
         }
     }
 
-    private func claim(_ ids: ArraySlice<String>, until expiry: Int64, in connection: any SQLConnection) throws
+    private func claim(
+        _ due: ArraySlice<(id: String, pass: (any SagaPass)?)>, until expiry: Int64, in connection: any SQLConnection
+    ) throws
         -> [ClaimedSaga]
     {
+        let ids = due.map { $0.id }
         try connection.execute(each: ids) {
             "UPDATE apus_sagas SET owner = \(owner), run = \(run), token = token + 1, due_at_ms = \(expiry) WHERE id = \($0)"
         }
@@ -155,12 +168,15 @@ final class SagaStore: Sendable {
             FROM apus_sagas WHERE id = \($0)
             """
         }
-        return try rows.joined().compactMap { try claimed($0, in: connection) }
+        return try zip(due, rows).compactMap { saga, found in
+            try found.first.flatMap { try claimed($0, pass: saga.pass, in: connection) }
+        }
     }
 
-    private func claimed(_ row: SQLRow, in connection: any SQLConnection) throws -> ClaimedSaga? {
+    private func claimed(_ row: SQLRow, pass: (any SagaPass)?, in connection: any SQLConnection) throws -> ClaimedSaga?
+    {
         do {
-            return ClaimedSaga(record: try SagaRecord(row), fencingToken: try row.decode("token"))
+            return ClaimedSaga(record: try SagaRecord(row), fencingToken: try row.decode("token"), pass: pass)
         } catch {
             // One damaged row must not keep the others from being claimed.
             let message = "cannot decode the row: \(SagaState.message(of: error))"
@@ -185,6 +201,10 @@ final class SagaStore: Sendable {
 
     /// Gives up the claims of this run, so that another may go on at once.
     func release(at now: Int64) async throws {
+        guard gate == nil else {
+            _ = try await releaseAdmitted(where: "run = \(run)", at: now)
+            return
+        }
         _ = try await database.transaction { [self] connection in
             try connection.execute(
                 """
@@ -199,28 +219,30 @@ final class SagaStore: Sendable {
     ///
     /// - Returns: how many claims and how many stuck sagas that were.
     func takeOver(_ names: [String], at now: Int64) async throws -> (claims: Int, stuck: Int) {
-        try await database.transaction { [self] connection in
+        let retry: SQLQuery = "phase = stuck_phase, stuck_phase = NULL, error = NULL, due_at_ms = \(now)"
+        let isStuck: SQLQuery = "phase = 'stuck' AND stuck_phase IS NOT NULL AND name IN (\(list: names))"
+        let taken: (Int, Int)? = try await database.transaction { [self] connection in
             try clock.synchronize(in: connection, isNeeded: false)
             try clock.markAsUsed(in: connection)
             try readFormat(in: connection)
+            guard gate == nil else { return nil }
             let claims = try connection.execute(
                 """
                 UPDATE apus_sagas SET owner = NULL, run = NULL, due_at_ms = \(now)
                 WHERE owner = \(owner) AND due_at_ms < \(Self.never) AND ended_at_ms IS NULL
                 """)
-            let stuck = try connection.execute(
-                """
-                UPDATE apus_sagas SET phase = stuck_phase, stuck_phase = NULL, error = NULL, due_at_ms = \(now)
-                WHERE phase = 'stuck' AND stuck_phase IS NOT NULL AND name IN (\(list: names))
-                """)
-            return (claims, stuck)
+            return (claims, try connection.execute("UPDATE apus_sagas SET \(retry) WHERE \(isStuck)"))
         }
+        if let taken { return taken }
+        // A database with a gate has no other coordinator, whatever owner a row names.
+        return try await (releaseAdmitted(where: "owner IS NOT NULL", at: now), updateAdmitted(retry, where: isStuck))
     }
 
-    /// Deletes up to `limit` sagas that ended before `time`.
+    /// Deletes up to `limit` sagas that ended before `time`, and none during a move.
     func purge(endedBefore time: Int64, limit: Int) async throws -> Int {
-        try await database.transaction { connection in
-            try connection.execute(
+        try await database.transaction { [gate] connection in
+            if gate?.isMoving == true { return 0 }
+            return try connection.execute(
                 """
                 DELETE FROM apus_sagas WHERE id IN (
                     SELECT id FROM apus_sagas WHERE ended_at_ms < \(time) ORDER BY ended_at_ms LIMIT \(limit))

@@ -7,12 +7,22 @@ struct AppDeclarationTests {
 
         var name: String = "probe"
         var subscriptions: [any AnyEvent] = []
+        var key: PartitionKey?
+        var columns: String = "who TEXT NOT NULL"
         var build: @Sendable (ComponentContext) async throws -> Void = { _ in }
     }
 
     struct Probe: Component {
         static var name: String { Declaration.current.name }
         static var subscriptions: [any AnyEvent] { Declaration.current.subscriptions }
+        static var partitionKey: PartitionKey? { Declaration.current.key }
+        static var migrations: [SQLMigration] {
+            [
+                SQLMigration("1") { [columns = Declaration.current.columns] in
+                    try $0.execute(SQLQuery(unchecked: "CREATE TABLE t (\(columns))", bindings: []))
+                }
+            ]
+        }
 
         static func build(_ app: ComponentContext) async throws { try await Declaration.current.build(app) }
     }
@@ -36,7 +46,7 @@ struct AppDeclarationTests {
         for name in ["", "Probe", "a-b", "1st", String(repeating: "a", count: 31)] {
             await expect("is not a valid name", Declaration(name: name))
         }
-        await expect("reserved", Declaration(name: "broker"))
+        for name in ["broker", "partitions"] { await expect("reserved", Declaration(name: name)) }
         await expect("two types are named 'seats'", Declaration(name: "seats"))
     }
 
@@ -57,6 +67,36 @@ struct AppDeclarationTests {
         await expect("has no handler", Declaration(subscriptions: [Bookings.booked]))
         await expect("static let subscriptions", Declaration { $0.on(Bookings.booked) { _, _ in } })
         await expect("in `build`", Declaration { _ = try await $0.peer(Seats.self).call(Seats.price, "A1") })
+    }
+
+    @Test func `work without a partition key is rejected`() async {
+        let user: PartitionKey = .user(tables: ["t": "who"])
+        let input: PartitionKey = .input(tables: ["t": "who"])
+        await expect("conform to `PartitionKeyed`", Declaration(key: input) { $0.serve(Seats.price) { _ in 1 } })
+        await expect("add {key}", Declaration(key: input) { $0.router.get("/a") { _, _ in "a" } })
+        await expect(
+            "'Seats.Price' has no key", Declaration(key: user) { $0.expose(Seats.price, to: .anyone) { _ in 1 } })
+        await expect(
+            "make String conform", Declaration(key: user) { $0.serve(Seats.hold, { _, _ in }, undo: { _, _ in }) })
+        await expect("'booked' has no key", Declaration(key: user) { $0.on(Bookings.booked) { _, _ in } })
+        await expect("one by one", Declaration(key: user) { $0.serve(RPCService("S") { _ in }) })
+    }
+
+    @Test func `a partition key must fit the tables`() async {
+        let key: PartitionKey = .user(tables: ["t": "who"])
+        let mistakes: [(String, Declaration)] = [
+            ("'t' is missing", Declaration(key: .user(tables: [:]))),
+            ("no migration creates", Declaration(key: .user(tables: ["u": "who"]))),
+            ("'t' lacks", Declaration(key: key, columns: "other TEXT")),
+            ("NOT NULL", Declaration(key: key, columns: "who TEXT")),
+            ("primary key", Declaration(key: key, columns: "id INTEGER PRIMARY KEY, who TEXT NOT NULL")),
+            ("unique indexes", Declaration(key: key, columns: "id TEXT UNIQUE, who TEXT PRIMARY KEY")),
+        ]
+        for (text, declaration) in mistakes {
+            await Declaration.$current.withValue(declaration) {
+                await expectAppError(text) { try await Faulty.test { _ in } }
+            }
+        }
     }
 
     @Test func `the description has only the public routes`() async throws {

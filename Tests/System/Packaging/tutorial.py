@@ -22,6 +22,7 @@ from tutorial_terminals import Terminals, postgres
 EXAMPLE: Path = ROOT / "Examples/Tickets"
 REPOSITORY: str = "tutorial-sources/apus.git"
 MAX_WIRING_LINES: int = 29
+MAX_PARTITION_LINES: int = 5
 # Wiring is every nonblank line of the manifest and of the App's file, and these lines of the components. The other lines
 # declare or implement the application's own types, tables, methods, steps, events and settings.
 WIRING: re.Pattern[str] = re.compile(r"^import |: Component \{|func build\(|let subscriptions\b|app\.(peer|setting|run)\(")
@@ -39,8 +40,10 @@ def create(work: Path, dependency: list[str]) -> tuple[Path, list[Command | Edit
 
 def check_result(package: Path) -> None:
     sources = package / "Sources/Tickets"
-    run("diff", "-ru", EXAMPLE, sources)
-    check(True, "the sources equal the example")
+    diff = subprocess.run(["diff", "-rN", EXAMPLE, sources], stdout=subprocess.PIPE, text=True, check=False).stdout
+    changes = [line for line in diff.splitlines() if line.startswith(("<", ">"))]
+    only_keys = all(re.match(r"> .*(partition|user)Key", line) for line in changes)
+    check(only_keys and 0 < len(changes) <= MAX_PARTITION_LINES, f"the sources are the example plus partition keys: {changes}")
     wiring = 0
     for file in [package / "Package.swift", *sources.iterdir()]:
         text = file.read_text()

@@ -5,11 +5,20 @@ extension ComponentContext {
     public func serve<Input, Output>(
         _ method: RPCMethod<Input, Output>, _ handler: @escaping @Sendable (Input) async throws -> Output
     ) {
-        serve(RPCService(method.signature.service) { $0.on(method, handler) })
+        addInternal(service(for: method, hasCaller: true, handler))
     }
 
     /// Serves the methods of a service to peers, such as those with batch handlers or streams.
+    ///
+    /// A component with a `partitionKey` cannot use it, nor expose a whole service.
     public func serve(_ service: RPCService) {
+        if partitionKey != nil {
+            reportMissingKey(of: "the service '\(service.name)'", advice: "declare its methods one by one")
+        }
+        addInternal(service)
+    }
+
+    func addInternal(_ service: RPCService) {
         let service = DatabaseProblems(logger: logger).around(service)
         declare { $0.methods.append(service) }
     }
@@ -21,7 +30,9 @@ extension ComponentContext {
         _ method: RPCMethod<Input, Output>, to audience: Audience, example: Input? = nil,
         _ handler: @escaping @Sendable (Input) async throws -> Output
     ) {
-        expose(RPCService(method.signature.service) { $0.on(method, handler) }, to: audience)
+        let service = service(for: method, hasCaller: audience.needsToken, handler)
+        addInternal(service)
+        addPublic(service, for: audience)
         guard let example, let request = try? method.exampleRequest(example) else { return }
         declare { parts in
             parts.exposedRoutes[parts.exposedRoutes.count - 1].exampleTarget = request.target
@@ -32,6 +43,10 @@ extension ComponentContext {
     /// Serves all methods of a service on the public port, and to peers. Streams need `APUS_RPC_PORT`.
     public func expose(_ service: RPCService, to audience: Audience) {
         serve(service)
+        addPublic(service, for: audience)
+    }
+
+    private func addPublic(_ service: RPCService, for audience: Audience) {
         let checked = DatabaseProblems(logger: logger).around(service).within(AudienceCheck(audience: audience))
         let routes = service.signatures.filter { $0.streaming == .none }.map {
             AppDescription.Route(

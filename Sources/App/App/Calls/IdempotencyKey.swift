@@ -43,11 +43,17 @@ extension ComponentContext {
             throw Problem.badRequest(
                 "The idempotency key must have 1 to \(IdempotencyKey.maxLength) visible ASCII characters.")
         }
-        let id = try Fingerprint.of([operation, Caller.current.subject, key.text])
+        let scope = try currentKey()
+        let plainID = try Fingerprint.of([operation, Caller.current.subject, key.text])
         let fingerprint = try Fingerprint.of(request)
         return try await database.transaction { [now = clock.milliseconds] sql in
+            var id = plainID
+            if let scope, try sql.query("SELECT 1 FROM apus_requests WHERE id = \(plainID)").isEmpty {
+                id = try Fingerprint.of([scope, plainID])
+            }
             let inserted = try sql.execute(
-                "INSERT INTO apus_requests VALUES (\(id), \(fingerprint), NULL, \(now)) ON CONFLICT DO NOTHING")
+                "INSERT INTO apus_requests VALUES (\(id), \(fingerprint), NULL, \(now)\(SQLQuery.trailing(key: scope))) ON CONFLICT DO NOTHING"
+            )
             if inserted == 1 {
                 let output = try body(sql)
                 let response = [UInt8](try JSONEncoder().encode(output))

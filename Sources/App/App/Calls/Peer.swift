@@ -5,12 +5,36 @@ public struct Peer: Sendable {
     /// The name of the calling component.
     let origin: String
     let transport: (any PeerTransport)?
+    private let key: PartitionKey?
+    private let isInPartition: Bool
+
+    init(_ name: String, key: PartitionKey?, from environment: ComponentEnvironment) {
+        self.name = name
+        self.key = key
+        origin = environment.instance.component
+        transport = environment.transport
+        isInPartition = environment.partition != nil
+    }
 
     /// Calls a method, with the current deadline, trace and `Caller`. Safe and idempotent methods are retried.
     ///
     /// - Throws: the `Problem` of the handler; 503 if no instance is available, 502 if the connection failed, 504 after the
     ///   deadline, which is 10 s at most.
     public func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> Output {
+        guard let key else { return try await send(method, input) }
+        // Without a key here, the callee finds it in the outgoing token, or rejects the call.
+        return try await call(method, input, by: (try? key.value(for: input)).map(PartitionRoute.key))
+    }
+
+    func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, by route: PartitionRoute?) async throws
+        -> Output
+    {
+        try await PartitionRoute.$current.withValue(route) {
+            try await KeyScope.$isNested.withValue(isInPartition) { try await send(method, input) }
+        }
+    }
+
+    private func send<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> Output {
         guard let transport else { throw AppError("\(origin) calls \(name) in `build`, before anything runs") }
         return try await transport.call(method, input, at: name)
     }
@@ -39,6 +63,6 @@ extension ComponentContext {
     /// Returns a client for another component of the application.
     public func peer(_ component: any Component.Type) -> Peer {
         declare { $0.peers.append(component.name) }
-        return Peer(name: component.name, origin: instance.component, transport: environment.transport)
+        return Peer(component.name, key: component.partitionKey, from: environment)
     }
 }

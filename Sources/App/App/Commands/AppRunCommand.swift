@@ -26,18 +26,18 @@ struct AppRunCommand<A: App>: AsyncParsableCommand {
         try await AppProcess.checkAddress(port.host, port.port, names: ("APUS_HOST", "APUS_PORT"))
         try await AppProcess.checkAddress(first.host, 0, names: ("APUS_INTERNAL_HOST", ""))
 
-        let runtime = try await A.runtime(of: chosen, settings: settings, logger: logger)
+        let app = try await AppAssembly(A.self, running: chosen, settings: settings, logger: logger)
+        let runtime = app.runtime
         do {
-            if port.authenticate == nil, runtime.contexts.flatMap(\.parts.exposedRoutes).contains(where: \.needsToken) {
+            if port.authenticate == nil, app.contexts.flatMap(\.parts.exposedRoutes).contains(where: \.needsToken) {
                 throw AppError.invalid(
                     "some methods need tokens; set APUS_JWT_ISSUER, or APUS_DEV_TOKENS=1 for development")
             }
             if settings.controlPlane == nil, chosen.count < A.components.count {
                 logger.warning("the other components cannot be reached, because APUS_ENDPOINTS is not set")
             }
-            let host = try PublicPort.host(A.self, id: id, of: runtime.contexts, settings: port)
-            let hosts = runtime.hosts.map { $0.starting { try await A.reserveNames(in: runtime.store) } }
-            try await AppProcess.run(runtime.sharedServices + hosts + [runtime.whenReady(host)], logger: logger) {
+            let host = try PublicPort.host(A.self, id: id, of: app.contexts, settings: port, health: app.health)
+            try await AppProcess.run(app.services + [runtime.whenReady(host)], logger: logger) {
                 try await host.waitUntilReady()
                 let url = host.settings.localURL(port: try await host.boundAddress.port)
                 return "\(A.name) (\(names.joined(separator: ", "))) is ready at \(url)"
@@ -60,28 +60,5 @@ extension App {
                 "there is no component '\(name)'; use \(known.joined(separator: ", ")), or see --help")
         }
         return components.filter { names.isEmpty || names.contains($0.name) }
-    }
-
-    /// Opens the data, and builds `chosen`, which are in the order of the instances in `settings`.
-    static func runtime(of chosen: [any Component.Type], settings: RuntimeSettings, logger: Logger) async throws
-        -> AppRuntime
-    {
-        var runtime = try await AppRuntime(
-            layout, subscriptions: components.flatMap { $0.eventSubscriptions }, settings: settings, logger: logger)
-        do {
-            for (component, instance) in zip(chosen, settings.instances) {
-                try await runtime.add(instance) { [events = runtime.events] app in
-                    let relay = OutboxRelay(from: app.database, interval: .milliseconds(100), logger: logger) {
-                        try await events.publish($0, to: $1)
-                    }
-                    app.run([relay])
-                    try await component.install(in: app)
-                }
-            }
-        } catch {
-            await runtime.close()
-            throw error
-        }
-        return runtime
     }
 }

@@ -9,32 +9,43 @@ struct SagasCommand<A: App>: AsyncParsableCommand {
             subcommands: [List.self, Show.self, Retry.self], defaultSubcommand: List.self)
     }
 
+    /// The sagas of one component in one partition.
+    struct Source {
+        let schema: DatabaseSchema
+        let sagas: SagaInspector
+        let map: PartitionMap
+
+        /// Returns false if this database can only have a copy of the saga.
+        func owns(_ id: String) -> Bool { schema.partition == KeyedSagaID.key(of: id).flatMap(map.partition) ?? 1 }
+    }
+
     struct Scope: ParsableArguments {
         @Option(help: "Only the sagas of this component.") var component: [String] = []
 
-        func withInspectors(_ body: ([(name: String, sagas: SagaInspector)]) async throws -> Void) async throws {
+        func withSources(_ body: ([Source]) async throws -> Void) async throws {
             let names = try A.components(named: component).map { $0.name }
-            try await A.layout.withDatabases(AppEnvironment(of: A.name).data) { databases in
+            try await A.layout.withStoredDatabases(AppEnvironment(of: A.name).data) { databases, map in
                 try await body(
-                    databases.filter { names.contains($0.name) }.map { ($0.name, SagaInspector(database: $0.database)) }
-                )
+                    databases.filter { names.contains($0.schema.name) }.map {
+                        Source(schema: $0.schema, sagas: SagaInspector(database: $0.database), map: map)
+                    })
             }
         }
 
-        func withSaga(_ id: String, _ body: (SagaInspector, SagaStatus) async throws -> Void) async throws {
-            try await withInspectors { inspectors in
-                var found: [(SagaInspector, SagaStatus)] = []
-                for (_, sagas) in inspectors {
-                    if let status = try await sagas.status(of: id) { found.append((sagas, status)) }
+        func withSaga(_ id: String, _ body: (Source, SagaStatus) async throws -> Void) async throws {
+            try await withSources { sources in
+                var found: [(Source, SagaStatus)] = []
+                for source in sources where source.owns(id) {
+                    if let status = try await source.sagas.status(of: id) { found.append((source, status)) }
                 }
-                guard let (sagas, status) = found.first else {
+                guard let (source, status) = found.first else {
                     throw AppError(
-                        "there is no saga '\(id)'; `sagas list` shows their IDs, which have the form NAME/ID")
+                        "there is no saga '\(id)'; `sagas list` shows their IDs, which have the form [/KEY/]NAME/ID")
                 }
                 guard found.count == 1 else {
                     throw AppError("several components have a saga '\(id)'; choose one with --component")
                 }
-                try await body(sagas, status)
+                try await body(source, status)
             }
         }
     }
@@ -46,14 +57,16 @@ struct SagasCommand<A: App>: AsyncParsableCommand {
 
         @OptionGroup var scope: Scope
         @Flag(help: "Only the sagas that have not ended.") var unfinished: Bool = false
-        @Option(help: "The maximum number for each component, 1 to 1000.") var limit: Int = 20
+        @Option(help: "The maximum number for each component and partition, 1 to 1000.") var limit: Int = 20
 
         func run() async throws {
             guard (1...1_000).contains(limit) else { throw AppError.invalid("--limit: use 1 to 1000") }
-            try await scope.withInspectors { inspectors in
+            try await scope.withSources { sources in
                 var rows = [["COMPONENT", "SAGA", "PHASE", "STARTED", "ERROR"]]
-                for (name, sagas) in inspectors {
-                    rows += try await sagas.list(unfinishedOnly: unfinished, limit: limit).map { saga in
+                for source in sources {
+                    let name = source.schema.name
+                    let sagas = try await source.sagas.list(unfinishedOnly: unfinished, limit: limit)
+                    rows += sagas.filter { source.owns($0.id) }.map { saga in
                         let error = saga.error ?? saga.steps.first { $0.phase == .running }?.error
                         return [name, saga.id, saga.phase.rawValue, saga.startedAt.ISO8601Format(), error ?? ""]
                     }
@@ -69,7 +82,7 @@ struct SagasCommand<A: App>: AsyncParsableCommand {
         }
 
         @OptionGroup var scope: Scope
-        @Argument(help: "The saga, as NAME/ID.") var id: String
+        @Argument(help: "The saga, as `sagas list` shows it.") var id: String
 
         func run() async throws {
             try await scope.withSaga(id) { _, saga in
@@ -95,12 +108,16 @@ struct SagasCommand<A: App>: AsyncParsableCommand {
         }
 
         @OptionGroup var scope: Scope
-        @Argument(help: "The saga, as NAME/ID.") var id: String
+        @Argument(help: "The saga, as `sagas list` shows it.") var id: String
         @Option(help: "The reason, which is stored with the step.") var reason: String = "retried from the command line"
 
         func run() async throws {
-            try await scope.withSaga(id) { sagas, _ in
-                try await sagas.retry(id, by: ProcessInfo.processInfo.environment["USER"] ?? "operator", reason: reason)
+            try await scope.withSaga(id) { source, _ in
+                guard KeyedSagaID.key(of: id) == nil || !source.map.isMoving(source.schema.partition) else {
+                    throw AppError("the partition of this saga is being resharded; retry it afterwards")
+                }
+                try await source.sagas.retry(
+                    id, by: ProcessInfo.processInfo.environment["USER"] ?? "operator", reason: reason)
                 print("The next attempt is due now.")
             }
         }

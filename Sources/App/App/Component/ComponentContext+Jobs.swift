@@ -11,15 +11,13 @@ extension ComponentContext {
     /// start, and one that fails or crashes is not. A run that takes longer than the interval can overlap with the next in
     /// another instance.
     ///
+    /// In a partitioned component it runs in each partition. A move cancels it, and it is repeated after the move.
+    ///
     /// - Parameter interval: from start to start; at least a millisecond.
     public func every(_ interval: Duration, _ name: String, _ job: @escaping @Sendable () async throws -> Void) {
         precondition(interval >= .milliseconds(1), "the interval of the job \(name) is shorter than a millisecond")
         let due = Locked<Int64>(0)
-        let work = PeriodicWork(
-            name: "the job '\(name)'",
-            pause: { [clock] in min(interval, .milliseconds(max(0, due.withLock { $0 } - clock.milliseconds))) },
-            time: time, logger: logger
-        ) { [database, clock] in
+        let runIfDue: @Sendable () async throws -> Void = { [database, clock] in
             let now = clock.milliseconds
             let length = interval.milliseconds
             due.withLock { $0 = now + Self.jobRetryInterval.milliseconds }
@@ -38,11 +36,19 @@ extension ComponentContext {
             do {
                 try await job()
             } catch  where Task.isCancelled {
+                due.withLock { $0 = 0 }
                 // It needs a task that is not cancelled.
                 _ = try await Task {
                     try await database.execute("DELETE FROM apus_jobs WHERE name = \(name) AND started_at_ms = \(now)")
                 }.value
             }
+        }
+        let work = PeriodicWork(
+            name: "the job '\(name)'",
+            pause: { [clock] in min(interval, .milliseconds(max(0, due.withLock { $0 } - clock.milliseconds))) },
+            time: time, logger: logger
+        ) { [partition] in
+            if let partition { try await partition.betweenMoves(runIfDue) } else { try await runIfDue() }
         }
         declare("the job '\(name)'") { $0.services.append(work) }
     }

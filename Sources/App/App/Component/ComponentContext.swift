@@ -27,10 +27,12 @@ public final class ComponentContext: @unchecked Sendable {
         /// The names that must be unique, each with its kind.
         var names: [String] = []
         var hostSettings: HostSettings
+        /// The first mistake in a declaration.
+        var error: AppError?
     }
 
     /// The routes of the public port. Anybody can call them; a handler that reads `Caller.current.user` requires a token.
-    public let router: RouteCollection<ServiceContext> = RouteCollection(context: ServiceContext.self)
+    public private(set) var router: RouteCollection<ServiceContext> = RouteCollection(context: ServiceContext.self)
     /// The checks of `/readyz`, which include the database.
     public let health: HealthRegistry
 
@@ -38,6 +40,8 @@ public final class ComponentContext: @unchecked Sendable {
     package private(set) var parts: Parts
     /// Nil until the component is built, and for one without settings.
     package private(set) var config: ConfigCenter?
+    private(set) var partitionKey: PartitionKey?
+    private var keyedDatabase: KeyedDatabase?
     private var isBuilt: Bool = false
 
     package init(_ environment: ComponentEnvironment, health: HealthRegistry = HealthRegistry()) {
@@ -50,6 +54,7 @@ public final class ComponentContext: @unchecked Sendable {
     public var instance: ComponentInstance { environment.instance }
     /// The component's own database, with its migrations applied. It traps for a component without a `DatabaseSchema`.
     public var database: any SQLDatabase {
+        if let keyedDatabase { return keyedDatabase }
         guard let database = environment.database else { preconditionFailure("\(instance.component) has no database") }
         return database
     }
@@ -91,9 +96,23 @@ public final class ComponentContext: @unchecked Sendable {
         if !isDuplicate { change(&parts) }
     }
 
+    /// Makes all later declarations follow a key.
+    func follow(_ key: PartitionKey) {
+        partitionKey = key
+        keyedDatabase = partition.map { KeyedDatabase(database, of: $0) }
+        router.add(middleware: KeyedRoutes(key, in: environment))
+    }
+
+    /// Drops the handlers once a host has them. They hold this context, which would otherwise outlive its partition.
+    func releaseHandlers() {
+        parts = Parts(settings: parts.settings, hostSettings: parts.hostSettings)
+        router = RouteCollection(context: ServiceContext.self)
+    }
+
     /// Ends the declarations, and checks them. Further calls do nothing.
     func finishBuilding() throws {
         guard !exchange(&isBuilt, with: true) else { return }
+        if let error = parts.error { throw error }
         let name = instance.component
         let methods = parts.methods.flatMap(\.signatures).map { "the method '\($0.name)'" }
         try DeclaredName.checkDistinct(parts.names + methods) { "\(name) declares \($0) twice" }

@@ -12,6 +12,8 @@ package struct ComponentEnvironment: Sendable {
     /// Nil while the component is only being described.
     package var transport: (any PeerTransport)?
     var partition: Partition?
+    /// Whether the component is built as its front, which runs no handler, and sends requests and events to their owners.
+    var isFront: Bool = false
     package var hostSettings: HostSettings = HostSettings()
     package var time: TimeSource = .continuous
     package var clock: WallClock = .system

@@ -24,10 +24,15 @@ enum ComponentTables {
     private static let deduplicationRetention: Duration = .seconds(90 * 86_400)
 
     static func schedulePurge(in app: ComponentContext, subscriptions: [EventSubscription]) {
+        let hasKeys = app.partitionKey != nil
         app.every(.seconds(3_600), "apus.purge") { [database = app.database, clock = app.clock] in
             let oldest = clock.milliseconds - requestRetention.milliseconds
             try await database.execute("DELETE FROM apus_requests WHERE at_ms < \(oldest)")
             try await Barrier.forget(olderThan: deduplicationRetention, in: database)
+            if hasKeys {
+                let oldest = clock.milliseconds - deduplicationRetention.milliseconds
+                try await database.execute("DELETE FROM apus_keyed_inbox WHERE at_ms < \(oldest)")
+            }
             for subscription in subscriptions {
                 try await Inbox(of: subscription.group, in: database).forget(olderThan: deduplicationRetention)
             }

@@ -21,7 +21,7 @@ extension App {
     public static var middleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] { [] }
 
     static var layout: DataLayout {
-        DataLayout(application: name, schemas: components.map { DatabaseSchema($0.name, migrations: $0.allMigrations) })
+        DataLayout(application: name, schemas: components.map { $0.schema })
     }
 
     /// Checks the names of the application and its components.
@@ -48,6 +48,11 @@ extension App {
         }
         try PublicPort.checkDistinctRoutes(of: built)
         return AppDescription(
-            name: name, components: built.map { .init(name: $0.instance.component, routes: $0.publicRoutes) })
+            name: name,
+            components: built.map {
+                .init(
+                    name: $0.instance.component, routes: $0.publicRoutes,
+                    isPartitioned: $0.partitionKey.map { _ in true })
+            })
     }
 }

@@ -5,6 +5,8 @@ package struct AppDescription: Codable, Equatable, Sendable {
         package var name: String
         /// The exposed methods in the order of their declaration, then the public routes.
         package var routes: [Route]
+        /// True for a component with a partition key, and otherwise nil.
+        package var isPartitioned: Bool?
     }
 
     package struct Route: Codable, Equatable, Sendable {
@@ -24,4 +26,12 @@ package struct AppDescription: Codable, Equatable, Sendable {
     /// Lowercase letters and digits, beginning with a letter. The executable may have another name.
     package var name: String
     package var components: [Component]
+
+    /// The smallest groups that can run in separate processes. The partitioned components are one, under the application's name.
+    package var processGroups: [(name: String, components: [Component])] {
+        let partitioned = components.filter { $0.isPartitioned == true }
+        var groups = components.filter { $0.isPartitioned != true }.map { (name: $0.name, components: [$0]) }
+        if !partitioned.isEmpty { groups.append((name, partitioned)) }
+        return groups
+    }
 }

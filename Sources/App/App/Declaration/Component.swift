@@ -8,6 +8,10 @@ public protocol Component: SendableMetatype {
     static var migrations: [SQLMigration] { get }
     /// The events that `build` handles. Publishers read this list, so that events are kept while the component is down.
     static var subscriptions: [any AnyEvent] { get }
+    /// The key by which the data is split into partitions; the default is none. It must not change once it has run.
+    ///
+    /// With a key, `build` runs for each partition that a process takes over, and once more for its public port.
+    static var partitionKey: PartitionKey? { get }
 
     /// Declares the methods, routes, sagas, event handlers and jobs.
     ///
@@ -19,9 +23,30 @@ extension Component {
     public static var name: String { DeclaredName.standard(for: Self.self) }
     public static var migrations: [SQLMigration] { [] }
     public static var subscriptions: [any AnyEvent] { [] }
+    public static var partitionKey: PartitionKey? { nil }
 
     /// The component's migrations, after those of the tables that every component has.
     package static var allMigrations: [SQLMigration] { ComponentTables.migrations + migrations }
+
+    static var schema: DatabaseSchema {
+        var schema = DatabaseSchema(name, migrations: allMigrations)
+        guard let key = partitionKey else { return schema }
+        schema.partitioning = key.partitioning
+        schema.afterMigration = { stored in
+            try await stored.database.read {
+                try key.check(
+                    of: stored.schema.name, ignoring: [stored.mark.table, stored.residenceTable],
+                    isOnServer: stored.isOnServer, $0)
+            }
+        }
+        return schema
+    }
+
+    /// Creates and checks the tables in a temporary database, which stands in for all partitions.
+    package static func prepare(_ database: SQLiteDatabase) async throws {
+        try await database.migrate(allMigrations + (partitionKey == nil ? [] : [PartitionKey.migration]))
+        try await database.read { [name, partitionKey] in try partitionKey?.check(of: name, isOnServer: false, $0) }
+    }
 
     package static var eventSubscriptions: [EventSubscription] {
         subscriptions.map { EventSubscription(of: name, to: $0.name) }
@@ -29,7 +54,13 @@ extension Component {
 
     /// Builds the component, and checks what it has declared.
     package static func install(in app: ComponentContext) async throws {
+        if let partitionKey { app.follow(partitionKey) }
         try await build(app)
+        app.checkKeysOfRoutes()
+        if app.partition != nil {
+            app.serveForwardedEvents()
+            app.serveForwardedRoutes()
+        }
         ComponentTables.schedulePurge(in: app, subscriptions: eventSubscriptions)
         try app.finishBuilding()
         let listed = Set(subscriptions.map(\.name))

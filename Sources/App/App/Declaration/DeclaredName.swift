@@ -12,7 +12,9 @@ enum DeclaredName {
             throw AppError(
                 "'\(name)' is not a valid name; set `name` to at most \(maxLength) lowercase letters and digits")
         }
-        guard name != EventLog.service else { throw AppError("the name '\(name)' is reserved; set `name` to another") }
+        guard ![EventLog.service, DataLayout.controlName].contains(name) else {
+            throw AppError("the name '\(name)' is reserved; set `name` to another")
+        }
     }
 
     static func checkDistinct(_ names: [String], message: (String) -> String) throws {

@@ -12,7 +12,13 @@ extension ComponentContext {
         _ event: Event<Payload>, _ handler: @escaping @Sendable (Payload, any SQLConnection) throws -> Void
     ) {
         let inbox = Inbox(of: EventSubscription(of: instance.component, to: event.name).group, in: database)
-        onMessage(event) { payload, message in try await inbox.once(message) { try handler(payload, $0) } }
+        onMessage(event) { [self] payload, message in
+            if let key = try currentKey() {
+                try await once(message, of: event.name, key: key, unlessIn: inbox) { try handler(payload, $0) }
+            } else {
+                try await inbox.once(message) { try handler(payload, $0) }
+            }
+        }
     }
 
     /// Handles each event at least once, for effects outside the database. A repetition has the same `Message.id`.
@@ -21,8 +27,12 @@ extension ComponentContext {
     public func onMessage<Payload>(
         _ event: Event<Payload>, _ handler: @escaping @Sendable (Payload, Message) async throws -> Void
     ) {
+        requireKey(in: Payload.self, of: "the event '\(event.name)'", hasCaller: false)
         let handler = EventHandler(subscription: EventSubscription(of: instance.component, to: event.name)) {
-            try await handler(event.payload(of: $0), $0)
+            [self] message in
+            let payload = try event.payload(of: message)
+            guard let key = try partitionKey?.value(for: payload) else { return try await handler(payload, message) }
+            try await handle(message, of: event.name, key: key) { try await handler(payload, message) }
         }
         declare("a handler of the event '\(event.name)'") { $0.handlers.append(handler) }
     }

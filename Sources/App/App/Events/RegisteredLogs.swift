@@ -15,6 +15,7 @@ struct RegisteredLogs: EventBrokers {
     let certificate: SharedCertificate?
     /// The logs of this process, which are called directly.
     let local: [EventLog]
+    var prefersLocal: Bool = false
     let clients: Locked<[ServiceInstance: RemoteBroker]> = Locked([:])
     /// The messages that a subscriber has while another lacks them, so that it does not get them again with each retry.
     let accepted: Locked<[EventSubscription: Set<String>]> = Locked([:])
@@ -58,11 +59,17 @@ struct RegisteredLogs: EventBrokers {
         if let failure { throw failure }
     }
 
-    /// All relays try a component's logs in the same order, so that the events of a key stay in sequence.
+    /// Without `prefersLocal`, all relays try a component's logs in the same order, so that the events of a key stay in sequence.
     private func publish(_ messages: [Message], to subscription: EventSubscription) async throws {
         let component = subscription.group.name
         var failure: any Error = MessagingError(.unavailable, "no instance of \(component) is registered")
-        for (name, broker) in await current() where name.hasPrefix("\(component)-") {
+        var brokers: [any MessageBroker] = await current().filter { $0.name.hasPrefix("\(component)-") }.map {
+            $0.broker
+        }
+        if prefersLocal, let own = local.first(where: { $0.instance.component == component }) {
+            brokers.insert(own.broker, at: 0)
+        }
+        for broker in brokers {
             do {
                 return try await Deadline.within(Self.publishTimeout) {
                     _ = try await broker.publish(messages, to: subscription.topic.name)

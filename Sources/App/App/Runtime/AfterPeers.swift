@@ -11,13 +11,20 @@ public struct AfterPeers: Service {
 
     private let peers: [String]
     private let directory: ServiceDirectory
+    private let partition: Partition?
     private let work: any Service
     private let time: TimeSource
 
-    /// - Parameter peers: the names of the components.
-    public init(peers: [String], directory: ServiceDirectory, work: any Service, time: TimeSource = .continuous) {
+    /// - Parameters:
+    ///   - peers: the names of the components.
+    ///   - partition: a partitioned peer counts only if it runs in this partition, under the same owner.
+    public init(
+        peers: [String], directory: ServiceDirectory, partition: Partition? = nil, work: any Service,
+        time: TimeSource = .continuous
+    ) {
         self.peers = peers
         self.directory = directory
+        self.partition = partition
         self.work = work
         self.time = time
     }
@@ -26,10 +33,15 @@ public struct AfterPeers: Service {
         try? await cancelWhenGracefulShutdown {
             try await Deadline.within(Self.timeout, on: time) {
                 for await _ in directory.changes() {
-                    if peers.allSatisfy({ !directory.instances(of: $0).isEmpty }) { return }
+                    if peers.allSatisfy({ directory.instances(of: $0).contains(where: isUsable) }) { return }
                 }
             }
         }
         try await work.run()
+    }
+
+    private func isUsable(_ instance: ServiceInstance) -> Bool {
+        guard let partition, let label = instance.partition else { return true }
+        return label.number == partition.number && label.epoch == partition.epoch
     }
 }

@@ -103,7 +103,8 @@ public struct AppRuntime: Sendable {
             events = SharedBroker(broker: try RabbitMQBroker(url: url, logger: logger), subscriptions: subscriptions)
         } else {
             events = RegisteredLogs(
-                subscriptions: subscriptions, directory: directory, certificate: certificate, local: opened.logs)
+                subscriptions: subscriptions, directory: directory, certificate: certificate, local: opened.logs,
+                prefersLocal: settings.prefersLocalEventLog && data.partitions != nil)
         }
         try files.record(directories: directories)
     }
@@ -160,6 +161,7 @@ public struct AppRuntime: Sendable {
             router.add(middleware: DatabaseProblems(logger: logger))
             for add in context.parts.internalRoutes { try add(router) }
         }
+        if partition != nil { context.releaseHandlers() }
         hosts.append(host)
         contexts.append(context)
         return host
@@ -217,20 +219,25 @@ public struct AppRuntime: Sendable {
         return ServiceClient(directory: directory, settings: calls, logger: logger)
     }
 
+    func subscribers(of context: ComponentContext) throws -> [any Service] {
+        try context.parts.handlers.map { handler in
+            let broker = try broker(of: context.instance)
+            let subscriber = Subscriber(handler.subscription.group, on: broker, logger: logger) {
+                try await handler.handle($0.message)
+            }
+            return handler.subscription.service(on: broker, logger: logger) { try await subscriber.run() }
+        }
+    }
+
     private func services(of context: ComponentContext) throws -> [any Service] {
         let peers = context.parts.peers.filter { $0 != context.instance.component }
         // An overdue step of a saga, and a job, get only one attempt.
         var services: [any Service] = context.parts.services.map { service in
             guard !peers.isEmpty, service is SagaCoordinator || service is PeriodicWork else { return service }
-            return AfterPeers(peers: peers, directory: directory, work: service)
+            return AfterPeers(peers: peers, directory: directory, partition: partition, work: service)
         }
-        for handler in context.parts.handlers {
-            let broker = try broker(of: context.instance)
-            let subscriber = Subscriber(handler.subscription.group, on: broker, logger: logger) {
-                try await handler.handle($0.message)
-            }
-            services.append(handler.subscription.service(on: broker, logger: logger) { try await subscriber.run() })
-        }
+        // The fronts receive the events of a partitioned component.
+        if context.partitionKey == nil { services += try subscribers(of: context) }
         if let config = context.config {
             // It is repeated for a store that was restored from a backup.
             let schema = PeriodicWork(

@@ -6,9 +6,12 @@ package enum PublicPort {
         "GET /livez", "GET /readyz", "GET /metrics", "GET /openapi.json", "POST /rpc",
     ]
 
-    /// - Parameter components: at least one.
+    /// - Parameters:
+    ///   - components: at least one.
+    ///   - checks: returns the checks of the instances that run a component now.
     static func host(
-        _ app: any App.Type, id: String, of components: [ComponentContext], settings: HostSettings
+        _ app: any App.Type, id: String, of components: [ComponentContext], settings: HostSettings,
+        health checks: @escaping @Sendable (ComponentContext) -> [HealthRegistry] = { [$0.health] }
     ) throws -> ServiceHost {
         try checkDistinctRoutes(of: components)
         let logger = components[0].logger
@@ -17,8 +20,10 @@ package enum PublicPort {
         for component in components {
             for kind in [HealthRegistry.Kind.readiness, .liveness] {
                 health.register("\(component.instance.component) \(kind)", kind: kind) {
-                    for check in await component.health.report(kind).entries {
-                        if case .down(let reason) = check.status { return .down("\(check.name): \(reason)") }
+                    for registry in checks(component) {
+                        for check in await registry.report(kind).entries {
+                            if case .down(let reason) = check.status { return .down("\(check.name): \(reason)") }
+                        }
                     }
                     return .up
                 }

@@ -11,6 +11,10 @@ public struct RuntimeSettings: Sendable {
     public var data: DataSettings
     /// The URL of RabbitMQ. With nil, each subscribing instance has an `EventLog`.
     public var broker: String?
+    /// Whether events go to a subscriber's `EventLog` in this process if there is one, which spreads their handling.
+    ///
+    /// It applies only to partitioned data. Events with the same key then stay in order only as long as the same process relays them.
+    public var prefersLocalEventLog: Bool = false
     /// The shared store. With nil, it is embedded, and no other process can use the data directory.
     public var controlPlane: ControlPlaneAccess?
     /// The settings with which each instance's private ports begin, apart from their address.

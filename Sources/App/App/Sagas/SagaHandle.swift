@@ -5,26 +5,28 @@ import ApusRuntime
 /// Starts the sagas of one kind, and reports their outcomes.
 public final class SagaHandle<State: Codable & Sendable>: Sendable {
     private static var maxIDBytes: Int { 255 }
+    /// It leaves room for the name of the component in the transaction ID of a step.
+    private static var maxStoredIDBytes: Int { BranchCall.maxIDBytes - 64 }
     /// Another instance may end the saga, and this one learns that only from the database.
     package static var pollInterval: Duration { .milliseconds(250) }
 
-    /// The component's coordinator, for signals and interventions. It knows a saga as `name/id`.
+    /// The component's coordinator, for signals and interventions. It knows a saga by its `storedID(of:)`.
     public let coordinator: SagaCoordinator
 
     private let saga: Saga<State>
-    private let time: TimeSource
+    private let app: ComponentContext
     private let waiters: Locked<[String: [Signal<SagaStatus>]]> = Locked([:])
 
-    fileprivate init(_ saga: Saga<State>, on coordinator: SagaCoordinator, time: TimeSource) {
+    fileprivate init(_ saga: Saga<State>, on coordinator: SagaCoordinator, of app: ComponentContext) {
         self.saga = saga
         self.coordinator = coordinator
-        self.time = time
+        self.app = app
         coordinator.onEnd { [waiters] status in
             for waiter in waiters.withLock({ $0[status.id] ?? [] }) { waiter.send(status) }
         }
     }
 
-    /// Stores a saga, which then runs in the background. An ID starts at most one saga, ever.
+    /// Stores a saga, which then runs in the background. An ID starts at most one saga, ever, for each partition key.
     ///
     /// - Parameters:
     ///   - id: 1 to 255 bytes without control characters.
@@ -38,14 +40,16 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
     public func start(
         id: String, _ state: State, writes: @escaping @Sendable (any SQLConnection) throws -> Void = { _ in }
     ) async throws -> Bool {
-        let key = try key(for: id)
+        let scope = try app.currentKey()
+        let plainID = try plainID(of: id)
+        let key = try newID(of: id)
         let fingerprint = try Fingerprint.of(state)
         // The ID outlives the saga's row, because the peers' barriers would skip the steps of a second saga with it.
         let earlier: String? = try await coordinator.start(saga, id: key, state: state) { sql in
-            guard
-                try sql.execute("INSERT INTO apus_saga_ids VALUES (\(key), \(fingerprint)) ON CONFLICT DO NOTHING") == 1
-            else {
-                return try sql.queryValue("SELECT fingerprint FROM apus_saga_ids WHERE id = \(key)", as: String.self)
+            if scope != nil, let earlier = try sql.fingerprint(ofSaga: plainID) { return earlier }
+            let values: SQLQuery = "\(key), \(fingerprint)\(SQLQuery.trailing(key: scope))"
+            guard try sql.execute("INSERT INTO apus_saga_ids VALUES (\(values)) ON CONFLICT DO NOTHING") == 1 else {
+                return try sql.fingerprint(ofSaga: key)
             }
             try writes(sql)
             return nil
@@ -58,13 +62,14 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
 
     /// Starts a saga like `start`, and waits for its end.
     ///
-    /// - Parameter maxWait: after this time the outcome is `running`, and the caller can repeat the request.
+    /// - Parameter maxWait: after this time the outcome is `running`, and the caller can repeat the request. It is also
+    ///   `running` if the saga moves to another partition.
     /// - Throws: as `start`; `Problem` 410 if the saga ended more than seven days ago.
     public func run(
         id: String, _ state: State, maxWait: Duration = .seconds(5),
         writes: @escaping @Sendable (any SQLConnection) throws -> Void = { _ in }
     ) async throws -> SagaOutcome {
-        let key = try key(for: id)
+        let key = try newID(of: id)
         let ended = Signal<SagaStatus>()
         waiters.withLock { $0[key, default: []].append(ended) }
         defer {
@@ -74,6 +79,8 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
             }
         }
         var isRunning = try await start(id: id, state, writes: writes)
+        if app.partitionKey != nil { PartitionPass.current?.end() }
+        let time = app.time
         let end = time.now() + maxWait
         while true {
             let pause = min(Self.pollInterval, end - time.now())
@@ -81,7 +88,9 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
                 return SagaOutcome(id: id, status)
             }
             try Task.checkCancellation()
-            guard let outcome = try await outcome(of: id) else {
+            let stored: SagaOutcome?
+            do { stored = try await outcome(of: id) } catch is WrongPartition { return SagaOutcome(running: id) }
+            guard let outcome = stored else {
                 throw Problem(status: 410, detail: "The request has been processed, and its outcome is no longer kept.")
             }
             isRunning = outcome.phase == .running
@@ -93,16 +102,43 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
     ///
     /// - Throws: `Problem` 400 for an invalid ID; `SQLError`.
     public func outcome(of id: String) async throws -> SagaOutcome? {
-        try await coordinator.status(of: key(for: id)).map { SagaOutcome(id: id, $0) }
+        try await coordinator.status(of: storedID(of: id)).map { SagaOutcome(id: id, $0) }
     }
 
-    private func key(for id: String) throws -> String {
+    /// Returns the ID by which the coordinator knows a saga: `name/id`, or `/key/name/id` if it began with a partition key.
+    ///
+    /// - Throws: as `outcome(of:)`.
+    public func storedID(of id: String) async throws -> String {
+        let plainID = try plainID(of: id)
+        guard app.partitionKey != nil, try await app.database.read({ try $0.fingerprint(ofSaga: plainID) }) == nil
+        else {
+            return plainID
+        }
+        return try newID(of: id)
+    }
+
+    private func newID(of id: String) throws -> String {
+        guard let key = try app.currentKey() else { return try plainID(of: id) }
+        let stored = try KeyedSagaID.make(plainID(of: id), key: key)
+        guard stored.utf8.count <= Self.maxStoredIDBytes, KeyedSagaID.key(of: stored) == key else {
+            throw Problem.badRequest("The partition key is invalid, or too long for this ID.")
+        }
+        return stored
+    }
+
+    private func plainID(of id: String) throws -> String {
         guard (1...Self.maxIDBytes).contains(id.utf8.count),
             !id.unicodeScalars.contains(where: { $0.properties.generalCategory == .control })
         else {
             throw Problem.badRequest("The ID must have 1 to \(Self.maxIDBytes) bytes, and no control characters.")
         }
         return "\(saga.name)/\(id)"
+    }
+}
+
+extension SQLConnection {
+    fileprivate func fingerprint(ofSaga id: String) throws -> String? {
+        try strings("SELECT fingerprint FROM apus_saga_ids WHERE id = \(id)").first
     }
 }
 
@@ -118,17 +154,21 @@ extension ComponentContext {
 
     /// Declares any saga, such as one with parallel stages.
     public func saga<State>(_ saga: Saga<State>) -> SagaHandle<State> {
-        precondition(!saga.name.contains("/"), "the name of the saga \(saga.name) contains a slash")
+        precondition(
+            !saga.name.isEmpty && !saga.name.contains("/"), "the saga name '\(saga.name)' is empty or has a slash")
         let coordinator =
             parts.coordinator
             ?? SagaCoordinator(
-                database: database, owner: instance.id, time: time, wallClock: { [clock] in clock.milliseconds },
+                database: database, owner: sagaOwner, time: time, wallClock: { [clock] in clock.milliseconds },
                 logger: logger)
         declare("the saga '\(saga.name)'") { parts in
-            if parts.coordinator == nil { parts.services.append(coordinator) }
+            if parts.coordinator == nil {
+                parts.services.append(coordinator)
+                partition?.admit(sagasOf: coordinator) { id, _ in KeyedSagaID.key(of: id) }
+            }
             parts.coordinator = coordinator
             coordinator.register(saga)
         }
-        return SagaHandle(saga, on: coordinator, time: time)
+        return SagaHandle(saga, on: coordinator, of: self)
     }
 }

@@ -16,6 +16,12 @@ public struct SagaOutcome: Codable, Hashable, Sendable {
     /// can reveal statements and addresses.
     public let reason: String?
 
+    init(running id: String) {
+        self.id = id
+        phase = .running
+        reason = nil
+    }
+
     init(id: String, _ status: SagaStatus) {
         self.id = id
         phase = Phase(rawValue: status.phase.rawValue) ?? .running

@@ -29,7 +29,9 @@ extension SagaStep {
             { state, context in
                 context.atCommit { [state, branch = BranchCall(context)] sql in
                     // A step whose writes failed is compensated too.
-                    guard try undo == nil || sql.barrier(branch) else { return }
+                    guard try undo == nil || sql.barrier(branch, key: KeyedSagaID.key(of: branch.transactionID)) else {
+                        return
+                    }
                     do { try write(state, sql) } catch { throw showingReason(error) }
                 }
             }

@@ -33,10 +33,11 @@ extension ComponentContext {
         _ step: StepMethod<Input>, _ action: @escaping @Sendable (Input, any SQLConnection) throws -> Void,
         undo: @escaping @Sendable (Input, any SQLConnection) throws -> Void
     ) {
-        serve(step.method) { [database, logger] call in
+        serve(step.method) { [database, logger, partitionKey] call in
+            let key = try partitionKey?.value(for: call)
             do {
                 try await database.transaction { sql in
-                    guard try sql.barrier(call.branch) else { return }
+                    guard try sql.barrier(call.branch, key: key) else { return }
                     try (call.branch.operation == .action ? action : undo)(call.input, sql)
                 }
             } catch let abort as SagaAbort {

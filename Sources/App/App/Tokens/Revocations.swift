@@ -30,6 +30,7 @@ public final class Revocations: Service, Sendable {
     private let store: any CoordinationStore
     /// Whether a check never waits, so that it needs no deadline.
     private let isStoreInMemory: Bool
+    private let readsStore: Bool
     private let prefix: Bytes
     private let cache: (@Sendable (String) async throws -> Bool?)?
     private let time: TimeSource
@@ -38,13 +39,15 @@ public final class Revocations: Service, Sendable {
     /// - Parameters:
     ///   - prefix: precedes the ID of a session in its key, such as `tickets/revoked/`.
     ///   - cache: returns a cached result of `isPublished` for a session. The publisher must invalidate it.
+    ///   - readsStore: with false, checks use the watched set instead of a remote store, so a logout applies a moment later.
     public init(
         store: any CoordinationStore, prefix: Bytes, cache: (@Sendable (String) async throws -> Bool?)? = nil,
-        time: TimeSource = .continuous, logger: Logger
+        readsStore: Bool = true, time: TimeSource = .continuous, logger: Logger
     ) {
         self.store = store
         self.prefix = prefix
         isStoreInMemory = cache == nil && store is EmbeddedStore
+        self.readsStore = readsStore || store is EmbeddedStore
         self.cache = cache
         self.time = time
         self.logger = logger
@@ -54,6 +57,7 @@ public final class Revocations: Service, Sendable {
     ///
     /// - Throws: `UnavailableError`, `CancellationError`.
     public func contains(sessionID: String) async throws -> Bool {
+        if !readsStore, let remembered = watched(sessionID) { return remembered }
         // The watch covers for a cache that has missed an invalidation.
         if cache != nil, remembers(sessionID) { return true }
         do {
@@ -64,10 +68,14 @@ public final class Revocations: Service, Sendable {
             }
         } catch {
             try Task.checkCancellation()
-            let remembered = state.withLock { $0.isComplete ? $0.sessions.contains(sessionID) : nil }
-            guard let remembered else { throw UnavailableError(cause: error) }
+            guard let remembered = watched(sessionID) else { throw UnavailableError(cause: error) }
             return remembered
         }
+    }
+
+    /// Returns nil unless the watched set is complete.
+    private func watched(_ sessionID: String) -> Bool? {
+        state.withLock { $0.isComplete ? $0.sessions.contains(sessionID) : nil }
     }
 
     /// Whether the session is in the set that decides while the store is unavailable.

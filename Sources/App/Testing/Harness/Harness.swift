@@ -59,7 +59,7 @@ final class Harness: Sendable {
         Task.detached { [store, storeLifetime] in try await storeLifetime.run { try await store.run() } }
         var built: [TestProcess] = []
         for (component, database) in zip(components, databases) {
-            try await database.migrate(component.allMigrations)
+            try await component.prepare(database)
             built.append(try await TestProcess(component, on: database, in: self))
         }
         try PublicPort.checkDistinctRoutes(of: built.map(\.context))

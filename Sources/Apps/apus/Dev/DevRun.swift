@@ -7,7 +7,7 @@ import ServiceLifecycle
 
 /// The running processes of one build. Each build has its own supervisor, because the components can change.
 struct DevRun: Sendable {
-    /// A process with one component, or with all of them.
+    /// A process with one component, the partitioned ones, or all of them.
     struct Member: Sendable {
         let name: String
         let port: Int
@@ -25,15 +25,15 @@ struct DevRun: Sendable {
 
     /// Starts the processes without waiting for them. The caller must call `stop`.
     static func start(_ build: DevBuild, on platform: DevPlatform, separately: Bool, logger: Logger) throws -> DevRun {
-        let components = build.app.components
-        let ports = try LoopbackPorts.free(separately ? components.count : 1)
-        let members =
-            separately
-            ? zip(components, ports).map { Member(name: $0.name, port: $1, routes: $0.routes) }
-            : [Member(name: build.app.name, port: ports[0], routes: components.flatMap(\.routes))]
-        let plans = members.map { member in
+        let groups = separately ? build.app.processGroups : [(build.app.name, build.app.components)]
+        let ports = try LoopbackPorts.free(groups.count)
+        let members = zip(groups, ports).map {
+            Member(name: $0.name, port: $1, routes: $0.components.flatMap(\.routes))
+        }
+        let plans = zip(members, groups).map { member, group in
             var command = ProcessCommand(
-                build.program, separately ? ["run", member.name] : ["run"], environment: platform.environment)
+                build.program, separately ? ["run"] + group.components.map(\.name) : ["run"],
+                environment: platform.environment)
             command.environment["APUS_PORT"] = "\(member.port)"
             command.environment["APUS_INSTANCE"] = member.instance
             return DevPlatform.plan(member.name, command, port: member.port)

@@ -70,6 +70,15 @@ public struct Inbox: Sendable {
         }
     }
 
+    /// Returns whether a message has had its effect.
+    ///
+    /// - Throws: `SQLError`; `PoisonMessage` for a message without an ID.
+    package func contains(_ message: Message, in connection: any SQLConnection) throws -> Bool {
+        try Self.checkID(of: message)
+        let id = Array(message.id.utf8)
+        return try !connection.query("SELECT 1 FROM apus_inbox WHERE consumer = \(consumer) AND id = \(id)").isEmpty
+    }
+
     private static func checkID(of message: Message) throws {
         if message.id.isEmpty { throw PoisonMessage("the message has no ID to recognize a repetition by") }
     }

@@ -1,0 +1,57 @@
+extension ComponentContext {
+    /// Returns the service for a method. With a `partitionKey`, the handler runs at the owner of each call's key.
+    func service<Input, Output>(
+        for method: RPCMethod<Input, Output>, hasCaller: Bool,
+        _ handler: @escaping @Sendable (Input) async throws -> Output
+    ) -> RPCService {
+        let signature = method.signature
+        guard let partitionKey else { return RPCService(signature.service) { $0.on(method, handler) } }
+        requireKey(in: Input.self, of: "the method '\(signature.name)'", hasCaller: hasCaller)
+        let owner = owner
+        if environment.isFront {
+            return RPCService(signature.service) { $0.on(method) { try await owner.call(method, $0) } }
+        }
+
+        let partition = partition
+        let run: @Sendable (Input, _ isForwarded: Bool) async throws -> Output = { input, isForwarded in
+            let key = try partitionKey.value(for: input)
+            let pass: PartitionPass? =
+                try await KeyScope.isNested && !isForwarded
+                ? partition?.reenter(key) : partition?.enter(key, isForwarded: isForwarded)
+            return try await KeyScope.run(key, pass: pass, isRepeatable: signature.effect != .other) {
+                try await handler(input)
+            }
+        }
+        // Calls have no headers, so a second method marks those that were forwarded.
+        let forwarded = RPCMethod<Input, Output>(signature.name + "AfterForwarding", signature.effect)
+        addInternal(
+            RPCService(signature.service) { service in
+                service.on(forwarded) { input in
+                    do { return try await run(input, true) } catch is WrongPartition { throw Problem.keyIsElsewhere }
+                }
+            })
+        return RPCService(signature.service) { service in
+            service.on(method) { input in
+                do {
+                    return try await run(input, false)
+                } catch let wrong as WrongPartition {
+                    return try await owner.call(forwarded, input, by: wrong.route)
+                }
+            }
+        }
+    }
+
+    /// This component, at the owner of a key.
+    var owner: Peer { Peer(instance.component, key: partitionKey, from: environment) }
+
+    func requireKey(in input: Any.Type, of subject: String, hasCaller: Bool) {
+        if let advice = partitionKey?.advice(for: input, hasCaller: hasCaller) {
+            reportMissingKey(of: subject, advice: advice)
+        }
+    }
+
+    func reportMissingKey(of subject: String, advice: String) {
+        let error = AppError("\(instance.component) is partitioned, but \(subject) has no key; \(advice)")
+        declare { $0.error = $0.error ?? error }
+    }
+}

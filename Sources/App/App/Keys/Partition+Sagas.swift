@@ -1,0 +1,63 @@
+import ApusChannels
+import ApusPrimitives
+
+extension Partition {
+    /// Makes a coordinator run only the sagas whose keys this partition serves. Call it before the coordinator is used.
+    ///
+    /// A saga has one pass from its claim until it ends or waits for a retry, signal or timer. Hold a pass of your own to start
+    /// a saga, send it a signal or intervene. The database must have no other coordinator.
+    ///
+    /// - Parameter key: gets the ID and the stored JSON, and must not block. A saga without a key runs in the first partition.
+    public func admit(
+        sagasOf coordinator: SagaCoordinator, key: @escaping @Sendable (_ id: String, _ state: [UInt8]) -> String?
+    ) {
+        coordinator.labelMetrics(partition: number)
+        coordinator.use(PartitionSagaGate(partition: self, readKey: key))
+    }
+}
+
+extension PartitionPass: SagaPass {}
+
+private struct PartitionSagaGate: SagaGate {
+    private struct KeylessPass: SagaPass {
+        func end() {}
+    }
+
+    let partition: Partition
+    let readKey: @Sendable (String, [UInt8]) -> String?
+
+    var isMoving: Bool { partition.isMoving }
+
+    func key(of id: String, state: [UInt8]) -> String? { readKey(id, state) }
+
+    func enter(_ key: String?) -> (any SagaPass)? {
+        guard let key else { return partition.number == 1 ? KeylessPass() : nil }
+        return partition.enterImmediately(slot: PartitionRoute.slot(of: key))
+    }
+
+    func watch(for coordinator: SagaCoordinator) async {
+        var served: Set<Int> = []
+        var followed: Set<Int> = []
+        while !Task.isCancelled {
+            let (slots, change) = partition.state.withLock { ($0.gate.states, $0.change) }
+            let sources = Set(slots.values.filter { $0.phase == .arriving || $0.phase == .arrived }.map(\.peer))
+            followed.formIntersection(sources)
+            // The move reports a source that is unavailable, and its next change repeats this.
+            for source in sources.subtracting(followed) where (try? await followClock(of: source, coordinator)) != nil {
+                followed.insert(source)
+            }
+            coordinator.wake()
+            let earlier = exchange(&served, with: Set(slots.filter(\.value.isServed).keys))
+            if !served.isSubset(of: earlier) { await coordinator.adoptArrivals() }
+            try? await change.value
+        }
+    }
+
+    private func followClock(of source: Int, _ coordinator: SagaCoordinator) async throws {
+        let databases = try await partition.set.open(source, for: .serving)
+        defer { for stored in databases { stored.close() } }
+        for stored in databases {
+            try await stored.database.read { try coordinator.followClock(of: $0, tables: stored.tables($0)) }
+        }
+    }
+}

@@ -1,0 +1,109 @@
+import ApusCoordination
+import ApusObservability
+import ApusPrimitives
+import ServiceLifecycle
+
+/// The components of an `App` in one process.
+///
+/// The instances of a partitioned component come and go with their partitions. Its front stays: it has the component's part of
+/// the public port and its subscriptions, and sends all work to the owners.
+struct AppAssembly: Sendable {
+    private(set) var runtime: AppRuntime
+    /// The components of the public port.
+    private(set) var contexts: [ComponentContext] = []
+    /// Everything but the public port, in the order of the start.
+    private(set) var services: [any Service] = []
+    /// The checks of the instances in the partitions that run here.
+    private let owned: Locked<[ComponentInstance: HealthRegistry]> = Locked([:])
+
+    /// Opens the data, and builds `chosen`, which are in the order of the instances in `settings`. The caller closes `runtime`.
+    init(_ app: any App.Type, running chosen: [any Component.Type], settings: RuntimeSettings, logger: Logger)
+        async throws
+    {
+        var settings = settings
+        settings.data.isPartitioned = chosen.contains { $0.partitionKey != nil }
+        runtime = try await AppRuntime(
+            app.layout, subscriptions: app.components.flatMap { $0.eventSubscriptions }, settings: settings,
+            logger: logger)
+        do {
+            let own = try await build(chosen)
+            let store = runtime.store
+            services = runtime.sharedServices + own.map { $0.starting { try await app.reserveNames(in: store) } }
+        } catch {
+            await runtime.close()
+            throw error
+        }
+    }
+
+    /// Returns the checks of the instances that run a component in this process now.
+    func health(of context: ComponentContext) -> [HealthRegistry] {
+        guard context.environment.isFront else { return [context.health] }
+        return owned.withLock { $0.filter { $0.key.component == context.instance.component }.map(\.value) }
+    }
+
+    private mutating func build(_ chosen: [any Component.Type]) async throws -> [any Service] {
+        var services: [any Service] = []
+        var subscribers: [any Service] = []
+        for (component, instance) in zip(chosen, runtime.settings.instances) {
+            if component.partitionKey == nil {
+                services.append(try await runtime.add(component, as: instance))
+                contexts += runtime.contexts.suffix(1)
+            } else {
+                let front = try await runtime.front(of: component, as: instance)
+                contexts.append(front)
+                for log in runtime.eventLogs where log.instance == instance { services.append(log) }
+                subscribers += try runtime.subscribers(of: front)
+            }
+        }
+        let owner = runtime.partitionOwner { [owned] runtime, instances in
+            for (component, instance) in zip(chosen.filter { $0.partitionKey != nil }, instances) {
+                try await runtime.add(component, as: instance) { app in
+                    let registration = ClosureService { [health = app.health] in
+                        owned.withLock { $0[instance] = health }
+                        try? await gracefulShutdown()
+                        owned.withLock { $0[instance] = nil }
+                    }
+                    app.run([registration])
+                }
+            }
+        }
+        if let owner { services.append(owner) }
+        return services + subscribers.map(runtime.whenReady)
+    }
+}
+
+extension AppRuntime {
+    @discardableResult
+    fileprivate mutating func add(
+        _ component: any Component.Type, as instance: ComponentInstance, prepare: (ComponentContext) -> Void = { _ in }
+    ) async throws -> ServiceHost {
+        try await add(instance) { [events, partition] app in
+            let relay = OutboxRelay(from: app.database, interval: .milliseconds(100), logger: app.logger) {
+                try await partition?.waitForEarlierEvents()
+                try await events.publish($0, to: $1)
+            }
+            app.run([relay])
+            prepare(app)
+            try await component.install(in: app)
+        }
+    }
+
+    fileprivate func front(of component: any Component.Type, as instance: ComponentInstance) async throws
+        -> ComponentContext
+    {
+        var calls = ServiceClientSettings()
+        calls.forwardsCaller = true
+        // The public port and the subscribers have their own limits.
+        calls.policy.bulkhead = nil
+        calls.policy.deadline = nil
+        var environment = ComponentEnvironment(
+            instance: instance, components: layout.schemas.map(\.name),
+            database: data.databases(of: instance.component).first,
+            store: store, logger: logger)
+        environment.transport = ServiceClient(directory: directory, settings: calls, logger: logger)
+        environment.isFront = true
+        let context = ComponentContext(environment)
+        try await component.install(in: context)
+        return context
+    }
+}

@@ -1,0 +1,43 @@
+import ApusPrimitives
+package import ApusSQL
+import Logging
+
+/// Decides which sagas of a database its only coordinator may touch. The others are copies that move in or out.
+package protocol SagaGate: Sendable {
+    /// Whether the database may have such copies.
+    var isMoving: Bool { get }
+    /// Returns the key with which a saga moves. It must never change.
+    func key(of id: String, state: [UInt8]) -> String?
+    /// Keeps the sagas of a key here. Returns nil if they are elsewhere, or are being handed over.
+    func enter(_ key: String?) -> (any SagaPass)?
+    /// Notifies the coordinator of the changes of the gate, until the task is cancelled.
+    func watch(for coordinator: SagaCoordinator) async
+}
+
+/// Keeps a saga in its database from before its claim until its execution leaves. Releasing the pass also ends it.
+package protocol SagaPass: Sendable {
+    func end()
+}
+
+extension SagaCoordinator {
+    /// Sets the gate. Call it before `run`, and before any saga is started.
+    package func use(_ gate: any SagaGate) { store.gating.withLock { $0.gate = gate } }
+
+    /// Makes the sagas due that have arrived with the claim of another database's coordinator.
+    package func adoptArrivals() async {
+        do {
+            let now = clock.now()
+            if try await store.releaseAdmitted(where: "run <> \(store.run) AND due_at_ms > \(now)", at: now) > 0 {
+                wake()
+            }
+        } catch {
+            guard !Task.isCancelled else { return }
+            logger.warning("cannot take over saga claims: they will expire", metadata: ["error": "\(error)"])
+        }
+    }
+
+    /// Follows the time of a database from which sagas arrive if that is ahead, because their waits are measured by it.
+    package func followClock(of connection: any SQLConnection, tables: some Sequence<String>) throws {
+        if tables.contains(SagaStore.clockTable) { try clock.synchronize(in: connection, isNeeded: false) }
+    }
+}

@@ -1,0 +1,79 @@
+import ApusPrimitives
+import ApusSQL
+
+extension SagaStore {
+    struct Gating: Sendable {
+        var gate: (any SagaGate)?
+        /// The keys of the due sagas that the last claim had to skip, so that their states are read only once.
+        var skipped: [String: String?] = [:]
+    }
+
+    /// During a move, claims for sagas that become due are this far apart, since most of those may be copies.
+    static let movingIntervalMilliseconds: Int64 = 50
+
+    var gate: (any SagaGate)? { gating.withLock { $0.gate } }
+
+    /// Returns the first `limit` due sagas that get a pass, however many copies are due before them.
+    ///
+    /// - Parameter due: returns the IDs of the oldest due sagas: at least so many, if there are enough.
+    func admit(_ limit: Int, by gate: any SagaGate, in connection: any SQLConnection, due: (Int) throws -> [String])
+        throws -> [(id: String, pass: (any SagaPass)?)]
+    {
+        var keys = gating.withLock { $0.skipped }
+        var size = limit + keys.count
+        while true {
+            let ids = try due(size).prefix(size)
+            let unknown = ids.filter { keys.index(forKey: $0) == nil }
+            let rows = try connection.query(each: unknown) { "SELECT id, state FROM apus_sagas WHERE id = \($0)" }
+            for row in rows.joined() { try keys.updateValue(gate.key(of: row), forKey: row.decode("id")) }
+
+            var admitted: [(id: String, pass: (any SagaPass)?)] = []
+            var skipped: [String: String?] = [:]
+            for id in ids where admitted.count < limit {
+                guard let key = keys[id] else { continue }
+                if let pass = gate.enter(key) {
+                    admitted.append((id, pass))
+                } else {
+                    skipped.updateValue(key, forKey: id)
+                }
+            }
+            if admitted.count == limit || ids.count < size {
+                gating.withLock { $0.skipped = skipped }
+                return admitted
+            }
+            size *= 2
+        }
+    }
+
+    /// Ends the claims that match a condition on the sagas that get a pass, and returns their number.
+    func releaseAdmitted(where condition: SQLQuery, at now: Int64) async throws -> Int {
+        try await updateAdmitted(
+            "owner = NULL, run = NULL, due_at_ms = \(now)",
+            where: "\(condition) AND due_at_ms < \(Self.never) AND ended_at_ms IS NULL")
+    }
+
+    /// Changes the sagas that match a condition and get a pass, and returns their number.
+    func updateAdmitted(_ assignments: SQLQuery, where condition: SQLQuery) async throws -> Int {
+        guard let gate else { return 0 }
+        let rows = try await database.query("SELECT id, state FROM apus_sagas WHERE \(condition)")
+        let admitted: [(id: String, pass: any SagaPass)] = try rows.compactMap { row in
+            try gate.enter(gate.key(of: row)).map { (try row.decode("id"), $0) }
+        }
+        guard !admitted.isEmpty else { return 0 }
+        defer { for saga in admitted { saga.pass.end() } }
+        try await database.transaction { connection in
+            try connection.execute(each: admitted) {
+                "UPDATE apus_sagas SET \(assignments) WHERE id = \($0.id) AND \(condition)"
+            }
+        }
+        return admitted.count
+    }
+}
+
+extension SagaGate {
+    /// A damaged state counts as empty, so that it does not keep other sagas from being claimed.
+    fileprivate func key(of row: SQLRow) throws -> String? {
+        let state: String = (try? row.decode("state", as: String.self)) ?? ""
+        return key(of: try row.decode("id"), state: Array(state.utf8))
+    }
+}
