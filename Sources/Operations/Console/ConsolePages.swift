@@ -35,6 +35,7 @@ struct ConsolePages {
             let directory = ServiceDirectory(store: store, logger: logger)
             services = [directory]
             sections.append(InstancesSection(directory: directory))
+            sections.append(PartitionsSection(store: store, directory: directory, telemetry: sources.telemetry))
             if let history = LiveSettingsHistory(sources, logger: logger) {
                 sections.append(SettingsSection(declared: additions.settings, history: history))
             }

@@ -70,6 +70,8 @@ struct SystemObserver {
         for registered in directory?.allServices.flatMap({ directory?.allInstances(of: $0) ?? [] }) ?? [] {
             let place = Place(registered.service, registered.id)
             if view.sizes[place.service] == nil { view.instances.append(InstanceView(place)) }
+            // No other instance can take the calls of a partition, so draining this one would cause an outage.
+            guard registered.partition == nil else { continue }
             guard let index = view.instances.lastIndex(where: { $0.place == place }) else { continue }
             (view.instances[index].isRouted, view.instances[index].zone) = (registered.isAvailable, registered.zone)
         }

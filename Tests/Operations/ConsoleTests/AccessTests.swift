@@ -12,7 +12,7 @@ struct AccessTests {
     private static let pages = [
         "/", "/overview", "/routes", "/traces", "/traces/\(String(repeating: "a", count: 32))", "/logs",
         "/query?query=up",
-        "/sagas", "/queues", "/changes", "/instances", "/settings", "/locks", "/unknown",
+        "/sagas", "/queues", "/changes", "/instances", "/partitions", "/settings", "/locks", "/unknown",
     ]
 
     private func withTelemetry(

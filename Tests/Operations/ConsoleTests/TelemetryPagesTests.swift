@@ -1,4 +1,7 @@
+import ApusCoordination
+import ApusKV
 import ApusObservability
+import ApusPrimitives
 import ApusTelemetryStore
 import Foundation
 import Logging
@@ -119,6 +122,36 @@ struct TelemetryPagesTests {
             let errors = try await bench.text("/logs?level=warning")
             #expect(errors.contains("the bank is away Trace Changes before") && !errors.contains("welcome"))
             #expect(try await bench.text("/logs?service=user&q=bank").contains("No line matches."))
+        }
+    }
+
+    @Test func `partitions are shown with their owners, their load and the slots that nobody serves`() async throws {
+        let wait = MetricRecord(
+            origin: TelemetryOrigin(service: "shop"), name: "apus_partition_switch_wait_seconds",
+            labels: [.init("partition", "1")], value: .gauge(0.04), unixNanoseconds: Self.now)
+        let metrics =
+            try series("apus_partition_operations_total", ["partition": "1"], perSecond: 7)
+            + series("apus_partition_slots", ["partition": "1"], perSecond: 100) + [wait]
+        try await with(TelemetryBatch(metrics: metrics)) { bench in
+            for (key, process) in [
+                "shop/owners/1": "shop-2", "shop/candidates/shop-2": "shop-2", "shop/candidates/shop-3": "shop-3",
+                "shop/owners/x": "invalid", "tickets/owners/1": "<xss>",
+            ] {
+                try await bench.store.put(Bytes("apus/partitions/\(key)"), Bytes(process))
+            }
+            func register(_ id: String, _ number: Int, epoch: Int64, _ slots: Range<Int>) async throws -> String {
+                let label = PartitionAnnouncement(number: number, epoch: epoch, slots: Set(slots)).label
+                try await bench.register(
+                    ServiceInstance(service: "order", id: id, host: "127.0.0.1", port: 1, metadata: label.metadata))
+                try await eventually { try await bench.text("/partitions").contains(id) }
+                return try await bench.text("/partitions")
+            }
+            #expect(try await !register("order-1-p1", 1, epoch: 1, 0..<256).contains("no serving instance"))
+            let page = try await register("order-2-p1", 1, epoch: 2, 0..<100)
+            #expect(page.contains("order has no serving instance for 156 of 256 slots: 100–255"))
+            #expect(page.contains("shop 1 shop-2 100 7/s 40 ms shop standby shop-3 tickets 1 &#60;xss&#62; – – –"))
+            #expect(page.contains("order 1 order-1-p1 1 256 former owner order 1 order-2-p1 2 100 serving"))
+            #expect(try await !register("order-3-p2", 2, epoch: 1, 100..<256).contains("no serving instance"))
         }
     }
 

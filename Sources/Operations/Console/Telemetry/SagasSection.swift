@@ -31,10 +31,10 @@ struct SagasSection: ConsoleSection {
     private func content(_ kind: String, _ heading: String, _ period: Period, spans: [SpanRecord]) throws -> HTML {
         let ended = try telemetry.range(
             "sum by (\(kind), outcome) (rate(apus_\(kind)_total[\(period.rateWindow)]))", in: period)
-        // Every instance counts the troubles in the database that its job shares.
+        // The instances of a job count the same database, unless they serve different partitions.
         let gauges = try [
-            "sum(apus_\(kind)_active)", "sum(max by (job) (apus_\(kind)_overdue))",
-            "sum(max by (job) (apus_\(kind)_stuck))",
+            "sum(apus_\(kind)_active)", "sum(max by (job, partition) (apus_\(kind)_overdue))",
+            "sum(max by (job, partition) (apus_\(kind)_stuck))",
         ].map { try telemetry.instant($0, in: period).first?.value }
         guard !ended.isEmpty || gauges.contains(where: { $0 != nil }) else {
             return .card(heading, .empty("No service reports any."))

@@ -64,7 +64,7 @@ public struct InstanceView: Sendable {
 
     public var place: Place
     public var state = State.ready
-    /// Whether the registry sends it calls; nil if it is not registered.
+    /// Whether the registry sends it calls; nil if it is not registered, or serves a partition and cannot be drained.
     public var isRouted: Bool?
     public var zone: String?
     /// How often it has ended by itself.
