@@ -1,6 +1,6 @@
 /// The processes of a deployment, which are the same on every platform.
 struct ManifestPlan {
-    /// A process that runs one component or all of them.
+    /// A process that runs one component, the partitioned ones, or all of them.
     struct Workload {
         let name: String
         let instance: String
@@ -27,10 +27,11 @@ struct ManifestPlan {
             let routes = app.components.flatMap(\.routes)
             return [Workload(name: app.name, instance: "\(app.name)-1", arguments: ["run"], routes: routes)]
         }
-        return app.components.map {
+        return app.processGroups.map {
             Workload(
-                name: "\(app.name)-\($0.name)", instance: "\($0.name)-1", arguments: ["run", $0.name], routes: $0.routes
-            )
+                name: "\(app.name)-\($0.name)", instance: "\($0.name)-1",
+                arguments: ["run"] + $0.components.map(\.name),
+                routes: $0.components.flatMap(\.routes))
         }
     }
 

@@ -11,7 +11,7 @@ struct ManifestSettings: ParsableArguments {
     @Argument(help: "The platform to deploy on.")
     var platform: Platform
 
-    @Flag(help: "Run each component in its own process, behind HAProxy.")
+    @Flag(help: "Run each component in its own process, behind HAProxy. Partitioned components share one.")
     var processes: Bool = false
 
     @Option(help: "The container image, for kubernetes and compose. (default: the application's name)")

@@ -46,6 +46,16 @@ struct AppManifestTests {
                 """)
     }
 
+    @Test func `partitioned components share a process on every platform`() throws {
+        var app = GeneratedManifest.sample
+        for index in 0...1 { app.components[index].isPartitioned = true }
+        for platform in ["kubernetes", "compose", "systemd"] {
+            let text = try GeneratedManifest([platform, "--processes"], for: app).files.map(\.text).joined()
+            #expect(text.contains(platform == "systemd" ? " run no postgres\n" : #"["run", "no", "postgres"]"#))
+            #expect(text.contains("use_backend on-on ") && text.contains("on-mailer") && !text.contains("on-postgres"))
+        }
+    }
+
     @Test func `one process in Compose publishes its port on the given address`() async throws {
         try await GeneratedManifest(["compose", "--host", "::1", "--port", "80"]).check(
             """

@@ -4,18 +4,54 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import shop
+
 struct ManifestTests {
-    @Test(arguments: ["one-node", "production"])
+    @Test(arguments: ["one-node", "production", "partitioned"])
     func `an overlay is valid, and its selectors find their pods`(overlay: String) async throws {
         let versions = Search.isWhole ? ["1.25", "1.28", "1.31", "1.34"] : ["1.31"]
         try await ForeignProgram(["python3", Workload.script, "check", overlay] + versions).run()
     }
 
+    @Test func `the partitioned overlay has one kind of owner, whose settings the shop accepts`() async throws {
+        let workloads = try await Workload.all(of: "partitioned")
+        let parts = ["auth", "dashboard", "gateway", "owner", "user"]
+        #expect(workloads.map(\.name).sorted() == ["control-plane"] + parts.map { "shop-\($0)" })
+        let owner = try #require(workloads.first { $0.name == "shop-owner" })
+        let literals = owner.environment.filter { !$0.value.hasPrefix("$(") }
+        let settings = try RunSettings(flags: RunSettings.Given(), environment: literals)
+        #expect(settings.isPartitioned && settings.parts == Set(ClusterRole.owner.parts))
+        #expect(settings.internalPort == owner.readinessProbe.port)
+    }
+
     /// The slice has the overlay for one node; `make prove` that for production, with all that can happen to it.
     @Test(.timeLimit(.minutes(20)))
     func `no accepted order is lost on the journey of the manifests`() async throws {
+        try await journey(of: Search.isWhole ? "production" : "one-node", mailIn: "shop-mail") { cluster, record in
+            if Search.isWhole {
+                try await disturb(cluster, record)
+            } else {
+                try await cluster.roll("shop-order")
+            }
+        }
+    }
+
+    @Test(.enabled(if: Search.isWhole), .timeLimit(.minutes(20)))
+    func `no accepted order is lost while partitions move between pods`() async throws {
+        try await journey(of: "partitioned", mailIn: "shop-owner") { cluster, record in
+            record.disturb()
+            try await cluster.pods(of: "shop-owner")[0].execute(["shop", "reshard", "--to", "2"])
+            try await cluster.roll("shop-owner")
+            try await cluster.kill(node: 0) { try await record.waitForAnswers(60) }
+        }
+    }
+
+    /// Applies an overlay, runs `disturbance` while buyers order, and audits the data.
+    private func journey(
+        of overlay: String, mailIn workload: String, disturbance: (PodCluster, Record) async throws -> Void
+    ) async throws {
         try await PodCluster.isolated {
-            let cluster = try await PodCluster(Search.isWhole ? "production" : "one-node")
+            let cluster = try await PodCluster(overlay)
             do {
                 cluster.images["control-plane"] = Self.earlierRelease
                 try await cluster.apply()
@@ -25,15 +61,12 @@ struct ManifestTests {
                     seed: Search.seed(0x8E75)
                 ) { record, _ in
                     try await record.waitForAnswers(30)
-                    if Search.isWhole {
-                        try await disturb(cluster, record)
-                    } else {
-                        try await cluster.roll("shop-order")
-                    }
+                    try await disturbance(cluster, record)
                     try await record.waitForAnswers(30)
                 }
                 // Not all of them: a lost node takes its volumes along.
-                try await eventually { try !Mails.names(in: cluster.volume("data", of: "shop-mail-0")).isEmpty }
+                let volumes = cluster.pods(of: workload).map { cluster.volume("data", of: $0.name) }
+                try await eventually { try volumes.contains { try !Mails.names(in: $0).isEmpty } }
                 try await cluster.delete(
                     cluster.workloads.filter { $0.name != "control-plane" }.flatMap { cluster.pods(of: $0.name) })
                 try await LiveShop.expect(0, "is consistent", "audit", "--database", cluster.database.url())

@@ -94,12 +94,15 @@ final class Pod: Sendable {
         try await supervisor.run()
     }
 
+    /// Runs a command in the container, as `kubectl exec` does.
+    func execute(_ command: [String]) async throws { try await ForeignProgram(launcher + command).run() }
+
     /// - Throws: `NeverHeld` where Kubernetes would have killed it.
     func terminate() async throws {
         let began = ContinuousClock.now
         state.withLock { $0.isTerminating = true }
         try await sandbox.run("touch /run/terminating")
-        if let hook = workload.preStop { try await ForeignProgram(launcher + hook).run() }
+        if let hook = workload.preStop { try await execute(hook) }
         let restarts = restarts
         state.withLock { $0.restarts = restarts }
         await supervisor.triggerGracefulShutdown()
