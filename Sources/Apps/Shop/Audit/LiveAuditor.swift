@@ -1,3 +1,4 @@
+import ApusApp
 import ApusObservability
 import ApusPrimitives
 import ApusSQL
@@ -66,8 +67,15 @@ final class LiveAuditor: Sendable {
 
     var status: Status { state.withLock { $0.status } }
 
+    var breachGauge: Meter {
+        Meter(
+            label: "shop_audit_breaches",
+            dimensions: stores.compactMap(\.partition).map { ("partition", String($0.number)) })
+    }
+
     /// One at a time. A round that fails is repeated by the next.
     func round() async throws {
+        guard !pausesForMove() else { return }
         var next = state.withLock { $0 }
         let settled = clock.milliseconds - Self.commitLag
         var (mark, batches, freshCount) = (Identifiers.first(at: settled), [[String]](), 0)
@@ -91,6 +99,7 @@ final class LiveAuditor: Sendable {
         }
         var findings = try await peers.stock(mark)
         for (ids, store) in zip(batches, stores) where !ids.isEmpty { findings += try await check(ids, in: store) }
+        guard !pausesForMove() else { return }
         findings = Array(findings.prefix(Self.maxFindings))
 
         let before = Set(next.findings.map(\.subject))
@@ -102,6 +111,13 @@ final class LiveAuditor: Sendable {
             rounds: next.status.rounds + 1, orders: next.status.orders + freshCount, checkedAt: clock.milliseconds,
             breaches: breaches)
         state.withLock { $0 = next }
+    }
+
+    /// Returns whether a move is under way, which copies and deletes the rows of one service after the other.
+    private func pausesForMove() -> Bool {
+        guard stores.contains(where: \.isMoving) else { return false }
+        state.withLock { $0.findings = $0.status.breaches }
+        return true
     }
 
     private func check(_ ids: [String], in store: OrderStore) async throws -> [Discrepancy] {
@@ -117,7 +133,7 @@ final class LiveAuditor: Sendable {
     private func report(_ breaches: [Discrepancy], after earlier: [Discrepancy]) {
         ApusObservability.current?.describe("shop_audit_breaches", as: .gauge, "Breaches that the last audit found.")
         ApusObservability.current?.describe("shop_audit_rounds_total", as: .counter, "Rounds of the live auditor.")
-        Meter(label: "shop_audit_breaches").set(Double(breaches.count))
+        breachGauge.set(Double(breaches.count))
         Counter(label: "shop_audit_rounds_total").increment()
         let known = Set(earlier.map(\.subject))
         for breach in breaches where !known.contains(breach.subject) {

@@ -17,6 +17,9 @@ struct ClusterCommand: AsyncParsableCommand {
 
             `apus ps`, `apus scale` and `apus restart` reach it with the same --data.
 
+            On partitioned data, cart, inventory, payment, order and mail run together in the processes shop-1 and \
+            shop-2, which share the partitions.
+
             With --endpoints, it uses another control plane and starts no nodes.
 
             Exit status: 0 after a signal; 1 if it cannot start (one line says why); 64 for an invalid flag.

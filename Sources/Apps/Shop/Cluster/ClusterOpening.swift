@@ -2,6 +2,7 @@ import ApusApp
 import ApusCoordination
 import ApusDeployment
 import ApusEtcd
+import ApusResilience
 import Foundation
 import ServiceLifecycle
 
@@ -9,6 +10,8 @@ import ServiceLifecycle
 struct ClusterOpening: Service {
     /// On a busy machine a debug build takes its time.
     static let limit = Duration.seconds(180)
+    /// After this time, the shop opens for the buyers of those partitions that run.
+    private static let partitionTimeout: Duration = .seconds(20)
 
     let plan: ShopCluster
     let settings: RunSettings
@@ -21,6 +24,7 @@ struct ClusterOpening: Service {
         do {
             try await cancelWhenGracefulShutdown {
                 let instances = try await supervisor.waitUntilReady(within: Self.limit)
+                if plan.isPartitioned { try await waitForPartitions() }
                 if !plan.nodes.isEmpty {
                     try DataDirectory(.shop, at: settings.data).record(directories: [], files: ShopCluster.nodeFiles)
                 }
@@ -28,6 +32,15 @@ struct ClusterOpening: Service {
             }
         } catch is CancellationError {}
         try? await gracefulShutdown()
+    }
+
+    private func waitForPartitions() async throws {
+        try? await Deadline.within(Self.partitionTimeout) {
+            for await _ in directory.changes() {
+                if ShopPart.partitioned.allSatisfy({ directory.partitions(of: $0).isComplete }) { return }
+            }
+        }
+        try Task.checkCancellation()
     }
 
     private func announcement(_ instances: [DeployedInstance], console: String?) -> String {
@@ -46,7 +59,8 @@ struct ClusterOpening: Service {
             ? "The control plane is at \(plan.controlPlane.endpoints.joined(separator: ", "))."
             : "Control plane:\n\(list(plan.nodes))"
         let doors = plan.gateways.compactMap(\.url)
-        let notes = [console, credentials?.instructions].compactMap { $0.map { "\n\($0)" } }
+        let partitions: String? = plan.isPartitioned ? OpeningMessage.partitions : nil
+        let notes = [partitions, console, credentials?.instructions].compactMap { $0.map { "\n\($0)" } }
         return """
             \(nodes)
 

@@ -34,9 +34,9 @@ enum ClusterProcess {
             consolePort = try await ShopConsole.choose(port, besides: [common.port, common.port + 1])
         }
         let credentials = try MeshCredentials(common, isCluster: true)
-        let plan = try await plan(settings, consolePort: consolePort, token: credentials?.token)
+        var plan = try await plan(settings, consolePort: consolePort, token: credentials?.token)
         // A mistake is reported here once, and not in twelve logs.
-        try await ServiceData.migrate(common, logger: logger)
+        plan.isPartitioned = try await ServiceData.migrate(common, logger: logger)
         let store = try plan.controlPlane.openStore(logger: logger)
         let directory = ServiceDirectory(store: store, logger: logger)
         let supervisor = try LocalSupervisor(

@@ -19,19 +19,20 @@ extension ShopCluster {
     func servicePlans(directory: ServiceDirectory, hasEventLog: Bool) -> [ServicePlan] {
         let ground = nodes.isEmpty ? [] : [Self.fixed(Self.nodeService, nodes, after: [], access: controlPlane)]
         let after = ground.map(\.name)
-        let services = ShopPart.services.map { part in
+        let services = roles.map { role in
+            let part: ShopPart = role.parts[0]
             let hasLog = part == .mail && hasEventLog
             // The messages in a log are read only by its own instance.
             let range = (hasLog ? Self.instanceCount : 1)...Self.maxInstances
-            return ServicePlan(part.rawValue, replicas: Self.instanceCount, replicaRange: range, after: after) {
+            return ServicePlan(role.name, replicas: Self.instanceCount, replicaRange: range, after: after) {
                 number in
-                let member = member(part, number)
-                return member.process {
-                    if hasLog, !directory.instances(of: EventLog.service).contains(where: { $0.id == member.name }) {
+                let id: String = "\(part.rawValue)-\(number)"
+                return member(role, number).process {
+                    if hasLog, !directory.instances(of: EventLog.service).contains(where: { $0.id == id }) {
                         return nil
                     }
                     // One that is drained is still probed, or it would count as down.
-                    return directory.allInstances(of: part.rawValue).first { $0.id == member.name }.map {
+                    return directory.allInstances(of: part.rawValue).first { $0.id == id }.map {
                         "\($0.host):\($0.port)"
                     }
                 }

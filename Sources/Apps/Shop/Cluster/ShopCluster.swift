@@ -29,9 +29,18 @@ struct ShopCluster: Sendable, Equatable {
     /// `shop run`, with what all parts have in common.
     private let run: ProcessCommand
 
+    /// Whether the partitioned parts run together, in the processes `shop-1`, `shop-2` and so on.
+    var isPartitioned: Bool = false
+
+    /// The kinds of processes, apart from nodes and gateways.
+    var roles: [ClusterRole] {
+        let joint: [ClusterRole] = isPartitioned ? [.owner] : []
+        return ShopPart.services.filter { !joint.flatMap(\.parts).contains($0) }.map(ClusterRole.only) + joint
+    }
+
     /// Those that it begins with.
     var services: [ClusterMember] {
-        ShopPart.services.flatMap { part in (1...Self.instanceCount).map { member(part, $0) } }
+        roles.flatMap { role in (1...Self.instanceCount).map { member(role, $0) } }
     }
 
     var members: [ClusterMember] { nodes + services + gateways }
@@ -81,21 +90,25 @@ struct ShopCluster: Sendable, Equatable {
             settings.corsOrigins.isEmpty ? [] : ["--cors-origins", settings.corsOrigins.joined(separator: ",")]
         gateways = gatewayPorts.enumerated().map { index, port in
             Self.member(
-                .gateway, index + 1, of: run, ["--host", settings.host, "--port", String(port)] + origins,
+                .only(.gateway), index + 1, of: run, ["--host", settings.host, "--port", String(port)] + origins,
                 url: AppProcess.url(host: settings.host, port: port))
         }
     }
 
-    func member(_ part: ShopPart, _ number: Int) -> ClusterMember { Self.member(part, number, of: run) }
+    func member(_ role: ClusterRole, _ number: Int) -> ClusterMember {
+        Self.member(role, number, of: run, isPartitioned ? ["--partitioned"] : [])
+    }
 
     private static func member(
-        _ part: ShopPart, _ number: Int, of run: ProcessCommand, _ more: [String] = [], url: String? = nil
+        _ role: ClusterRole, _ number: Int, of run: ProcessCommand, _ more: [String] = [], url: String? = nil
     )
         -> ClusterMember
     {
         ClusterMember(
-            name: "\(part.rawValue)-\(number)", program: run.program,
-            arguments: run.arguments + ["--only", part.rawValue, "--number", String(number)] + more,
+            name: "\(role.name)-\(number)", program: run.program,
+            arguments: run.arguments + [
+                "--only", role.parts.map(\.rawValue).joined(separator: ","), "--number", String(number),
+            ] + more,
             environment: run.environment, url: url)
     }
 

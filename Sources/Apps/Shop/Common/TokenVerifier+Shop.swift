@@ -29,10 +29,11 @@ extension TokenVerifier {
 }
 
 extension ShopPlatform {
-    /// Returns a verifier, whose services this instance runs.
+    /// Returns a verifier, whose services this instance or its process runs.
     ///
     /// - Parameter keys: nil fetches them from the auth service.
     func verifier(keys: PublishedKeys? = nil) -> TokenVerifier {
+        if let sharedVerifier { return sharedVerifier }
         var cached: (@Sendable (String) async throws -> Bool?)?
         if let cache = caches.revokedSessions { cached = { try await cache.value(for: $0) } }
         let verifier = TokenVerifier(

@@ -12,10 +12,11 @@ extension DashboardSnapshot {
         let tiles = HTML.tiles(
             "Last orders", list.map { $0.tile(now: takenAt) },
             whenEmpty: problem ?? "No orders yet. Place one, and watch its saga here.")
+        let warning: HTML = .notice("A partition is not responding, so its orders are not shown", .warning)
         return ConsolePage(
             title: "Services and orders", refresh: .seconds(2),
             content: """
-                <p>\(summary)</p>
+                <p>\(summary)</p>\(if: orders.isPartial, warning)
                 \(HTML.tiles("Services", services.map(\.tile), whenEmpty: "No service has registered yet."))
                 \(HTML.tiles("Queues", messages.tiles, whenEmpty: ""))
                 \(list.isEmpty ? nil : problem.map { HTML.notice($0, .warning) })\(tiles)

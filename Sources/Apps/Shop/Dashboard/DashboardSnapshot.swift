@@ -44,6 +44,8 @@ struct DashboardSnapshot: Sendable {
         var list: [RecentOrder]?
         /// Why the list is old or not there.
         var problem: String?
+        /// Whether the orders of a partition are missing.
+        var isPartial: Bool = false
     }
 }
 
@@ -93,4 +95,14 @@ struct RecentOrder: Codable, Sendable {
 
 struct RecentOrders: Codable, Sendable {
     let orders: [RecentOrder]
+    /// True if the orders of a partition are missing, and otherwise nil.
+    var partial: Bool?
+}
+
+extension [RecentOrder] {
+    /// Returns the orders that have been overdue for the longest time, beginning with the longest.
+    func longestOverdue(limit: Int) -> [RecentOrder] {
+        func since(_ order: RecentOrder) -> String { order.notes?.compactMap(\.overdueSince).min() ?? "" }
+        return Array(sorted { since($0) < since($1) }.prefix(limit))
+    }
 }

@@ -9,7 +9,7 @@ extension DashboardSource {
 
     func messages() async -> DashboardSnapshot.Messages {
         let deadline = Deadline(after: Self.countTimeout, from: TimeSource.continuous.now())
-        async let outbox = deadline.run { try await client.call(OrderRPC.outboxLength, NoContent(), of: .order) }
+        async let outbox = deadline.run { try await client.outboxLength() }
         let found = await withTaskGroup(of: DashboardSnapshot.Broker.self) { tasks in
             for (name, broker) in await brokers.current().prefix(Self.maxInstances) {
                 tasks.addTask {

@@ -25,7 +25,7 @@ struct DashboardSource: Sendable {
     let brokers: any EventBrokers
     let clock: WallClock
     let policy: ResiliencePolicy
-    private let lastOrders = Locked<[RecentOrder]?>(nil)
+    private let lastOrders: Locked<RecentOrders?> = Locked(nil)
 
     init(_ platform: ShopPlatform) {
         directory = platform.runtime.directory
@@ -55,13 +55,20 @@ struct DashboardSource: Sendable {
                     return last
                 }
             ) { _ in
-                let overdue = try await client.call(OrderRPC.overdue, Self.orderCount, of: .order).orders
-                let recent = try await client.call(OrderRPC.recent, Self.orderCount, of: .order).orders
-                let orders = overdue + recent.filter { order in !overdue.contains { $0.id == order.id } }
+                async let latest: RecentOrders = client.recentOrders(limit: Self.orderCount)
+                let overdue: RecentOrders = try await client.overdueOrders(limit: Self.orderCount)
+                let recent: RecentOrders = try await latest
+                let others: [RecentOrder] = recent.orders.filter { order in
+                    !overdue.orders.contains { $0.id == order.id }
+                }
+                let orders: RecentOrders = RecentOrders(
+                    orders: overdue.orders + others, partial: overdue.partial ?? recent.partial)
                 lastOrders.withLock { $0 = orders }
                 return orders
             }
-            return DashboardSnapshot.Orders(list: orders.value, problem: orders.reason.map(Self.detail))
+            return DashboardSnapshot.Orders(
+                list: orders.value.orders, problem: orders.reason.map(Self.detail),
+                isPartial: orders.value.partial == true)
         } catch {
             return DashboardSnapshot.Orders(list: nil, problem: Self.detail(error))
         }

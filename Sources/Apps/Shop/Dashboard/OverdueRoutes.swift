@@ -15,7 +15,7 @@ struct OverdueRoutes: Sendable {
 
     func add(to router: Router<ServiceContext>) {
         router.get("/internal/overdue") { _, _ in
-            try Response.json(try await client.call(OrderRPC.overdue, OrderRoutes.maxRecent, of: .order))
+            try Response.json(try await client.overdueOrders(limit: OrderRoutes.maxRecent))
         }
         router.post("/internal/overdue/:id/:step/retry") { try await intervene(.retried, $0, $1) }
         router.post("/internal/overdue/:id/:step/resolve") { try await intervene(.resolved, $0, $1) }
@@ -28,6 +28,6 @@ struct OverdueRoutes: Sendable {
         let asked = OrderService.Intervention(
             orderID: try context.identifier("id"), step: try context.parameters.require("step"), kind: kind,
             by: decision.by, reason: decision.reason)
-        return try Response.json(try await client.call(OrderRPC.intervene, asked, of: .order))
+        return try Response.json(try await client.intervene(asked))
     }
 }

@@ -48,6 +48,8 @@ extension SaleStatus {
                 .facts([("orders a second", String(orders.perSecond), .plain)])),
             .tile("Auditor", caption: "since this instance started", audit),
         ]
-        return "\(summary)\(isPublic ? [] : breaches)\(HTML.tiles("Orders", tiles, whenEmpty: ""))"
+        let warning: HTML = .notice("A partition is not responding, so its orders are not counted", .warning)
+        return
+            "\(if: orders.partial == true, warning)\(summary)\(isPublic ? [] : breaches)\(HTML.tiles("Orders", tiles, whenEmpty: ""))"
     }
 }

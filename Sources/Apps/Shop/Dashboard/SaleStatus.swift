@@ -11,9 +11,11 @@ struct SaleStatus: Codable, Sendable {
         /// Orders that ended in the last second.
         let perSecond: Int
         let audit: LiveAuditor.Status
+        /// True if the figures of a partition are missing, and otherwise nil.
+        var partial: Bool?
 
         enum CodingKeys: String, CodingKey {
-            case open, limit, next, audit
+            case open, limit, next, audit, partial
             case perSecond = "ended_per_second"
         }
     }
@@ -27,7 +29,7 @@ extension SaleStatus {
 
     init(asking client: PeerClient) async {
         let deadline = Deadline(after: Self.timeout, from: TimeSource.continuous.now())
-        async let orders = deadline.run { try await client.call(OrderRPC.sale, NoContent(), of: .order) }
+        async let orders = deadline.run { try await client.sale() }
         async let stock = deadline.run { try await client.call(InventoryRPC.stock, NoContent(), of: .inventory) }
         self.init(orders: try? await orders, stock: try? await stock)
     }

@@ -7,15 +7,17 @@ enum Storefront {
     private static let timeout = Duration.seconds(2)
 
     static func page(asking client: PeerClient) async -> ConsolePage {
-        let products = try? await Deadline.within(timeout) {
-            let ids = try await client.call(InventoryRPC.stock, NoContent(), of: .inventory).map(\.id)
-            return try await client.call(InventoryRPC.products, Array(ids.prefix(Cart.maxLines)), of: .inventory)
-                .products
+        let found: (stock: [InventoryAPI.Stock], products: [Product])? = try? await Deadline.within(timeout) {
+            let stock: [InventoryAPI.Stock] = try await client.call(InventoryRPC.stock, NoContent(), of: .inventory)
+            let ids: [String] = stock.prefix(Cart.maxLines).map(\.id)
+            return (stock, try await client.call(InventoryRPC.products, ids, of: .inventory).products)
         }
-        let tiles: [HTML] = (products ?? []).map { product in
+        let tiles: [HTML] = (found?.products ?? []).map { product in
+            // The stock includes the other partitions, and the product includes the other sites.
+            let available: Int64 = max(found?.stock.first { $0.id == product.id }?.available ?? 0, product.available)
             let facts = HTML.facts([
                 ("price", product.price.text(in: product.currency), .plain),
-                ("available", String(product.available), .plain),
+                ("available", String(available), .plain),
             ])
             return .tile(product.name, caption: product.id, "<p>\(product.description)</p>\(facts)")
         }

@@ -10,6 +10,7 @@ struct DatabaseOptions: ParsableArguments {
         var keys: String?
         var orderShards: String?
         var upgradeData = false
+        var partitioned: Bool = false
     }
 
     @Option(
@@ -49,8 +50,19 @@ struct DatabaseOptions: ParsableArguments {
                 """))
     var upgradeData = false
 
+    @Flag(
+        help: ArgumentHelp(
+            "Partition carts, stock, payments and orders by buyer, so that `shop reshard` can add servers.",
+            discussion: """
+                Stop all processes of an existing shop first. The data remembers it, and earlier releases cannot use it \
+                afterwards. Environment: SHOP_PARTITIONED=1.
+                """))
+    var partitioned: Bool = false
+
     var given: Given {
-        Given(database: database, replicas: replica, keys: keys, orderShards: orderShards, upgradeData: upgradeData)
+        Given(
+            database: database, replicas: replica, keys: keys, orderShards: orderShards, upgradeData: upgradeData,
+            partitioned: partitioned)
     }
 }
 
@@ -70,6 +82,9 @@ struct DataOptions: ParsableArguments {
         }
         guard !database.upgradeData else {
             throw ValidationError("--upgrade-data: only `shop run` and `shop cluster` upgrade the data")
+        }
+        guard !database.partitioned else {
+            throw ValidationError("--partitioned: only `shop run` and `shop cluster` set it; the data remembers it")
         }
         return try RunSettings(
             flags: .init(data: data, database: database.given),

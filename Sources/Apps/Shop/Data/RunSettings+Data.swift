@@ -11,6 +11,7 @@ extension RunSettings {
         settings.replicas = replicas
         settings.keys = keys
         settings.upgradesData = upgradesData
+        settings.isPartitioned = isPartitioned
         return settings
     }
 
@@ -20,6 +21,8 @@ extension RunSettings {
         // The gateway is among the instances, so that its name is locked too.
         var settings = RuntimeSettings(instances: ShopPart.allCases.flatMap(componentInstances), data: dataSettings)
         settings.broker = broker
+        // Each mail is a file of its own, so the order of a buyer's events does not matter.
+        settings.prefersLocalEventLog = true
         settings.controlPlane = controlPlane
         if isInMesh { settings.directories.append("mesh") }
         if console != nil { settings.directories.append("console") }

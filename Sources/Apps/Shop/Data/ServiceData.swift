@@ -26,12 +26,14 @@ struct ServiceData: Sendable {
         return (runtime, parts)
     }
 
-    /// Checks and migrates the databases as `open` does, and closes them again.
-    static func migrate(_ settings: RunSettings, logger: Logger) async throws {
+    /// Checks and migrates the databases as `open` does, and closes them again. Returns whether they are partitioned.
+    @discardableResult
+    static func migrate(_ settings: RunSettings, logger: Logger) async throws -> Bool {
         let data = try await AppData(
             layout(settings), settings: settings.dataSettings, opening: settings.parts.map(\.rawValue), logger: logger
         ) { _ = try await prepare($0, $1, settings, logger) }
         await data.close()
+        return data.isPartitioned
     }
 
     private static func layout(_ settings: RunSettings) -> DataLayout {
@@ -39,7 +41,12 @@ struct ServiceData: Sendable {
             var schema = part.schema
             schema.afterMigration = { stored in
                 try await SiteMark.check(stored, of: part, against: settings.site)
-                if part == .order, let count = settings.orderShards { try await OrderShards.begin(count, at: stored) }
+                if try await stored.isPartitioned() || settings.isPartitioned {
+                    if let conflict = settings.partitionConflict { throw AppError(conflict) }
+                    if part == .order { try await OrderShards.merge(into: stored) }
+                } else if part == .order, let count = settings.orderShards {
+                    try await OrderShards.begin(count, at: stored)
+                }
             }
             return schema
         }

@@ -26,12 +26,23 @@ extension ShopPart {
         }
     }
 
+    private var partitioning: DatabaseSchema.Partitioning? {
+        switch self {
+        case .cart: CartStore.partitioning
+        case .inventory: InventoryStore.partitioning
+        case .payment: PaymentStore.partitioning
+        case .order: OrderStore.partitioning
+        case .user, .auth, .mail, .dashboard, .gateway: nil
+        }
+    }
+
     var schema: DatabaseSchema {
         var schema = DatabaseSchema(rawValue, migrations: migrations)
         schema.formatMigrations = formatMigrations
         schema.optionalMigrations = [siteMigrations]
         schema.hasKey = self == .payment || self == .order
         schema.isRequired = true
+        schema.partitioning = partitioning
         schema.witnessTable = [.order: "orders", .inventory: "reservations", .payment: "ledger"][self]
         if self == .auth {
             schema.afterDataLoss = AuthStore.endAllSessions
@@ -42,6 +53,7 @@ extension ShopPart {
             }
             schema.transientColumns = ["orders.fence"]
             schema.afterMove = OrderShards.fence
+            schema.optionalMigrations.append([OrderShards.mergeMigration])
         }
         return schema
     }

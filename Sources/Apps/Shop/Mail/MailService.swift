@@ -1,6 +1,5 @@
 import ApusApp
 import ApusCache
-import ApusChannels
 import ApusMessaging
 
 /// Tells customers what has happened to their orders.
@@ -13,14 +12,11 @@ struct MailService: Sendable {
     private static let maxCachedRecipients = 20_000
     /// Long enough for both mails of an order, and short because merging sites can change an address.
     private static let recipientLifetime = Duration.seconds(60)
-    /// The most calls to the user service at a time.
-    private static let maxLookups = 32
 
     let folder: FileSpool
-    /// Nil when there is no user with this ID.
-    let findUser: @Sendable (String) async throws -> UserAPI.UserResponse?
+    /// Returns those of at most `UserRPC.maxIDs` users that exist.
+    let findUsers: @Sendable (_ ids: [String]) async throws -> [UserAPI.UserResponse]
     private let cache = LocalCache<String, Recipient>(maxWeight: maxCachedRecipients)
-    private let lookups = Semaphore(permits: maxLookups)
 
     /// Returns when the mails of the events are durable. Doing it twice is doing it once.
     ///
@@ -56,25 +52,21 @@ struct MailService: Sendable {
     }
 
     private func recipients(of ids: [String]) async -> [(String, Result<Recipient, any Error>)] {
-        await withTaskGroup(of: (String, Result<Recipient, any Error>).self) { tasks in
-            for id in ids {
-                tasks.addTask {
-                    do {
-                        let found = try await recipient(of: id)
-                        return (id, .success(found))
-                    } catch {
-                        return (id, .failure(error))
-                    }
-                }
+        var results: [(String, Result<Recipient, any Error>)] = []
+        for start in stride(from: 0, to: ids.count, by: UserRPC.maxIDs) {
+            let batch: [String] = Array(ids[start...].prefix(UserRPC.maxIDs))
+            do {
+                let users: [String: [UserAPI.UserResponse]] = Dictionary(grouping: try await findUsers(batch), by: \.id)
+                results += batch.map { id in (id, Result { try recipient(of: id, found: users[id]?.first) }) }
+            } catch {
+                return results + ids[start...].map { ($0, .failure(error)) }
             }
-            var results: [(String, Result<Recipient, any Error>)] = []
-            for await result in tasks { results.append(result) }
-            return results
         }
+        return results
     }
 
-    private func recipient(of id: String) async throws -> Recipient {
-        guard let user = try await lookups.withPermit({ try await findUser(id) }) else {
+    private func recipient(of id: String, found user: UserAPI.UserResponse?) throws -> Recipient {
+        guard let user else {
             throw PoisonMessage("there is no user \(id)")
         }
         guard let address = EmailAddress(user.email) else {

@@ -4,6 +4,9 @@ import Foundation
 
 /// What `shop run` prints once it takes requests: where it is, and an order that works when it is pasted.
 enum OpeningMessage {
+    static let partitions: String =
+        "The data is partitioned: `shop partitions` lists the partitions, and `shop reshard` adds or removes some."
+
     static func text(
         url: String, instances: [(id: String, url: String)], mail: String?, console: String? = nil, isWhole: Bool
     ) -> String {

@@ -28,6 +28,10 @@ extension RunSettings {
     var origin: TelemetryOrigin {
         let part = parts.count == 1 ? parts.first?.rawValue : nil
         let isWhole = parts.count == ShopPart.allCases.count
+        if isPartitioned, !isWhole, let order = names(of: .order).first {
+            // The leases of the partitions and the supervisor know an owner by this name.
+            return TelemetryOrigin(service: "shop", instance: "shop\(order.trimmingPrefix(ShopPart.order.rawValue))")
+        }
         return TelemetryOrigin(service: part ?? "shop", instance: isWhole ? name ?? "" : names.first ?? "")
     }
 
@@ -49,7 +53,9 @@ extension RunSettings {
             guard let number = Int(text), (0...highest).contains(number) else {
                 throw ValidationError("\(name): '\(text)' is not a port; use 0 (any free one) to \(highest)")
             }
-            guard number == 0 || ShopPart.services.flatMap(names).count <= 1 else {
+            // The instances of partitions always take free ports.
+            let fixed: [ShopPart] = ShopPart.services.filter { !isPartitioned || !ShopPart.partitioned.contains($0) }
+            guard number == 0 || fixed.flatMap(names).count <= 1 else {
                 throw ValidationError("\(name): port \(text) fits one instance of one service; set --only")
             }
             internalPort = number

@@ -23,6 +23,8 @@ struct RunSettings: Sendable, Equatable {
     var orderShards: Int?
     /// Whether existing databases are switched to the current formats.
     var upgradesData = false
+    /// Whether data without partitions becomes the first partition. Partitioned data does not need it.
+    var isPartitioned: Bool = false
     /// Nil keeps the key files in the data folder.
     var keys: URL?
     /// The URL of RabbitMQ, with its password; nil gives each mail instance a log in the data folder.
@@ -122,6 +124,7 @@ struct RunSettings: Sendable, Equatable {
         if let (text, name) = Self.pick(flags.instances, "--instances", environment, "SHOP_INSTANCES") {
             instances = try InstancePlan(text, from: name, among: parts)
         }
+        try readPartitioned(flags.database.partitioned, environment)
         try readPresence(flags, environment)
         do {
             controlPlane = try ControlPlaneAccess(flags: flags.controlPlane, environment: environment, prefix: "SHOP_")

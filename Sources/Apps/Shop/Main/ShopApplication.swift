@@ -28,6 +28,7 @@ struct ShopApplication: Sendable {
     private let gatewayMember: MeshMember?
     private let site: ShopSite?
     private let door: SiteDoor?
+    private let partitionServices: [any Service]
 
     /// Opens what is in the data folder and builds every part.
     init(_ settings: RunSettings, clock: WallClock = .system, logger: Logger) async throws {
@@ -52,19 +53,13 @@ struct ShopApplication: Sendable {
         self.mesh = mesh
         credentials = try MeshCredentials(settings)
         gatewayMember = settings.parts.contains(.gateway) ? mesh?.member(.gateway) : nil
-        let shared = mesh == nil ? PeerClient(ServiceClient(directory: directory), controls: controls) : nil
-        // In the mesh each instance calls under its own name.
-        let client = { [controls] (member: MeshMember?) in
-            var calling = ServiceClientSettings()
-            if let member { calling.join(member) }
-            return shared ?? PeerClient(ServiceClient(directory: directory, settings: calling), controls: controls)
-        }
+        let clients: ShopClients = ShopClients(of: opened, controls: controls)
         let choice = try await settings.site?.settingLegacyHandshake(from: data, store: store, logger: logger)
         site = choice.map { ShopSite($0, logger: logger) }
         if let site, settings.parts.contains(.gateway), settings.firstNumber <= settings.site?.doorCount ?? 0 {
             door = .ofShop(
                 site, index: settings.firstNumber - 1, store: store, directory: directory,
-                client: client(gatewayMember),
+                client: clients.client(of: gatewayMember),
                 logger: logger)
         } else {
             door = nil
@@ -85,27 +80,23 @@ struct ShopApplication: Sendable {
             settings.parts.contains(.gateway)
             ? Gateway(
                 routes: Self.routes, directory: directory, settings: gatewaySettings,
-                health: .checking(opened.data.databases),
+                // The buyers of other partitions can order while the server of the users and sessions is down.
+                health: .checking(opened.data.isPartitioned ? [] : opened.data.databases),
                 logger: logger) : nil
-        let publicURL = PublicURL(settings, gateway: gateway)
+        let builder: InstanceBuilder = InstanceBuilder(
+            settings: settings, data: data, publicURL: PublicURL(settings, gateway: gateway), caches: caches,
+            mesh: mesh, credentials: credentials, site: site, clock: clock)
+        partitionServices = builder.partitionServices(of: opened, clients: clients, logger: logger)
         var runtime = opened
         var additions = ConsoleAdditions(settings: controls.settings)
-        for part in ShopPart.services {
+        for part in ShopPart.services where !opened.isPartitioned(part.rawValue) {
             for instance in settings.componentInstances(of: part) {
-                let member = mesh?.member(part)
-                let host = try await runtime.add(instance, clock: clock) { [controls, caches, credentials, site] app in
-                    var platform = ShopPlatform(
-                        part: part, app: app, runtime: opened, client: client(member), stored: data[part],
-                        controls: controls, settings: settings, publicURL: publicURL, caches: caches, mesh: member,
-                        credentials: credentials, site: site)
-                    if part == .dashboard {
-                        let pages = ShopPages(platform)
-                        platform.pages = pages
-                        additions.sections = [pages]
-                    }
-                    try await part.build(platform)
+                try await builder.add(instance, of: part, to: &runtime, clients: clients) { platform in
+                    guard part == .dashboard else { return }
+                    let pages: ShopPages = ShopPages(platform)
+                    platform.pages = pages
+                    additions.sections = [pages]
                 }
-                controls.policies.add(host.policy, as: ShopPolicies.host(of: part))
             }
         }
         self.runtime = runtime
@@ -118,6 +109,7 @@ struct ShopApplication: Sendable {
         services += (mesh?.services ?? []) + (gatewayMember.map { [$0] } ?? [])
         if let site { services.append(site.network) }
         services += runtime.hosts as [any Service]
+        services += partitionServices
         if let door { services.append(door) }
         if let gateway {
             services.append(runtime.whenReady(gateway.starting { try await gatewayMember?.waitUntilReady() }))
@@ -149,10 +141,19 @@ struct ShopApplication: Sendable {
         GatewayRoute(.prefix("/oauth"), to: "auth"),
         GatewayRoute(.exact(AuthorizationServer.Path.metadata), to: "auth"),
         GatewayRoute(.prefix("/products"), to: "inventory"),
-        GatewayRoute(.prefix("/cart"), to: "cart"),
+        GatewayRoute(.prefix("/cart"), to: "cart").byBuyer,
         // The one route that knows an `Idempotency-Key`; see `OrderRoutes`.
-        GatewayRoute(.exact("/orders"), to: "order", methods: ["POST"], honoursIdempotencyKey: true),
-        GatewayRoute(.prefix("/orders"), to: "order"),
+        GatewayRoute(.exact("/orders"), to: "order", methods: ["POST"], honoursIdempotencyKey: true).byBuyer,
+        GatewayRoute(.prefix("/orders"), to: "order").byBuyer,
         GatewayRoute(.exact(ShopSite.path), to: "order", methods: ["GET", "HEAD"]),
     ]
+}
+
+extension GatewayRoute {
+    /// The same route to the partition of the token's user.
+    fileprivate var byBuyer: GatewayRoute {
+        var route: GatewayRoute = self
+        route.partitionKey = .tokenSubject
+        return route
+    }
 }

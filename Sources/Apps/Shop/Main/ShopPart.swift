@@ -5,5 +5,8 @@ enum ShopPart: String, CaseIterable, Sendable {
     /// Every part that registers itself and may run several instances: all but the gateway, which owns the one port.
     static let services = allCases.filter { $0 != .gateway }
 
+    /// The parts that have a database and an instance in every partition, in the order of their start.
+    static let partitioned: [ShopPart] = [.cart, .inventory, .payment, .order]
+
     static let names = allCases.map(\.rawValue).joined(separator: ", ")
 }

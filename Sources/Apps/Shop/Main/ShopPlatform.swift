@@ -29,8 +29,11 @@ struct ShopPlatform: Sendable {
     var mesh: MeshMember?
     var credentials: MeshCredentials?
     var site: ShopSite?
+    /// The verifier that all partitions of the process share; nil outside a partition.
+    var sharedVerifier: TokenVerifier?
 
     var instance: ComponentInstance { app.instance }
+    var partition: Partition? { app.partition }
     var store: any CoordinationStore { app.store }
     var clock: WallClock { app.clock }
     var logger: Logger { app.logger }
@@ -41,19 +44,13 @@ struct ShopPlatform: Sendable {
     }
 
     /// The live settings of this service, in the namespace of its name. It is a `Service`: hand it to `serve`.
-    func config() -> ConfigCenter { config(of: part) }
+    func config() -> ConfigCenter { controls.config(of: part, logger: logger) }
 
     /// The settings of services that run elsewhere, so that an operator can change them here. They are `Service`s, too.
     func configsOfOthers() -> [ConfigCenter] {
         ShopPart.services.filter { !$0.settings.isEmpty && !controls.settings.knows($0.rawValue) }.map {
-            config(of: $0)
+            controls.config(of: $0, logger: logger)
         }
-    }
-
-    private func config(of part: ShopPart) -> ConfigCenter {
-        let center = ConfigCenter(store: store, namespace: part.rawValue, defaults: part.settings, logger: logger)
-        controls.settings.add(center) { part == .order ? OrderSettings.flaw(ofKey: $0, $1) : nil }
-        return center
     }
 
     /// A policy that the config center can change under its name, counted in the metrics.
@@ -67,7 +64,7 @@ struct ShopPlatform: Sendable {
 
     /// Returns a service that starts `work` once the services that it calls are registered.
     func after(_ peers: [ShopPart], _ work: any Service) -> any Service {
-        AfterPeers(peers: peers.map(\.rawValue), directory: runtime.directory, work: work)
+        AfterPeers(peers: peers.map(\.rawValue), directory: runtime.directory, partition: partition, work: work)
     }
 
     /// Declares the services, methods and routes of this instance, with the limits and middleware that all parts have.
@@ -99,6 +96,10 @@ struct ShopPlatform: Sendable {
         if part == .dashboard, let credentials { app.internalMiddleware(OperatorGuard(token: credentials.token)) }
         if let site { app.internalMiddleware(SiteMiddleware(replica: site.replica)) }
         app.internalMiddleware(MirroredWrites())
+        if let partition, [.cart, .order].contains(part) {
+            app.internalMiddleware(
+                BuyerMiddleware(part: part, partition: partition, client: client.routed, verifier: verifier()))
+        }
         if let faults { app.internalMiddleware(faults) }
         app.internalRoutes(routes)
     }

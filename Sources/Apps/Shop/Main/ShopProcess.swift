@@ -63,6 +63,11 @@ enum ShopProcess {
         try await shop.waitUntilReady()
         var instances: [(id: String, url: String)] = []
         for host in shop.runtime.hosts { instances.append((host.id, try await host.boundAddress.url)) }
+        for own in ShopPart.partitioned.flatMap(settings.componentInstances) {
+            instances += shop.runtime.directory.instances(of: own.component)
+                .filter { instance in instance.partition.map { "\(own.id)-p\($0.number)" } == instance.id }
+                .map { ($0.id, AppProcess.url(host: $0.host, port: $0.port)) }
+        }
         let port = try await shop.gateway?.boundAddress.port ?? settings.port
         let url = AppProcess.url(host: settings.host, port: port)
         // Orders need no mail.
@@ -73,7 +78,8 @@ enum ShopProcess {
         var logs: [ServiceInstance] = []
         for log in shop.runtime.eventLogs { logs.append(try await log.registration) }
         let mail = settings.parts.contains(.mail) ? OpeningMessage.mail(in: settings.data, logs: logs) : nil
-        let notes = [try await console?.announcement(), shop.credentials?.instructions].compactMap(\.self)
+        let partitions: String? = shop.runtime.data.isPartitioned ? OpeningMessage.partitions : nil
+        let notes = [partitions, try await console?.announcement(), shop.credentials?.instructions].compactMap(\.self)
         return OpeningMessage.text(
             url: url, instances: instances, mail: mail, console: notes.isEmpty ? nil : notes.joined(separator: "\n"),
             isWhole: isWhole)

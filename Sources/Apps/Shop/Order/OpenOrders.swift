@@ -24,6 +24,7 @@ final class OpenOrders: Sendable {
     private struct State {
         var queue: OrderQueue
         var isReading = false
+        var allowsWaits: Bool = true
         var watchers: [String: (end: Signal<SagaStatus>, count: Int)] = [:]
         var newer: [String: Remembered] = [:]
         var older: [String: Remembered] = [:]
@@ -75,6 +76,19 @@ final class OpenOrders: Sendable {
         }
         remembered?.send(saga.phase == .succeeded ? saga.steps : nil)
         watched?.send(saga)
+    }
+
+    /// Whether a request may wait for the end of an order.
+    var allowsWaits: Bool { state.withLock { $0.allowsWaits } }
+
+    /// Wakes all waiting requests, so that they return their orders as they are.
+    func endWaits() {
+        let known: State = state.withLock { state in
+            state.allowsWaits = false
+            return state
+        }
+        for watcher in known.watchers.values { watcher.end.fail(CancellationError()) }
+        for remembered in [known.newer.values, known.older.values].joined() { remembered.end.send(nil) }
     }
 
     func remember(_ order: Order) {

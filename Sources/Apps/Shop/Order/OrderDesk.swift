@@ -31,8 +31,7 @@ struct OrderDesk: Sendable {
     func overdue(limit: Int) async throws -> RecentOrders {
         var orders: [RecentOrder] = []
         for service in services { orders += try await service.overdue(limit: limit).orders }
-        func since(_ order: RecentOrder) -> String { order.notes?.compactMap(\.overdueSince).min() ?? "" }
-        return RecentOrders(orders: Array(orders.sorted { since($0) < since($1) }.prefix(max(limit, 1))))
+        return RecentOrders(orders: orders.longestOverdue(limit: max(limit, 1)))
     }
 
     func intervene(_ asked: OrderService.Intervention) async throws -> RecentOrder {

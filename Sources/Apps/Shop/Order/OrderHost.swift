@@ -32,6 +32,7 @@ enum OrderHost {
         if let shards { services.append(shards.set) }
         for service in desk.services {
             let relay = OutboxRelay(from: service.store.database, interval: relayInterval, logger: platform.logger) {
+                try await service.store.partition?.waitForEarlierEvents()
                 try await brokers.publish($0, to: $1)
             }
             let drafts = platform.repeating("settling order drafts", every: .seconds(OrderService.draftTimeoutSeconds))
@@ -50,6 +51,9 @@ enum OrderHost {
         ) {
             if OrderSettings(SettingValues(config)).isAuditing { try await auditor.round() }
         }
+        if platform.partition != nil {
+            services.append(OrderHandover(health: platform.app.health, desk: desk, auditor: auditor))
+        }
         services.append(platform.after([.inventory, .payment], rounds))
         let site = sites?.part(of: platform, door: door)
         platform.serve(services: services, rpc: OrderRPC.serving(desk, auditor), site: site) {
@@ -62,16 +66,17 @@ enum OrderHost {
         on database: any SQLDatabase, of count: Int, _ platform: ShopPlatform, _ peers: OrderPeers,
         _ config: ConfigCenter
     ) -> OrderService {
-        let store = OrderStore(database: database)
+        let store = OrderStore(database: database, partition: platform.partition)
         let saga = OrderSaga.definition(OrderSteps(peers: peers, store: store, clock: platform.clock))
         var settings = SagaCoordinator.Settings()
         settings.retention = sagaRetention
         let current = OrderSettings.reader(of: config, sharedAmong: count)
         settings.maxConcurrent = current().maxRunning
         let coordinator = SagaCoordinator(
-            database: database, owner: platform.instance.id, settings: settings,
+            database: database, owner: platform.app.sagaOwner, settings: settings,
             wallClock: { [clock = platform.clock] in clock.milliseconds }, logger: platform.logger)
         coordinator.register(saga)
+        platform.partition?.admit(sagasOf: coordinator) { OrderSagaState.userID(in: $1) }
         let open = OpenOrders(store: store, concurrency: settings.maxConcurrent)
         coordinator.onEnd(open.ended)
         return OrderService(

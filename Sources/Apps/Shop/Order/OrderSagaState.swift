@@ -1,4 +1,5 @@
 import ApusObservability
+import Foundation
 
 /// What the saga of an order must know to run without asking again: written once, with the order.
 ///
@@ -33,6 +34,19 @@ final class OrderSagaState: Codable, Sendable {
         self.total = total
         self.currency = currency
         self.cardToken = cardToken
+    }
+
+    private static let userMember: [UInt8] = Array(#""userID":""#.utf8)
+
+    /// Returns the user of a stored state. It is the last member of `json`, so only states of earlier releases are decoded.
+    static func userID(in stored: [UInt8]) -> String? {
+        let text: ArraySlice<UInt8> = stored.dropLast(2)
+        if let quote = text.lastIndex(of: UInt8(ascii: "\"")),
+            text[...quote].suffix(userMember.count) == userMember[...]
+        {
+            return String(decoding: text[(quote + 1)...], as: UTF8.self)
+        }
+        return try? JSONDecoder().decode(OrderSagaState.self, from: Data(stored)).userID
     }
 
     /// The same JSON as its `Codable` conformance gives, at a fraction of the cost.

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusRPC
 import ApusSQL
 import ApusSecurity
@@ -41,6 +42,11 @@ extension OrderService {
         let drafts = try await store.database.read {
             try OrderDraft.find(outside: recent, limit: Self.maxDraftsPerSweep, in: $0)
         }
-        for draft in drafts { try await settle(draft) }
+        for draft in drafts {
+            let pass: PartitionPass?
+            do { pass = try await store.pass(for: draft.order.userID) } catch is WrongPartition { continue }
+            defer { pass?.end() }
+            try await settle(draft)
+        }
     }
 }

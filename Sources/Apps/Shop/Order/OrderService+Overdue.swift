@@ -1,3 +1,4 @@
+import ApusApp
 import ApusRPC
 import ApusSecurity
 import ApusTransactions
@@ -16,17 +17,20 @@ extension OrderService {
     func overdue(limit: Int) async throws -> RecentOrders {
         var orders: [RecentOrder] = []
         for saga in try await coordinator.overdue(limit: limit) {
-            if let order = try await store.order(saga.id) { orders.append(RecentOrder(order, saga: saga)) }
+            if let order = try await store.order(saga.id), store.serves(order.userID) {
+                orders.append(RecentOrder(order, saga: saga))
+            }
         }
         return RecentOrders(orders: orders)
     }
 
     /// - Returns: the order afterwards.
-    /// - Throws: `Problem`: 404, 409 unless the step is being undone or confirmed, 422.
+    /// - Throws: `Problem`: 404, 409 unless the step is being undone or confirmed, 422, 503.
     func intervene(_ asked: Intervention) async throws -> RecentOrder {
         let (id, now) = (asked.orderID, clock.milliseconds)
-        let unknown = Problem.notFound("There is no such order.")
-        guard Identifiers.isRecordID(id) else { throw unknown }
+        guard Identifiers.isRecordID(id) else { throw Self.unknownOrder }
+        let pass: PartitionPass? = try await pass(forOrder: id)
+        defer { pass?.end() }
         do {
             switch asked.kind {
             case .retried:
@@ -49,8 +53,19 @@ extension OrderService {
             default: throw Problem.unprocessable(detail)
             }
         }
-        guard let order = try await store.order(id) else { throw unknown }
+        guard let order = try await store.order(id) else { throw Self.unknownOrder }
         return RecentOrder(order, saga: try await coordinator.status(of: id))
+    }
+
+    private func pass(forOrder id: String) async throws -> PartitionPass? {
+        guard store.partition != nil else { return nil }
+        guard let order = try await store.order(id) else { throw Self.unknownOrder }
+        do {
+            return try await store.pass(for: order.userID)
+        } catch is WrongPartition {
+            throw Problem.unavailable(
+                "The order is moving to another partition.", policy: "partition", retryAfter: .seconds(1))
+        }
     }
 }
 

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusChannels
 import ApusPrimitives
 import ApusRPC
@@ -6,6 +7,8 @@ import ApusSecurity
 import ApusTransactions
 
 extension OrderService {
+    static let unknownOrder: Problem = .notFound("There is no such order.")
+
     struct Page: Sendable {
         let orders: [Order]
         /// The cursor of the next page; nil on the last one.
@@ -39,12 +42,13 @@ extension OrderService {
 
     /// - Parameter wait: how long to hold the answer back while the order is pending.
     /// - Throws: `Problem` 404, also for another user's order, so as not to reveal that it exists.
+    ///   `WrongPartition` if the user has moved during the wait.
     func order(_ id: String, of user: String, waiting wait: Duration = .zero) async throws -> OrderView {
         guard wait > .zero, let known = open.remembered(id), known.order.userID == user,
             (0..<Self.maxRememberedAge).contains(clock.milliseconds - known.order.createdAt)
         else { return try await storedOrder(id, of: user, waiting: wait) }
         let time = TimeSource.continuous
-        let limit = time.now() + wait
+        let limit = beginWait(of: wait)
         var steps: [SagaStepStatus]?
         repeat {
             let deadline = Deadline(expires: min(time.now() + Self.maxWaitInMemory, limit))
@@ -54,7 +58,7 @@ extension OrderService {
             } catch {
                 try Task.checkCancellation()
             }
-        } while time.now() < limit && coordinator.runningStatus(of: id) != nil
+        } while time.now() < limit && open.allowsWaits && coordinator.runningStatus(of: id) != nil
         open.forget(id)
         guard let steps else {
             return try await storedOrder(id, of: user, waiting: max(.zero, limit - time.now()))
@@ -73,19 +77,20 @@ extension OrderService {
     @inline(never)
     func storedOrder(_ id: String, of user: String, waiting wait: Duration) async throws -> OrderView {
         let time = TimeSource.continuous
-        let limit = time.now() + wait
+        let limit = beginWait(of: wait)
         return try await open.watching(id) { end in
             var backoff = Backoff(from: Self.firstPause, to: .seconds(1))
             while true {
-                guard var order = try await store.order(id, of: user) else {
-                    throw Problem.notFound("There is no such order.")
-                }
+                let pass: PartitionPass? = try await store.pass(for: user)
+                defer { pass?.end() }
+                guard var order = try await store.order(id, of: user) else { throw Self.unknownOrder }
                 guard order.status == .pending else { return OrderView(order, steps: try await steps(of: order)) }
-                guard time.now() < limit else {
+                guard time.now() < limit, open.allowsWaits else {
                     let steps = try await steps(of: order)
                     let isQueued = steps.first?.phase == SagaStepPhase.pending.rawValue
                     return OrderView(order, steps: steps, queue: isQueued ? try await open.queue().place(of: id) : nil)
                 }
+                pass?.end()
                 let saga = try? await Deadline(expires: min(time.now() + backoff.next(), limit)).run {
                     try await end.value
                 }
@@ -96,6 +101,8 @@ extension OrderService {
                     if saga.phase == .succeeded {
                         order.status = .confirmed
                     } else {
+                        let pass: PartitionPass? = try await store.pass(for: user)
+                        defer { pass?.end() }
                         order = try await store.order(id, of: user) ?? order
                     }
                     return OrderView(order, steps: steps)
@@ -104,13 +111,26 @@ extension OrderService {
         }
     }
 
+    /// Ends the request's pass, so that the user can move meanwhile, and returns the time at which the wait ends.
+    private func beginWait(of wait: Duration) -> MonotonicTime {
+        let now: MonotonicTime = TimeSource.continuous.now()
+        guard store.partition != nil else { return now + wait }
+        PartitionPass.current?.end()
+        guard let deadline = Deadline.current else { return now + wait }
+        // A forwarded request may have used most of its time at the previous partition.
+        return now + min(wait, max(.zero, deadline.expires - now - Self.responseMargin))
+    }
+
+    /// The part of a request's deadline that is kept for the response.
+    private static let responseMargin: Duration = .milliseconds(500)
+
     /// Another instance may run the order, and only the database tells of that.
     private static let firstPause = Duration.milliseconds(150)
 
     /// The latest orders of all users, without the users.
     func recent(limit: Int) async throws -> RecentOrders {
         var recent: [RecentOrder] = []
-        for order in try await store.recent(limit: limit) {
+        for order in try await store.recent(limit: limit) where store.serves(order.userID) {
             recent.append(RecentOrder(order, saga: try await sagaStatus(of: order)))
         }
         return RecentOrders(orders: recent)

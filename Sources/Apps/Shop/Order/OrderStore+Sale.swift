@@ -16,7 +16,15 @@ extension OrderStore {
 
     /// Oldest first.
     func openIDs(upTo limit: Int) async throws -> [String] {
-        try await database.read { connection in
+        if isMoving {
+            return try await database.read { connection in
+                try connection.query(
+                    "SELECT id, user_id FROM orders WHERE status = 'pending' ORDER BY id LIMIT \(limit)"
+                )
+                .filter { serves(try $0.decode(at: 1)) }.map { try $0.decode(at: 0) }
+            }
+        }
+        return try await database.read { connection in
             try connection.query("SELECT id FROM orders WHERE status = 'pending' ORDER BY id LIMIT \(limit)").map {
                 try $0.decode(at: 0)
             }

@@ -8,6 +8,8 @@ import ApusSQL
 /// The transaction that gives an order a status also adds its event to the outbox.
 struct OrderStore: Sendable {
     let database: any SQLDatabase
+    /// The partition that has the database; nil for data without partitions.
+    var partition: Partition?
 
     static let migrations = tables + Outbox.migrations + [saleTables, OrderDraft.migration]
 

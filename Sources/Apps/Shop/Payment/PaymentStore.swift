@@ -1,3 +1,4 @@
+import ApusApp
 import ApusSQL
 import ApusSecurity
 
@@ -23,6 +24,14 @@ struct PaymentStore: Sendable {
         settle = database.batched(key: { $0.request.orderID }, Self.settle(each:in:))
         refund = database.batched(key: { $0.orderID }, Self.refund(each:in:))
     }
+
+    /// A card names no buyer. Only those of open orders are stored, and their copies expire with them.
+    static let partitioning: DatabaseSchema.Partitioning = .init(tables: [
+        PartitionedTables("cards", id: "token_digest", key: .everywhere),
+        PartitionedTables(
+            "charges", id: "order_id", key: .parent(component: ShopPart.order.rawValue, table: "orders"),
+            children: ["ledger": "order_id"]),
+    ])
 
     static let migrations = [
         SQLMigration(

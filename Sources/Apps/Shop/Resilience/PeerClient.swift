@@ -1,4 +1,5 @@
 import ApusApp
+import ApusCoordination
 import ApusRPC
 import ApusResilience
 import ApusSecurity
@@ -10,8 +11,17 @@ import ApusSecurity
 struct PeerClient: Sendable {
     private let client: ServiceClient
 
-    init(_ client: ServiceClient, controls: ShopControls) {
+    /// The client for calls with a `PartitionRoute`. It has no breaker for a whole service, which one partition could open.
+    let routed: ServiceClient
+    let directory: ServiceDirectory
+
+    init(directory: ServiceDirectory, settings: ServiceClientSettings, controls: ShopControls) {
+        let client: ServiceClient = ServiceClient(directory: directory, settings: settings)
         self.client = client
+        self.directory = directory
+        var routing: ServiceClientSettings = settings
+        routing.policy.bulkhead = ShopPolicies.standardCalls(to: .order).bulkhead
+        routed = ServiceClient(directory: directory, settings: routing)
         for part in ShopPart.services {
             let standard = ShopPolicies.standardCalls(to: part)
             client.update(standard, of: part.rawValue)

@@ -12,14 +12,32 @@ struct ShopControls: Sendable {
     let policies: LivePolicies
     /// Nil in a shop that is not here to be disturbed.
     let faults: FaultDesk?
+    private let store: any CoordinationStore
     private let logger: Logger
 
     init(store: any CoordinationStore, allowsFaults: Bool, logger: Logger) {
         policies = LivePolicies(store: store, names: ShopPolicies.names, logger: logger)
         faults = allowsFaults ? FaultDesk(store: store, logger: logger) : nil
+        self.store = store
         self.logger = logger
         settings.add(policies.center) { [policies] key, text in policies.validationError(of: text, for: key) }
         if let faults { settings.add(faults.center) { _, text in FaultDesk.flaw(of: text) } }
+    }
+
+    /// Creates the controls of one partition, so that its policies and settings end with it. Run its `policies`.
+    init(forPartitionOf process: ShopControls) {
+        store = process.store
+        logger = process.logger
+        faults = process.faults
+        policies = LivePolicies(store: store, names: ShopPolicies.names, logger: logger)
+    }
+
+    /// Returns the live settings of a service, and shows them to the operator. The caller runs them.
+    func config(of part: ShopPart, logger: Logger) -> ConfigCenter {
+        let center: ConfigCenter = ConfigCenter(
+            store: store, namespace: part.rawValue, defaults: part.settings, logger: logger)
+        settings.add(center) { part == .order ? OrderSettings.flaw(ofKey: $0, $1) : nil }
+        return center
     }
 
     /// What has to run before the services do.

@@ -40,13 +40,17 @@ struct UserStore: Sendable {
         }
     }
 
-    func user(id: String) async throws -> User? {
+    func user(id: String) async throws -> User? { try await users(ids: [id]).first }
+
+    /// Returns those of the users that exist.
+    func users(ids: [String]) async throws -> [User] {
         try await database.read { connection in
-            try connection.query("SELECT id, name, email, created_at FROM users WHERE id = \(id)").first.map { row in
-                User(
-                    id: try row.decode("id"), name: try row.decode("name"), email: try row.decode("email"),
-                    createdAt: try row.decode("created_at"))
-            }
+            try connection.query(each: ids) { "SELECT id, name, email, created_at FROM users WHERE id = \($0)" }
+                .joined().map { row in
+                    User(
+                        id: try row.decode("id"), name: try row.decode("name"), email: try row.decode("email"),
+                        createdAt: try row.decode("created_at"))
+                }
         }
     }
 

@@ -21,9 +21,12 @@ struct MailServiceTests {
 
     private func service(_ instance: String = "mail-1", name: String = "Ada") throws -> MailService {
         let addresses = ["ada": "ada@example.com", "eve": "eve@example.com\r\nBcc: all"]
-        return MailService(folder: try FileSpool(at: data.url.appending(path: "mail"), for: instance)) { [lookups] id in
-            lookups.withLock { $0.append(id) }
-            return addresses[id].map { UserAPI.UserResponse(User(id: id, name: name, email: $0, createdAt: 0)) }
+        return MailService(folder: try FileSpool(at: data.url.appending(path: "mail"), for: instance)) {
+            [lookups] ids in
+            lookups.withLock { $0 += ids }
+            return ids.compactMap { id in
+                addresses[id].map { UserAPI.UserResponse(User(id: id, name: name, email: $0, createdAt: 0)) }
+            }
         }
     }
 

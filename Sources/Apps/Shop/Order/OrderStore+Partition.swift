@@ -1,0 +1,25 @@
+import ApusApp
+
+extension OrderStore {
+    static let partitioning: DatabaseSchema.Partitioning = .init(tables: [
+        PartitionedTables(
+            "orders", id: "id", key: .column("user_id"),
+            children: [
+                "order_lines": "order_id", "order_places": "order_id", "apus_sagas": "id",
+                "apus_saga_signals": "saga_id",
+            ]),
+        PartitionedTables("order_drafts", id: "user_id", key: .column("user_id")),
+        PartitionedTables("unpaid_orders", id: "user_id", key: .column("user_id")),
+    ])
+
+    /// Whether the tables may also have incomplete copies of another partition's orders.
+    var isMoving: Bool { partition?.isMoving == true }
+
+    /// Returns whether the user's orders belong here at this moment.
+    func serves(_ user: String) -> Bool { partition?.serves(user) ?? true }
+
+    /// Keeps the user's orders here until the pass ends. Returns nil for data without partitions.
+    ///
+    /// - Throws: as `Partition.enter`.
+    func pass(for user: String) async throws -> PartitionPass? { try await partition?.enter(user) }
+}

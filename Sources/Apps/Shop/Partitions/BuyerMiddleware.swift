@@ -1,0 +1,33 @@
+import ApusApp
+import ApusHosting
+import ApusRPC
+import Hummingbird
+
+/// Runs each request about a buyer in that buyer's partition.
+///
+/// It finds the buyer as the handler does, from the matched route and the verified token, so the two cannot disagree.
+struct BuyerMiddleware: RouterMiddleware {
+    typealias Context = ServiceContext
+
+    let part: ShopPart
+    let partition: Partition
+    let client: ServiceClient
+    /// The handlers' verifier, which checks the signature of a token only once.
+    let verifier: TokenVerifier
+
+    func handle(
+        _ request: Request, context: ServiceContext,
+        next: @concurrent (Request, ServiceContext) async throws -> Response
+    ) async throws -> Response {
+        let buyer: String
+        if let route = context.endpointPath, route.hasPrefix("/cart") || route.hasPrefix("/orders") {
+            buyer = try await verifier.caller(of: request, needing: nil).user
+        } else if context.parameters.get("user") != nil {
+            buyer = try context.identifier("user")
+        } else {
+            return try await next(request, context)
+        }
+        return try await PartitionMiddleware(partition, service: part.rawValue, client: client) { _ in buyer }
+            .handle(request, context: context, next: next)
+    }
+}

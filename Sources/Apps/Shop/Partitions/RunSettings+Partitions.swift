@@ -1,0 +1,33 @@
+import ApusCoordination
+import ArgumentParser
+
+extension RunSettings {
+    /// The error message for the first setting that cannot be used with partitioned data, or nil.
+    var partitionConflict: String? {
+        if !parts.isDisjoint(with: ShopPart.partitioned), !parts.isSuperset(of: ShopPart.partitioned) {
+            let names: String = ShopPart.partitioned.map(\.rawValue).joined(separator: ",")
+            return "--only: a process of a partitioned shop runs all or none of \(names)"
+        }
+        if let part = ShopPart.partitioned.first(where: { names(of: $0).count > 1 }) {
+            return "--instances: a partitioned shop has one instance of \(part.rawValue) for each partition; "
+                + "add partitions with `shop reshard`"
+        }
+        if orderShards ?? 1 > 1 {
+            return
+                "--order-shards: a partitioned shop has no order shards; leave it out, and existing shards are merged"
+        }
+        return nil
+    }
+
+    /// Reads `--partitioned`. Call it after the settings that `partitionConflict` checks have been read.
+    mutating func readPartitioned(_ flag: Bool, _ environment: [String: String]) throws {
+        guard let (text, name) = Self.pick(flag ? "1" : nil, "--partitioned", environment, "SHOP_PARTITIONED") else {
+            return
+        }
+        guard case .bool(let isOn)? = SettingValue(text, like: false) else {
+            throw ValidationError("\(name): '\(text)' is neither 1 (partition the data) nor 0")
+        }
+        isPartitioned = isOn
+        if isOn, let partitionConflict { throw ValidationError(partitionConflict) }
+    }
+}

@@ -1,0 +1,34 @@
+import ApusApp
+import ArgumentParser
+
+struct ReshardCommand: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "reshard",
+        abstract: "Add or remove partitions while the shop runs.",
+        discussion: """
+            The shop must have been started with --partitioned. Its processes move the buyers, and this command prints \
+            their progress. If it is interrupted, they continue; run it without --add, --remove and --to to resume.
+
+            Exit status: 0 if all buyers have moved; 1 if not (one line says why); 64 for an invalid flag.
+            """)
+
+    @OptionGroup var change: ReshardOptions
+    @OptionGroup var source: DataOptions
+
+    func run() async throws {
+        let settings: DataSettings = try source.settings().dataSettings
+        try await reportingFailure { try await DataLayout.shop.reshard(settings, change, report: ClusterProcess.write) }
+    }
+}
+
+struct PartitionsCommand: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "partitions", abstract: "List the partitions of a shop, with their locations and slots.")
+
+    @OptionGroup var source: DataOptions
+
+    func run() async throws {
+        let settings: DataSettings = try source.settings().dataSettings
+        ClusterProcess.write(try await reportingFailure { try await DataLayout.shop.describePartitions(settings) })
+    }
+}

@@ -1,0 +1,141 @@
+import ApusApp
+import ApusCoordination
+import ApusGateway
+import ApusKV
+import ApusPrimitives
+import ArgumentParser
+import AsyncHTTPClient
+import Foundation
+import Logging
+import NIOCore
+import NIOHTTP1
+import ServiceLifecycle
+import TestSupport
+import Testing
+
+@testable import shop
+
+extension LiveTests {
+    struct ReshardedShopTests {
+        private typealias Buyer = (customer: Customer, orderID: String)
+        private static let card: String = "4242424242424242"
+
+        @Test(.timeLimit(.minutes(3)))
+        func `buyers keep their carts, orders and keys when an existing shop is partitioned and resharded`()
+            async throws
+        {
+            let directory: TemporaryDirectory = try TemporaryDirectory()
+            defer { withExtendedLifetime(directory) {} }
+            var settings: RunSettings = RunSettings()
+            settings.data = directory.url
+            settings.port = 0
+            var buyers: [Buyer] = []
+            try await run(settings) { _, url in
+                for number in 1...8 {
+                    let customer: Customer = try await Customer("buyer\(number)", client: .shared, url: url)
+                    #expect(try await customer.add("nest-box", quantity: 1).status == 200)
+                    buyers.append((customer, try await order(as: customer, key: "first")))
+                    #expect(try await customer.add("nest-box", quantity: 2).status == 200)
+                }
+            }
+
+            settings.isPartitioned = true
+            try await run(settings) { shop, url in
+                for index in buyers.indices { buyers[index].customer.doors = Doors([url]) }
+                for count in [3, 2] {
+                    try await DataLayout.shop.reshard(settings.dataSettings, .parse(["--to", String(count)])) { _ in }
+                    try await eventually {
+                        ShopPart.partitioned.allSatisfy {
+                            shop.runtime.directory.partitions(of: $0) == (Array(1...count), true)
+                        }
+                    }
+                    for buyer in buyers { try await check(buyer, at: shop.runtime.directory) }
+                }
+                for buyer in buyers {
+                    buyers.append((buyer.customer, try await order(as: buyer.customer, key: "second")))
+                }
+
+                let client: PeerClient = ShopClients(of: shop.runtime, controls: shop.controls).client(of: nil)
+                let ids: [String] = buyers.map(\.orderID).sorted(by: >)
+                try await eventually { (try? await client.recentOrders(limit: 50))?.orders.map(\.id) == ids }
+                #expect(try await client.sale().audit.breaches == [])
+            }
+            let books: Books = try await Books(at: settings.location)
+            #expect(books.discrepancies() == [])
+            #expect(books.orders.count == buyers.count)
+
+            settings.isPartitioned = false
+            settings.orderShards = 2
+            let error: AppError? = await #expect(throws: AppError.self) {
+                try await ServiceData.migrate(settings, logger: Logger(label: "test"))
+            }
+            #expect(error?.description.hasPrefix("--order-shards") == true)
+        }
+
+        @Test(arguments: [
+            ["--only", "order"], ["--instances", "2"], ["--order-shards", "2"],
+        ])
+        func `a flag that conflicts with partitions is named`(flags: [String]) throws {
+            _ = try RunCommand.parse(flags)
+            let error: (any Error)? = #expect(throws: (any Error).self) {
+                _ = try RunCommand.parse(flags + ["--partitioned"])
+            }
+            #expect(RunCommand.message(for: try #require(error)).hasPrefix(flags[0]))
+        }
+
+        @Test func `the buyer is found in saga states of both formats`() {
+            let state: OrderSagaState = OrderSagaState(
+                orderID: "A", userID: "ada", cartVersion: 1, lines: [], total: 0, currency: "EUR", cardToken: "t")
+            let earlier: String =
+                #"{"userID":"ada","cardToken":"t","cartVersion":1,"currency":"EUR","lines":[],"total":0,"orderID":"A"}"#
+            #expect([state.json, Array(earlier.utf8), []].map(OrderSagaState.userID(in:)) == ["ada", "ada", nil])
+        }
+
+        /// Asks the instances of all partitions, of which all but one must forward the request.
+        private func check(_ buyer: Buyer, at directory: ServiceDirectory) async throws {
+            func callers(of service: String) -> [Customer] {
+                directory.instances(of: service).map { instance in
+                    var customer: Customer = buyer.customer
+                    customer.doors = Doors([AppProcess.url(host: instance.host, port: instance.port)])
+                    return customer
+                } + [buyer.customer]
+            }
+            for customer in callers(of: "order") {
+                #expect(try await order(as: customer, key: "first") == buyer.orderID)
+            }
+            for customer in callers(of: "cart") {
+                #expect(try await customer.get("/cart").decode(Customer.Cart.self).lines.map(\.product) == ["nest-box"])
+            }
+        }
+
+        /// Returns the ID of the order once it is confirmed.
+        private func order(as customer: Customer, key: String) async throws -> String {
+            let placed: Customer.Placed = try await customer.order(card: Self.card, key: key).decode()
+            try await eventually {
+                try await customer.get("/orders/\(placed.id)?wait_ms=1000").decode(Customer.Seen.self).status
+                    == "confirmed"
+            }
+            return placed.id
+        }
+
+        private func run(_ settings: RunSettings, _ body: (ShopApplication, _ url: String) async throws -> Void)
+            async throws
+        {
+            var logger: Logger = Logger(label: "test")
+            logger.logLevel = .error
+            let shop: ShopApplication = try await ShopApplication(settings, logger: logger)
+            try await shop.runtime.store.put("apus/config/user/scrypt_log2_n", "10")
+            try await shop.runtime.store.put("apus/config/user/scrypt_p", "1")
+            let services: ServiceGroup = ServiceGroup(services: shop.services, logger: logger)
+            try await withThrowingTaskGroup(of: Void.self) { tasks in
+                tasks.addTask { try await services.run() }
+                try await shop.waitUntilReady()
+                let port: Int = try #require(try await shop.gateway?.boundAddress.port)
+                try await body(shop, AppProcess.url(host: settings.host, port: port))
+                await services.triggerGracefulShutdown()
+                try await tasks.waitForAll()
+            }
+            await shop.runtime.close()
+        }
+    }
+}
