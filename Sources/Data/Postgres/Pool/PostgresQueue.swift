@@ -9,8 +9,13 @@ struct PostgresQueue {
 
     mutating func append(_ job: PostgresJob) { jobs[job.route.lane.rawValue].append(job) }
 
+    /// Keeps each lane in the order of submission. Retries that went to the front would starve the older retries.
     mutating func putBack(_ returned: [PostgresJob]) {
-        for job in returned.reversed() { jobs[job.route.lane.rawValue].prepend(job) }
+        for job in returned.reversed() {
+            let lane: Int = job.route.lane.rawValue
+            let index: Int = jobs[lane].firstIndex { $0.submitted >= job.submitted } ?? jobs[lane].endIndex
+            jobs[lane].insert(job, at: index)
+        }
     }
 
     /// The oldest job of the lanes that have room. It takes a place in its lane, until `leave`.

@@ -1,0 +1,20 @@
+import ApusPrimitives
+import Testing
+
+@testable import ApusPostgres
+
+struct PostgresQueueTests {
+    @Test func `a retry does not overtake older retries`() {
+        let caller = PostgresJob.Caller(begin: { true }, answer: { _ in }, isCancelled: Locked(false))
+        let jobs: [PostgresJob] = (0..<5).map { _ in
+            PostgresJob(work: .body { _ in }, route: .init(lane: .turn, writes: true), caller: caller)
+        }
+        var queue = PostgresQueue()
+        for index in [1, 2, 4, 0, 3] { queue.putBack([jobs[index]]) }
+        for job in jobs {
+            let next: PostgresJob? = queue.enter()
+            #expect(next?.submitted == job.submitted)
+            queue.leave(.turn)
+        }
+    }
+}
