@@ -15,6 +15,9 @@ struct ShardCharter: Codable, Sendable, Equatable {
 struct ShardSession: Sendable {
     enum Lock {
         case none, shared, exclusive
+        /// A shared lock only if the slot accepts writes. A rejected writer's lock would block the cutover, and would
+        /// make its commit wait for the disk.
+        case sharedIfWritable
     }
 
     /// Everything that a shard says about itself and the others.
@@ -108,6 +111,12 @@ struct ShardSession: Sendable {
                     pg_advisory_xact_lock_shared(CAST(tableoid AS int4), CAST(slot AS int4))
                 FROM apus_shard_slots WHERE slot = \(slot) FOR SHARE
                 """
+            case .sharedIfWritable:
+                """
+                SELECT state, epoch, peer, round_number, grace_ms, (SELECT pulse FROM apus_shard),
+                    pg_advisory_xact_lock_shared(CAST(tableoid AS int4), CAST(slot AS int4))
+                FROM apus_shard_slots WHERE slot = \(slot) AND state IN ('owned', 'leaving', 'arrived') FOR SHARE
+                """
             case .exclusive:
                 """
                 SELECT state, epoch, peer, round_number, grace_ms, (SELECT pulse FROM apus_shard),
@@ -116,6 +125,11 @@ struct ShardSession: Sendable {
                 """
             }
         guard let row = try connection.queryOne(query) else {
+            if isPostgres, lock == .sharedIfWritable {
+                let found: SlotRecord? = try record(of: slot, .none, connection)
+                // Under READ COMMITTED the state can change between the two statements.
+                return found?.takesWrites == true ? try record(of: slot, .shared, connection) : found
+            }
             try checkPulse(connection)
             return nil
         }
@@ -165,24 +179,44 @@ struct ShardSession: Sendable {
             """)
     }
 
-    /// When it returns, all transactions that saw `old` have ended.
+    /// Replaces a record by compare-and-swap, after the transactions that have locked `old` have ended.
     ///
     /// - Returns: the record that it found, which has been replaced if it is `old`.
     func swap(_ slot: Int, from old: SlotRecord?, to new: SlotRecord) async throws -> SlotRecord? {
         try await database.transaction { connection in
+            if isPostgres, let old {
+                if try connection.execute(update(slot, from: old, to: new)) == 1 { return old }
+                let found: SlotRecord? = try record(of: slot, .none, connection)
+                if found != old { return found }
+            }
             let found = try record(of: slot, .exclusive, connection)
             if found == old { try Self.write(new, of: slot, connection) }
             return found
         }
     }
 
-    func note(_ key: ShardKey, in slot: Int, under record: SlotRecord, _ connection: any SQLConnection) throws {
-        try connection.execute(
+    /// Returns the swap as one PostgreSQL statement, which locks nothing if another process has already changed the record.
+    private func update(_ slot: Int, from old: SlotRecord, to new: SlotRecord) -> SQLQuery {
+        let isOld: SQLQuery = """
+            state = \(old.state) AND epoch = \(old.epoch) AND peer = \(old.peer) AND round_number = \(old.round)
+                AND grace_ms = \(old.graceMilliseconds)
             """
+        return """
+            UPDATE apus_shard_slots SET state = \(new.state), epoch = \(new.epoch), peer = \(new.peer),
+                round_number = \(new.round), grace_ms = \(new.graceMilliseconds)
+            WHERE \(isOld) AND slot = (SELECT slot FROM (
+                SELECT slot, pg_advisory_xact_lock(CAST(tableoid AS int4), CAST(slot AS int4)) FROM apus_shard_slots
+                WHERE slot = \(slot) AND \(isOld) AND (SELECT pulse FROM apus_shard) >= \(leastPulse)) AS locked)
+            """
+    }
+
+    func note(_ key: ShardKey, in slot: Int, under record: SlotRecord, _ connection: any SQLConnection) throws {
+        let insert: SQLQuery = """
             INSERT INTO apus_shard_changes (slot, epoch, round_number, shard_key)
             VALUES (\(slot), \(record.epoch), \(record.round), \(key.description)) ON CONFLICT DO NOTHING
-            """)
-        if isPostgres, record.state == .leaving { _ = try connection.query(RowNotes.switchOn) }
+            """
+        // These share the next round trip, because a freeze has to wait for this transaction.
+        try connection.execute(each: isPostgres && record.state == .leaving ? [insert, RowNotes.switchOn] : [insert])
     }
 
     /// Its columns; none if the table has no primary key.

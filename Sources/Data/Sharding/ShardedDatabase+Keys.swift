@@ -1,3 +1,4 @@
+import ApusChannels
 import ApusPrimitives
 public import ApusSQL
 
@@ -25,7 +26,7 @@ extension ShardedDatabase {
         let slot: Int = layout.slot(of: key)
         return try await serving(slot) { session, epoch in
             try await session.database.transaction { connection -> Answer<T> in
-                let found = try session.record(of: slot, .shared, connection)
+                let found = try session.record(of: slot, .sharedIfWritable, connection)
                 guard let record = found, record.takesWrites, record.epoch >= epoch else { return .refused(found) }
                 if record.notesWrites { try session.note(key, in: slot, under: record, connection) }
                 return .served(try body(connection, slot))
@@ -69,10 +70,10 @@ extension ShardedDatabase {
         _ slot: Int, _ attempt: (ShardSession, _ leastEpoch: Int64) async throws -> Answer<T>
     ) async throws -> T {
         let route = try await route(of: slot)
-        var (search, steps) = (SlotSearch(at: route.shard), 0)
+        var name: String = route.shard
         var firstRefusal: ContinuousClock.Instant?
-        while steps < Self.maxSteps {
-            let shard = shard(search.shard)
+        for _ in 0..<Self.maxSteps {
+            let shard = shard(name)
             let waited = firstRefusal?.duration(to: .now) ?? .zero
             switch try await shard.use({ try await attempt($0, route.epoch) }) {
             case .served(let value):
@@ -84,18 +85,41 @@ extension ShardedDatabase {
                 }
                 let since = firstRefusal ?? .now
                 firstRefusal = since
-                learn(record, of: slot, at: shard.name)
-                switch search.refused(by: record, after: since.duration(to: .now)) {
-                case .wait:
-                    try await Task.sleep(for: Self.frozenPoll)
-                    continue
-                case .swap(let next): _ = try await shard.use { try await $0.swap(slot, from: record, to: next) }
-                case .ask: break
-                }
-                steps += 1
+                let origin: SlotAtShard = SlotAtShard(slot: slot, shard: name)
+                name = try await searches.run(origin) { try await self.follow(record, from: origin, since: since) }
             }
         }
-        throw SQLError(.unavailable, "no shard serves slot \(slot); see `apus shards check`")
+        throw Self.unserved(slot)
+    }
+
+    /// Waits for a cutover to end, and returns the shard to try next. It polls without locks, which would delay the mover.
+    private func follow(_ first: SlotRecord, from origin: SlotAtShard, since: ContinuousClock.Instant) async throws
+        -> String
+    {
+        let slot: Int = origin.slot
+        var search: SlotSearch = SlotSearch(at: origin.shard)
+        var found: SlotRecord? = first
+        var steps: Int = 0
+        while steps < Self.maxSteps {
+            guard let record = found else { throw ShardSession.stale(search.shard) }
+            learn(record, of: slot, at: search.shard)
+            // A later freeze ends the search too, because readers need not wait for it.
+            if record.takesWrites || record.serves && record != first { return search.shard }
+            let step: SlotSearch.Step = search.refused(by: record, after: since.duration(to: .now))
+            if step == .wait { try await Task.sleep(for: Self.frozenPoll) } else { steps += 1 }
+            found = try await shard(search.shard).use { session -> SlotRecord? in
+                guard case .swap(let next) = step else {
+                    return try await session.database.read { try session.record(of: slot, .none, $0) }
+                }
+                let before: SlotRecord? = try await session.swap(slot, from: record, to: next)
+                return before == record ? next : before
+            }
+        }
+        throw Self.unserved(slot)
+    }
+
+    private static func unserved(_ slot: Int) -> SQLError {
+        SQLError(.unavailable, "no shard serves slot \(slot); see `apus shards check`")
     }
 
     private func route(of slot: Int) async throws -> Route {

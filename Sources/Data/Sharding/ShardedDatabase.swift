@@ -1,3 +1,4 @@
+import ApusChannels
 import ApusObservability
 import ApusPrimitives
 public import ApusResilience
@@ -33,6 +34,11 @@ public final class ShardedDatabase: Sendable {
         let epoch: Int64
     }
 
+    struct SlotAtShard: Hashable {
+        let slot: Int
+        let shard: String
+    }
+
     struct State {
         var shards: [String: Shard] = [:]
         var routes: [Route?]
@@ -49,6 +55,8 @@ public final class ShardedDatabase: Sendable {
     let logger: Logger
     let open: Open
     let state: Locked<State>
+    /// Calls that one shard has rejected for one slot share the search for its owner.
+    let searches: SingleFlight<SlotAtShard, String> = SingleFlight()
 
     /// Opens shards that `create` has set up. Those that are away are tried again when they are needed.
     ///
@@ -105,7 +113,7 @@ public final class ShardedDatabase: Sendable {
     /// Also those that were removed.
     var known: [Shard] { state.withLock { Array($0.shards.values) }.sorted { $0.name < $1.name } }
 
-    /// The longest that a move has held up a call of this value.
+    /// The longest time from a call's first rejection by a moving slot to the start of its successful attempt.
     public var longestWait: Duration { state.withLock { $0.longestWait } }
 
     /// The shard that served `key` when it was last seen; nil if that shard has never answered.

@@ -7,6 +7,9 @@ import Testing
 
 struct ReshardingTests {
     private static let clients = Search.count(16, of: 64)
+    /// `APUS_RESHARD_SLOTS` (40 to 256) shortens the long run, with the same clients and the same rows in each slot.
+    private static let slots: Int = Search.count(
+        48, of: ProcessInfo.processInfo.environment["APUS_RESHARD_SLOTS"].flatMap { Int($0) } ?? 256)
     private static let kills = 10
     /// With an account's own row, ten rows.
     private static let entries = 9
@@ -19,6 +22,7 @@ struct ReshardingTests {
     private struct Load {
         var calls = 0
         var hotWrites = 0
+        var failures: Int = 0
         var longestCall = Duration.zero
         var isOver = false
     }
@@ -32,9 +36,10 @@ struct ReshardingTests {
     func `the same on PostgreSQL`() async throws { try await run(.postgres) }
 
     private func run(_ engine: Engine) async throws {
-        let (accounts, slots) = (Search.count(640, of: 100_000), Search.count(48, of: 256))
+        try #require((40...256).contains(Self.slots), "APUS_RESHARD_SLOTS must be 40 to 256")
+        let accounts: Int = Search.count(640, of: 100_000 * Self.slots / 256)
         let (names, start) = (["a", "b", "c", "d", "e"], ContinuousClock.now)
-        let bank = try await Bank(engine, on: ["a", "b"], .hash(slots: slots))
+        let bank = try await Bank(engine, on: ["a", "b"], .hash(slots: Self.slots))
         let shards = try await ShardedDatabase(["a"], settings: Bank.patient, open: bank.database)
         try await fill(bank, shards, accounts: accounts)
         for name in names.dropFirst(2) { try await bank.open().add(name) }
@@ -51,7 +56,8 @@ struct ReshardingTests {
         #expect(try await shards.check() == [])
         print(
             "resharding on \(engine): \(accounts * 10) rows, \(done.calls) calls, \(start.duration(to: .now)); "
-                + "longest wait for a move \(shards.longestWait), longest call \(done.longestCall)")
+                + "longest wait for a move \(shards.longestWait), longest call \(done.longestCall), \(done.failures) failed"
+        )
     }
 
     private func fill(_ bank: Bank, _ shards: ShardedDatabase, accounts: Int) async throws {
@@ -108,6 +114,7 @@ struct ReshardingTests {
                     promises[account] = known
                 }
             } catch let error as SQLError where error.retry == .soon {
+                load.withLock { $0.failures += 1 }
                 continue
             }
             let took = start.duration(to: .now)
@@ -132,11 +139,13 @@ struct ReshardingTests {
                 #expect(mover.output.contains("done"), "\(mover.output)")
                 print(mover.output.replacing("moved\n", with: ""), terminator: "")
             } else {
-                let slots = Int.random(in: 1...Search.count(1, of: 12), using: &random)
+                let slots = Int.random(in: 1...Search.count(1, of: Self.slots / 21), using: &random)
                 try await eventually(within: patience) {
                     !mover.isRunning || mover.output.utf8.count >= slots * "moved\n".count
                 }
-                let calls = load.withLock { $0.calls } + Int.random(in: 0...Search.count(10, of: 1_000), using: &random)
+                let calls =
+                    load.withLock { $0.calls }
+                    + Int.random(in: 0...Search.count(10, of: 4 * Self.slots), using: &random)
                 try await eventually { load.withLock { $0.calls } >= calls }
                 #expect(try await mover.end(SIGKILL) == SIGKILL, "\(mover.output)")
             }

@@ -135,17 +135,18 @@ struct RowNotes: Sendable {
         -> Delta
     {
         var delta = Delta()
-        for table in tables {
-            // One statement, since writers may be waiting. `+ 0` keeps the planner to the primary key.
-            let found = try connection.query(
-                """
-                SELECT (\(rows.count(.list(keys), of: table.table))), noted.*, live.* FROM (
-                    SELECT DISTINCT \(names: table.columns) FROM \(raw: table.notes)
-                    WHERE slot = \(rows.slot) AND epoch = \(epoch) AND shard_key IN (\(SlotRows.list(keys)))
-                        AND round_number >= \(round)) AS noted
-                LEFT JOIN \(raw: table.table.name) AS live ON live.slot + 0 = \(rows.slot)
-                    AND (\(names: table.primaryKey.map { "live.\($0)" })) = (\(names: table.columns.map { "noted.\($0)" }))
-                """)
+        // One round trip, since writers may be waiting. `+ 0` keeps the planner to the primary key.
+        let results: [[SQLRow]] = try connection.query(each: tables) { table in
+            """
+            SELECT (\(rows.count(.list(keys), of: table.table))), noted.*, live.* FROM (
+                SELECT DISTINCT \(names: table.columns) FROM \(raw: table.notes)
+                WHERE slot = \(rows.slot) AND epoch = \(epoch) AND shard_key IN (\(SlotRows.list(keys)))
+                    AND round_number >= \(round)) AS noted
+            LEFT JOIN \(raw: table.table.name) AS live ON live.slot + 0 = \(rows.slot)
+                AND (\(names: table.primaryKey.map { "live.\($0)" })) = (\(names: table.columns.map { "noted.\($0)" }))
+            """
+        }
+        for (table, found) in zip(tables, results) {
             let start = 1 + table.columns.count
             let live = found.map { SQLRow(columns: Array($0.columns[start...]), values: Array($0.values[start...])) }
             delta.rows.append(live.filter { $0["slot"] != .null })
@@ -155,18 +156,19 @@ struct RowNotes: Sendable {
         return delta
     }
 
+    /// Applies all changes in one round trip, since writers may be waiting.
     func apply(_ delta: Delta, to keys: [ShardKey], _ connection: any SQLConnection) throws {
+        var statements: [(query: SQLQuery, expectedRows: Int)] = []
         for (table, changed) in zip(tables, delta.rows) {
             guard let columns = changed.first?.columns else { continue }
             let (name, key): (SQLQuery, SQLQuery) = ("\(raw: table.table.name)", "\(raw: table.table.key)")
             for (values, count) in Self.lists(of: changed) {
-                let written = try connection.execute(
-                    """
+                let upsert: SQLQuery = """
                     INSERT INTO \(name) (\(names: columns)) VALUES \(values) ON CONFLICT (\(names: table.primaryKey))
                     DO UPDATE SET (\(names: columns)) = (\(names: columns.map { "excluded.\($0)" }))
-                    WHERE \(name).\(key) = excluded.\(key)
-                    """)
-                guard written == count else { throw SQLError(.uniqueViolation, "another key has the same primary key") }
+                    WHERE \(name).\(key) = excluded.\(key) RETURNING 1
+                    """
+                statements.append((upsert, count))
             }
         }
         for (table, deleted) in zip(tables, delta.deleted).reversed() {
@@ -177,13 +179,15 @@ struct RowNotes: Sendable {
                 let isDeleted: SQLQuery = deleted[start...].prefix(Self.statementRows).reduce("1 = 0") {
                     "\($0) OR (\(names: table.primaryKey)) = (\(list: $1))"
                 }
-                try connection.execute(
-                    "DELETE FROM \(raw: table.table.name) WHERE (\(isDeleted)) AND slot + 0 = \(rows.slot)")
+                statements.append(
+                    ("DELETE FROM \(raw: table.table.name) WHERE (\(isDeleted)) AND slot + 0 = \(rows.slot)", 0))
             }
         }
-        for case (let table, let count?) in zip(tables, delta.counts)
-        where try connection.queryValue(rows.count(.list(keys), of: table.table)) != count {
-            throw SQLError(.constraintViolation, "a change was not noted")
+        for case (let table, let count?) in zip(tables, delta.counts) {
+            statements.append(("SELECT 1 WHERE (\(rows.count(.list(keys), of: table.table))) = \(count)", 1))
+        }
+        guard try connection.query(each: statements.map(\.query)).map(\.count) == statements.map(\.expectedRows) else {
+            throw SQLError(.constraintViolation, "another key has the same primary key, or a change was not recorded")
         }
     }
 

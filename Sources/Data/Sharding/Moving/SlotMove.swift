@@ -47,6 +47,8 @@ struct SlotMove {
     /// The first round whose keys have not been copied; nil before the copy.
     private var nextRound: Int64?
     private var lastKeys = Int.max
+    /// The round in which writers last aborted a cutover.
+    private var thawedRound: Int64 = 0
     private var verified: Transfer?
     private var looks = 0
     private(set) var thaws = 0
@@ -63,13 +65,19 @@ struct SlotMove {
         guard case .swap(let shard, let old, let new) = step else { return }
         guard found == old else {
             records[shard] = found
-            if old?.state == .frozen, new.state == .left { thaws += 1 }
+            if old?.state == .frozen, new.state == .left {
+                thaws += 1
+                // Catch up with the released writers before the next freeze.
+                thawedRound = new.round
+                lastKeys = .max
+            }
             return
         }
         records[shard] = new
         if new.state == .leaving, transfer == nil {
             (transfer, goal) = (Transfer(source: shard, target: new.peer, epoch: new.epoch), new.peer)
             (nextRound, lastKeys) = (nil, .max)
+            thawedRound = 0
         }
         // What comes after the switch is anybody's to do. From here on, a later move is not undone.
         if new.state == .left { (transfer, hasSwitched) = (nil, true) }
@@ -101,7 +109,7 @@ struct SlotMove {
         guard let nextRound else { return .copy(transfer) }
         if nextRound < source.round { return .catchUp(transfer, rounds: nextRound..<source.round) }
         if source.state == .frozen { return .swap(at: transfer.source, from: source, to: source.becoming(.left)) }
-        let isClose = lastKeys <= Self.fewKeys || source.round >= Self.maxRounds
+        let isClose = lastKeys <= Self.fewKeys || source.round >= thawedRound + Int64(Self.maxRounds)
         var next = source.becoming(isClose ? .frozen : .leaving)
         next.round += 1
         next.graceMilliseconds = min(

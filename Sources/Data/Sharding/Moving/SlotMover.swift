@@ -9,6 +9,9 @@ struct SlotMover: Sendable {
 
     /// Far more than the longest grace takes to reach.
     static let maxSteps = 1_000
+    /// The time for writers to finish after they have aborted a cutover. If they met the next freeze too, they would abort it
+    /// immediately, and a series of such aborts doubles the grace period.
+    static let thawBackoff: Duration = .milliseconds(200)
 
     let shards: ShardedDatabase
     let rows: SlotRows
@@ -24,7 +27,10 @@ struct SlotMover: Sendable {
             do {
                 switch move.step {
                 case .look: move.looked(await look())
-                case .swap(let shard, let old, let new): move.swapped(found: try await swap(at: shard, old, new))
+                case .swap(let shard, let old, let new):
+                    let thaws: Int = move.thaws
+                    move.swapped(found: try await swap(at: shard, old, new))
+                    if move.thaws > thaws { try await Task.sleep(for: Self.thawBackoff) }
                 case .copy(let transfer):
                     notes = try await shards.shard(transfer.source).use { try await RowNotes(rows, at: $0) }
                     progress.rows += try await copy(transfer)
