@@ -81,15 +81,16 @@ extension StockPool {
 
     /// Takes the surplus off the shelf, and returns the message for the home.
     ///
-    /// A borrower that is leaving may be removed once its shelf is empty after the response to such a report.
+    /// A borrower that is leaving may be removed once its shelf is empty after the response to such a report. Leaving is
+    /// permanent, so that a later owner which does not know of the removal borrows nothing.
     public mutating func report(keeping earmarked: Int64 = 0, isLeaving: Bool = false) -> Report {
-        let units = isLeaving ? available : surplus(keeping: earmarked)
         var report = reports[partition] ?? Report()
+        if isLeaving { report.isLeaving = true }
+        let units = report.isLeaving ? available : surplus(keeping: earmarked)
         available -= units
         report.returned += units
         report.reserved = reserved
         report.sold = sold
-        report.isLeaving = isLeaving
         if report != reports[partition] { report.version += 1 }
         reports[partition] = report
         record(report.returned, from: partition, to: Self.home)

@@ -67,6 +67,12 @@ struct StockPoolTests {
         }
     }
 
+    @Test func `a borrower that has left never borrows again`() {
+        var pools = pools(stock: 600)
+        for isLeaving in [false, true, false] { exchange(1, &pools, isLeaving: isLeaving) }
+        #expect(pools.map(\.available) == [600, 0, 0])
+    }
+
     @Test func `lending comes to rest, and scarce stock stays at home`() {
         for stock in Int64(0)...100 {
             var pools = pools(stock: stock)

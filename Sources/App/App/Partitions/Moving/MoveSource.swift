@@ -98,6 +98,8 @@ actor MoveSource {
 
     private func published(of slots: Set<Int>) async throws -> Set<Int> {
         guard !slots.isEmpty else { return [] }
+        // The target never mentions these slots again, so a former owner must not respond for one that still has them as `left`.
+        try await partition.verify()
         let current: [ClosedRange<Int64>?] = try await partition.outboxPositions()
         for slot in slots where outboxes[slot] == nil { outboxes[slot] = current }
         return slots.filter { slot in

@@ -22,11 +22,15 @@ extension Partition {
                 highest = max(highest, try await stored.fenceRow()?.epoch ?? 0)
             }
             try await confirm()
+            let start = ContinuousClock.now
             let fence = PartitionFence(epoch: highest + 1)
             for stored in databases { try await raise(fence, in: stored) }
             for stored in databases { try await stored.migrate() }
             let slots = try await databases[0].database.read { try SlotState.read($0) }
-            return Partition(number, of: set, fence: fence, stored: databases, slots: slots, logger: logger)
+            let partition = Partition(number, of: set, fence: fence, stored: databases, slots: slots, logger: logger)
+            // The process may have paused since it raised the epoch.
+            partition.state.withLock { $0.verified = start }
+            return partition
         } catch {
             for stored in databases { stored.close() }
             throw error
