@@ -1,0 +1,33 @@
+import TestSupport
+import Testing
+
+struct PartitionSimulationTests {
+    @Test func `there is one writer at a time, and exactly the stock is sold`() {
+        let seeds: [UInt64] = Search.seeds(12, of: 1...2_000)
+        var counts: [SimulatedWorld.Situation: Int] = [:]
+        for seed in seeds {
+            let simulation = PartitionSimulation(seed: seed)
+            #expect(simulation.run() == nil, "APUS_SEED=\(seed)")
+            counts.merge(simulation.world.counts, uniquingKeysWith: +)
+        }
+        let situations: [SimulatedWorld.Situation] = SimulatedWorld.Situation.allCases
+        print("\(seeds.count) seeds:", situations.map { "\($0) \(counts[$0, default: 0])" }.joined(separator: ", "))
+        if seeds.count > 1 { #expect(situations.filter { counts[$0] == nil } == []) }
+    }
+
+    @Test(arguments: SimulatedWorld.Bug.allCases)
+    func `the search finds a planted bug`(bug: SimulatedWorld.Bug) throws {
+        // The search for a rare bug begins at a seed that is known to expose it.
+        let starts: [SimulatedWorld.Bug: UInt64] = [.slotsReadBeforeFence: 125, .formerOwnerConfirms: 256]
+        let seeds: ClosedRange<UInt64> = starts[bug, default: 1]...2_000
+        let seed: UInt64 = try #require(seeds.first { PartitionSimulation(seed: $0, bug: bug).run() != nil })
+        #expect(PartitionSimulation(seed: seed).run() == nil, "seed \(seed) also fails without the bug")
+    }
+
+    @Test func `a seed gives the same run again`() {
+        let first = PartitionSimulation(seed: Search.seed(3))
+        let second = PartitionSimulation(seed: Search.seed(3))
+        #expect(first.run() == second.run())
+        #expect(first.world.counts == second.world.counts && first.world.now == second.world.now)
+    }
+}
