@@ -144,9 +144,11 @@ struct InstanceTable: Sendable {
                 }
                 chosen.sort { $0.id < $1.id }
             }
-            if let subset = subsets[service] { chosen = subset.select(from: chosen, seed: seed) }
-            callable[service] = chosen.isEmpty ? nil : chosen
             partitions[service] = ServicePartitions(chosen, after: partitions[service])
+            if partitions[service] == nil, let subset = subsets[service] {
+                chosen = subset.select(from: chosen, seed: seed)
+            }
+            callable[service] = chosen.isEmpty ? nil : chosen
         }
         if !outcome.changed.isEmpty { version += 1 }
         return outcome

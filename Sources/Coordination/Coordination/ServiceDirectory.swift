@@ -81,6 +81,7 @@ public final class ServiceDirectory: Sendable, Service {
     }
 
     /// Limits `instances(of:)`, and with it every client and gateway on this directory, to a subset; nil lifts the limit.
+    /// A partitioned service ignores it, because no other instance can replace the owner of a partition.
     public func restrict(_ service: String, to subset: InstanceSubset?) {
         change { $0.restrict(service, to: subset) }
     }

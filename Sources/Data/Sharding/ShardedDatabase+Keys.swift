@@ -1,5 +1,6 @@
 import ApusChannels
 import ApusPrimitives
+import ApusResilience
 public import ApusSQL
 
 extension ShardedDatabase {
@@ -86,7 +87,12 @@ extension ShardedDatabase {
                 let since = firstRefusal ?? .now
                 firstRefusal = since
                 let origin: SlotAtShard = SlotAtShard(slot: slot, shard: name)
-                name = try await searches.run(origin) { try await self.follow(record, from: origin, since: since) }
+                name = try await searches.run(origin) {
+                    // The deadline of the first caller must not fail the others.
+                    try await Deadline.$current.withValue(nil) {
+                        try await self.follow(record, from: origin, since: since)
+                    }
+                }
             }
         }
         throw Self.unserved(slot)

@@ -74,6 +74,13 @@ import Testing
         #expect(ports == [2, 3, 4, 5])
     }
 
+    @Test mutating func `a subset does not hide the owner of a partition`() throws {
+        _ = table.restrict("s", to: InstanceSubset(size: 1))
+        for number in 1...2 { try announce(number, number: number) }
+        #expect(ports == [1, 2])
+        #expect(owners == [1: [1], 2: [2]])
+    }
+
     @Test mutating func `critical and draining instances are listed but not called`() throws {
         try apply(.put, 0...1)
         try apply(.put, 2...2) { $0.health = .warning }

@@ -48,7 +48,8 @@ extension UpstreamCluster {
                     metadata: $0.labels)
             }
         }
-        guard !zoneShares.isEmpty else { return instances }
+        // The owner of a partition must get its requests in any zone.
+        guard !zoneShares.isEmpty, instances.allSatisfy({ $0.partition == nil }) else { return instances }
         let weights = ZoneShare.weights(zoneShares, for: instances.map { ($0.zone, $0.weight) })
         for index in instances.indices { instances[index].weight = weights[index] }
         return instances
