@@ -38,6 +38,8 @@ enum CartHost {
         let site = platform.site.flatMap { site in
             replica.map { SiteCarts.part($0, at: site, logger: platform.logger) }
         }
-        platform.serve(services: services, rpc: CartRPC.serving(service), site: site) { routes.add(to: $0) }
+        platform.serve(services: services, rpc: CartRPC.serving(service, in: platform.partition), site: site) {
+            routes.add(to: $0)
+        }
     }
 }

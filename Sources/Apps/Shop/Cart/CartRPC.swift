@@ -15,16 +15,18 @@ enum CartRPC {
     static let restore = RPCMethod<OfUser<CartAPI.RestoreRequest>, CartAPI.RestoreResponse>(
         "shop.Carts.Restore", .idempotent)
 
-    static func serving(_ carts: CartService) -> RPCService {
+    static func serving(_ carts: CartService, in partition: Partition?) -> RPCService {
         RPCService("shop.Carts") { service in
-            service.on(get) { try await carts.cartToOrder(of: try checked($0)) }
-            service.on(checkOut) { try await carts.checkout($0.request, userID: try checked($0.userID)) }
-            service.on(restore) { try await carts.restore($0.request, userID: try checked($0.userID)) }
+            service.on(get) { try await carts.cartToOrder(of: try checked($0, in: partition)) }
+            service.on(checkOut) { try await carts.checkout($0.request, userID: try checked($0.userID, in: partition)) }
+            service.on(restore) { try await carts.restore($0.request, userID: try checked($0.userID, in: partition)) }
         }
     }
 
-    private static func checked(_ userID: String) throws -> String {
+    private static func checked(_ userID: String, in partition: Partition?) throws -> String {
         guard Identifiers.isRecordID(userID) else { throw FieldErrors.fail("userID", "must be an identifier") }
+        // The order service holds the pass. A nested one would be delayed by a move, and so keep the slot busy.
+        guard partition?.serves(userID) ?? true else { throw Problem.buyerHasMoved }
         return userID
     }
 }

@@ -24,7 +24,7 @@ enum InventoryHost {
         if let cache = catalogue.cache { services.append(cache) }
         if let borrower { services.append(borrower.exchanges(logger: platform.logger)) }
         platform.serve(services: services, rpc: InventoryRPC.serving(service), site: shares?.part(of: platform)) {
-            InventoryRoutes(service: service, catalogue: catalogue).add(to: $0)
+            InventoryRoutes(service: service, catalogue: catalogue, gate: OrderGate(partition: partition)).add(to: $0)
         }
     }
 

@@ -7,6 +7,7 @@ import Hummingbird
 struct InventoryRoutes: Sendable {
     let service: InventoryService
     let catalogue: ShownCatalogue
+    let gate: OrderGate
 
     func add(to router: Router<ServiceContext>) {
         router.get("/products") { _, _ in
@@ -31,19 +32,23 @@ struct InventoryRoutes: Sendable {
         router.post("/internal/reservations") { request, context in
             let token = try request.fencingToken()
             let body = try await request.decodeStrictly(as: InventoryAPI.ReserveRequest.self, context: context)
-            return try Self.answer(try await service.reserve(body, token: token))
+            return try await respond(for: body.orderID) { try await service.reserve(body, token: token) }
         }
         router.post("/internal/reservations/:order_id/commit") { request, context in
             let orderID = try context.identifier("order_id")
-            return try Self.answer(try await service.commit(orderID: orderID, token: try request.fencingToken()))
+            return try await respond(for: orderID) {
+                try await service.commit(orderID: orderID, token: try request.fencingToken())
+            }
         }
         router.post("/internal/reservations/:order_id/release") { request, context in
             let orderID = try context.identifier("order_id")
-            return try Self.answer(try await service.release(orderID: orderID, token: try request.fencingToken()))
+            return try await respond(for: orderID) {
+                try await service.release(orderID: orderID, token: try request.fencingToken())
+            }
         }
     }
 
-    private static func answer(_ reservation: Reservation) throws -> Response {
-        try Response.json(InventoryAPI.ReservationResponse(reservation))
+    private func respond(for orderID: String, _ step: () async throws -> Reservation) async throws -> Response {
+        try Response.json(InventoryAPI.ReservationResponse(try await gate.withOrder(orderID, step)))
     }
 }

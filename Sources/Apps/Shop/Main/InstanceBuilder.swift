@@ -48,9 +48,10 @@ struct InstanceBuilder: Sendable {
         guard runtime.data.isPartitioned else { return [] }
         let member: MeshMember? = mesh?.member(.order)
         let client: PeerClient = clients.client(of: member)
+        let keys: StandbyKeys = StandbyKeys { try await client.signingKeys() }
         // It outlives the partitions, so a takeover needs no new keys from the auth service.
         let verifier: TokenVerifier = TokenVerifier(
-            keys: PublishedKeys { try await client.signingKeys() },
+            keys: PublishedKeys { try await keys.load() },
             revocations: Revocations(
                 store: runtime.store, prefix: ShopTokens.revocationPrefix, readsStore: false, logger: logger),
             clock: clock, publicURL: publicURL)
@@ -69,7 +70,7 @@ struct InstanceBuilder: Sendable {
         }
         services += verifier.services
         if let member { services.append(member) }
-        if let owner { services.append(owner) }
+        if let owner { services += [keys.service(directory: runtime.directory, logger: logger), owner] }
         return services
     }
 }

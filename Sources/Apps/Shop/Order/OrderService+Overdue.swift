@@ -29,7 +29,7 @@ extension OrderService {
     func intervene(_ asked: Intervention) async throws -> RecentOrder {
         let (id, now) = (asked.orderID, clock.milliseconds)
         guard Identifiers.isRecordID(id) else { throw Self.unknownOrder }
-        let pass: PartitionPass? = try await pass(forOrder: id)
+        let pass: PartitionPass? = try await store.pass(forOrder: id)
         defer { pass?.end() }
         do {
             switch asked.kind {
@@ -55,17 +55,6 @@ extension OrderService {
         }
         guard let order = try await store.order(id) else { throw Self.unknownOrder }
         return RecentOrder(order, saga: try await coordinator.status(of: id))
-    }
-
-    private func pass(forOrder id: String) async throws -> PartitionPass? {
-        guard store.partition != nil else { return nil }
-        guard let order = try await store.order(id) else { throw Self.unknownOrder }
-        do {
-            return try await store.pass(for: order.userID)
-        } catch is WrongPartition {
-            throw Problem.unavailable(
-                "The order is moving to another partition.", policy: "partition", retryAfter: .seconds(1))
-        }
     }
 }
 

@@ -1,4 +1,6 @@
 import ApusApp
+import ApusRPC
+import ApusSecurity
 
 extension OrderStore {
     static let partitioning: DatabaseSchema.Partitioning = .init(tables: [
@@ -22,4 +24,18 @@ extension OrderStore {
     ///
     /// - Throws: as `Partition.enter`.
     func pass(for user: String) async throws -> PartitionPass? { try await partition?.enter(user) }
+
+    /// Returns a pass for the buyer of an order, or nil for data without partitions.
+    ///
+    /// - Throws: `Problem` 404 if the order is not here, 503 if it is moving.
+    func pass(forOrder id: String) async throws -> PartitionPass? {
+        guard partition != nil else { return nil }
+        guard Identifiers.isRecordID(id), let order = try await order(id) else { throw OrderService.unknownOrder }
+        do {
+            return try await pass(for: order.userID)
+        } catch is WrongPartition {
+            throw Problem.unavailable(
+                "The order is moving to another partition.", policy: "partition", retryAfter: .seconds(1))
+        }
+    }
 }

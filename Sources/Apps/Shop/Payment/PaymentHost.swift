@@ -14,7 +14,7 @@ enum PaymentHost {
             tunables: SettingValues(config), clock: platform.clock, logger: platform.logger)
         let services: [any Service] = [config] + service.upkeep(time: .continuous, logger: platform.logger)
         platform.serve(services: services, rpc: PaymentRPC.serving(service)) {
-            PaymentRoutes(service: service).add(to: $0)
+            PaymentRoutes(service: service, gate: OrderGate(partition: platform.partition)).add(to: $0)
         }
     }
 }

@@ -6,6 +6,7 @@ import Hummingbird
 /// What `PaymentRPC` has, for callers by HTTP; the gateway leads nowhere in here.
 struct PaymentRoutes: Sendable {
     let service: PaymentService
+    let gate: OrderGate
 
     func add(to router: Router<ServiceContext>) {
         router.post("/internal/cards") { request, context in
@@ -15,11 +16,14 @@ struct PaymentRoutes: Sendable {
         router.post("/internal/charges") { request, context in
             let token = try request.fencingToken()
             let body = try await request.decodeStrictly(as: PaymentAPI.ChargeRequest.self, context: context)
-            return try Response.json(PaymentAPI.ChargeResponse(try await service.charge(body, token: token)))
+            let charge: Charge = try await gate.withOrder(body.orderID) { try await service.charge(body, token: token) }
+            return try Response.json(PaymentAPI.ChargeResponse(charge))
         }
         router.post("/internal/charges/:order_id/refund") { request, context in
             let orderID = try context.identifier("order_id")
-            let charge = try await service.refund(orderID: orderID, token: try request.fencingToken())
+            let charge = try await gate.withOrder(orderID) {
+                try await service.refund(orderID: orderID, token: try request.fencingToken())
+            }
             return try Response.json(PaymentAPI.ChargeResponse(charge))
         }
     }

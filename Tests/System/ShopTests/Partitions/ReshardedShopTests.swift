@@ -2,7 +2,9 @@ import ApusApp
 import ApusCoordination
 import ApusGateway
 import ApusKV
+import ApusPlacement
 import ApusPrimitives
+import ApusRPC
 import ArgumentParser
 import AsyncHTTPClient
 import Foundation
@@ -59,6 +61,7 @@ extension LiveTests {
                 let ids: [String] = buyers.map(\.orderID).sorted(by: >)
                 try await eventually { (try? await client.recentOrders(limit: 50))?.orders.map(\.id) == ids }
                 #expect(try await client.sale().audit.breaches == [])
+                try await checkOnlyOnePartitionCommits(ids[0], calling: client)
             }
             let books: Books = try await Books(at: settings.location)
             #expect(books.discrepancies() == [])
@@ -106,6 +109,18 @@ extension LiveTests {
             for customer in callers(of: "cart") {
                 #expect(try await customer.get("/cart").decode(Customer.Cart.self).lines.map(\.product) == ["nest-box"])
             }
+        }
+
+        private func checkOnlyOnePartitionCommits(_ orderID: String, calling client: PeerClient) async throws {
+            let request: ServiceRequest = ServiceRequest("POST", "/internal/reservations/\(orderID)/commit")
+            var rejections: Int = 0
+            for number in 1...2 {
+                let response: ServiceResponse = try await PartitionRoute.$current.withValue(.partition(number)) {
+                    try await client.routed.send(request, to: "inventory")
+                }
+                if String(decoding: response.body, as: UTF8.self).contains("no such order") { rejections += 1 }
+            }
+            #expect(rejections == 1)
         }
 
         /// Returns the ID of the order once it is confirmed.
