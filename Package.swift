@@ -223,7 +223,8 @@ house.enter("Sources/Coordination")
 house.core("KV", on: ["Primitives"], using: [.deque])
 house.platform("EtcdAPI", on: ["Primitives", "KV", "GRPC"], using: [.protobuf])
 house.platform(
-    "Coordination", on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Storage", "Runtime", "Observability"],
+    "Coordination",
+    on: ["Primitives", "Channels", "Resilience", "KV", "Text", "Storage", "Runtime", "Observability", "Placement"],
     using: [.configuration, .lifecycle, .logging])
 house.platform(
     "Config",
@@ -252,7 +253,7 @@ house.platform(
     "Hosting",
     on: [
         "Primitives", "Channels", "Resilience", "Observability", "HTTP", "GRPC", "Coordination", "RPC", "OTLP", "Net",
-        "Runtime",
+        "Runtime", "Placement",
     ],
     using: [
         .configuration, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioHTTPTypes,
@@ -371,7 +372,7 @@ house.platform(
     "Console",
     on: [
         "Primitives", "Resilience", "KV", "PromQL", "Observability", "Coordination", "Hosting", "Config",
-        "TelemetryStore", "Alerting", "Text", "GRPC", "OTLP", "HTTP", "JSON", "Net", "Runtime",
+        "TelemetryStore", "Alerting", "Text", "GRPC", "OTLP", "HTTP", "JSON", "Net", "Runtime", "Placement",
     ], using: [.asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .nioCore, .nioHTTP1])
 house.platform(
     "Healer",
@@ -397,7 +398,7 @@ house.platform(
     "Gateway",
     on: [
         "Primitives", "Resilience", "Placement", "Traffic", "Observability", "HTTP", "Security", "Coordination",
-        "Channels", "CEpoll", "Patterns", "JSON", "Net",
+        "Channels", "CEpoll", "Patterns", "JSON", "Net", "Text",
     ], using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .nioTLS])
 house.platform(
     "GatewayConfig",
@@ -435,11 +436,11 @@ house.adapter(
     on: [
         "Primitives", "Channels", "Coordination", "Etcd", "HTTP", "Hosting", "JSON", "KV", "Messaging", "Net", "OTLP",
         "Observability", "Postgres", "RPC", "RabbitMQ", "Resilience", "Runtime", "SQL", "Security", "Storage", "Text",
-        "Transactions",
+        "Transactions", "Placement",
     ],
     using: [
-        .argumentParser, .asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .nioCore, .nioHTTP1,
-        .nioPosix, .nioSSL,
+        .argumentParser, .asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore,
+        .nioHTTP1, .nioPosix, .nioSSL,
     ])
 house.adapter(
     "Testing", on: ["App", "Channels", "Coordination", "Primitives", "Runtime"],
@@ -452,7 +453,7 @@ house.app(
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
         "Gateway", "Transactions", "Etcd", "Postgres", "Messaging", "Security", "HTTP", "Cache", "Redis", "OTLP",
         "Config", "Alerting", "TelemetryStore", "Console", "Deployment", "Healing", "Healer", "Authorization",
-        "Identity", "Mesh", "Sharding", "CRDT", "Consistency", "SiteHealth", "Sites", "Runtime", "App",
+        "Identity", "Mesh", "Sharding", "CRDT", "Consistency", "SiteHealth", "Sites", "Runtime", "App", "Placement",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore,
@@ -666,7 +667,7 @@ house.tests(
     "Console",
     on: [
         "Primitives", "Channels", "Observability", "GRPC", "Coordination", "RPC", "OTLP", "Hosting", "Config",
-        "TelemetryStore", "Alerting", "Console",
+        "TelemetryStore", "Alerting", "Console", "KV",
     ], support: ["TestSupport"], using: [.hummingbird, .logging, .nioCore])
 house.tests(
     "Healer",
@@ -685,10 +686,8 @@ house.tests(
     "Gateway",
     on: [
         "Primitives", "Resilience", "KV", "Placement", "Coordination", "Observability", "Traffic", "HTTP", "Gateway",
-        "Channels",
-    ],
-    support: ["TestSupport"],
-    using: [.lifecycle, .logging, .nioCore, .nioPosix])
+        "Channels", "Text",
+    ], support: ["TestSupport"], using: [.lifecycle, .logging, .nioCore, .nioPosix])
 house.tests("Traffic", on: ["Primitives", "Patterns", "Traffic"])
 house.tests(
     "GatewayConfig",
@@ -721,12 +720,13 @@ house.tests(
     "App",
     on: [
         "App", "Config", "Coordination", "Messaging", "Postgres", "Primitives", "RPC", "Runtime", "SQL", "Security",
-        "Testing", "Channels",
-    ], support: ["TestSupport"], using: [.argumentParser, .crypto, .httpTypes, .lifecycle, .logging])
+        "Testing", "Channels", "KV", "Placement",
+    ], support: ["TestSupport"], using: [.argumentParser, .crypto, .httpTypes, .lifecycle, .logging, .nioCore])
 
 house.enter("Tests/System")
 house.tests(
-    "Tutorial", on: ["tickets", "apus", "Testing", "App", "Coordination", "Primitives"], support: ["TestSupport"])
+    "Tutorial", on: ["tickets", "apus", "Testing", "App", "Coordination", "Primitives"], support: ["TestSupport"],
+    using: [.argumentParser, .lifecycle])
 house.tests("Dev", on: ["tickets", "apus", "Patterns", "Storage"], support: ["TestSupport"])
 house.tests(
     "Etcd", on: ["apus", "Primitives", "KV", "GRPC", "EtcdAPI", "Coordination", "Etcd"],
@@ -742,7 +742,7 @@ house.tests(
     on: [
         "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
         "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Console", "Deployment", "Consistency", "Sites",
-        "Storage", "Postgres", "Runtime", "App", "Etcd",
+        "Storage", "Postgres", "Runtime", "App", "Etcd", "Placement",
     ], support: ["TestSupport"],
     using: [.argumentParser, .asyncHTTPClient, .crypto, .jwtKit, .lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix],
     except: ["Install/manifests.py"])

@@ -54,6 +54,9 @@ public final class Partition: Sendable {
     /// Whether a resharding is removing this partition.
     public var isBeingRemoved: Bool { !self.set.catalog.goal.contains(number) }
 
+    /// Whether it is being removed and serves no key any more, so that it must return whatever it has borrowed.
+    public var isVacated: Bool { isBeingRemoved && !slots.values.contains(where: \.isServed) }
+
     /// Whether slots are moving in or out. The tables then also have rows of keys that the partition does not serve.
     public var isMoving: Bool { slots.values.contains { $0 != .owned } }
 

@@ -1,0 +1,83 @@
+import ApusChannels
+import ApusPrimitives
+import Foundation
+import TestSupport
+import Testing
+
+@testable import ApusApp
+
+struct PartitionFenceTests {
+    private static let insert: SQLQuery = "INSERT INTO receipts VALUES (1)"
+
+    @Test(arguments: [false, true])
+    func `a former owner can write nothing`(onServer: Bool) async throws {
+        try await withTakeovers(onServer: onServer) { takeOver in
+            let former = try await takeOver()
+            let successor = try await takeOver()
+            #expect(successor.epoch == former.epoch + 1)
+
+            let database = try #require(former.database(of: "receipts"))
+            let batch = database.batched { (ids: [Int], sql) in try ids.map { _ in try sql.execute(Self.insert) } }
+            await expectFenced { try await database.execute(Self.insert) }
+            await expectFenced { try await database.transaction { try $0.execute(each: [Self.insert]) } }
+            await expectFenced { _ = try await batch(1) }
+            await expectFenced { try await former.store(nil, of: [0]) }
+            try await former.fence.lost.value
+            let count = try await successor.database(of: "receipts")?.execute(Self.insert)
+            #expect(count == 1)
+        }
+    }
+
+    @Test func `an owner that was paused admits no work before it has checked its epoch`() async throws {
+        try await withTakeovers(onServer: false) { takeOver in
+            let former = try await takeOver()
+            _ = try await takeOver()
+            former.state.withLock { $0.verified -= Partition.maxUnverified }
+            await #expect(throws: Problem.self) { try await former.enter("ada") }
+        }
+    }
+
+    @Test func `a successor evicts an owner that has paused in a transaction`() async throws {
+        try await withTakeovers(onServer: true) { takeOver in
+            let former = try await takeOver()
+            let database = try #require(former.database(of: "receipts"))
+            let paused = Signal<Void>()
+            let resume = DispatchSemaphore(value: 0)
+            defer { resume.signal() }
+            let write = Task {
+                try await database.transaction { sql in
+                    try sql.execute(Self.insert)
+                    if paused.settle(.success(())) { resume.wait() }
+                }
+            }
+            try await paused.value
+            let successor = try await takeOver()
+            resume.signal()
+            await expectFenced { try await write.value }
+            let count = try await successor.database(of: "receipts")?.execute(Self.insert)
+            #expect(count == 1)
+        }
+    }
+
+    private func expectFenced(_ write: () async throws -> Void) async {
+        let error = await #expect(throws: SQLError.self) { try await write() }
+        #expect(error?.code == .unavailable)
+    }
+
+    private func withTakeovers(onServer: Bool, _ body: (() async throws -> Partition) async throws -> Void) async throws
+    {
+        let bank = try await PartitionedBank(onServer: onServer)
+        let logger = Logger(label: "test")
+        let data = try await AppData(
+            bank.layout, settings: bank.settings, opening: ["accounts", "receipts"], logger: logger)
+        let set = try #require(data.partitions)
+        var opened: [ComponentDatabase] = []
+        defer { withExtendedLifetime(bank) { for database in opened { database.close() } } }
+        try await body {
+            let partition = try await Partition.takeOver(1, of: set, logger: logger) {}
+            opened += partition.databases.values
+            return partition
+        }
+        await data.close()
+    }
+}
