@@ -10,7 +10,8 @@ enum Storefront {
         let found: (stock: [InventoryAPI.Stock], products: [Product])? = try? await Deadline.within(timeout) {
             let stock: [InventoryAPI.Stock] = try await client.call(InventoryRPC.stock, NoContent(), of: .inventory)
             let ids: [String] = stock.prefix(Cart.maxLines).map(\.id)
-            return (stock, try await client.call(InventoryRPC.products, ids, of: .inventory).products)
+            let products: [Product] = try await client.call(InventoryRPC.products, ids, of: .inventory).products
+            return (stock, products)
         }
         let tiles: [HTML] = (found?.products ?? []).map { product in
             // The stock includes the other partitions, and the product includes the other sites.

@@ -43,7 +43,12 @@ extension Array where Element: Sendable {
         -> [Value]
     {
         let results: [Result<(Int, Value), any Error>] = await withThrowingTaskGroup(of: (Int, Value).self) { tasks in
-            for (index, element) in enumerated() { tasks.addTask { (index, try await body(element)) } }
+            for (index, element) in enumerated() {
+                tasks.addTask {
+                    let value: Value = try await body(element)
+                    return (index, value)
+                }
+            }
             var results: [Result<(Int, Value), any Error>] = []
             while let result = await tasks.nextResult() { results.append(result) }
             return results

@@ -140,7 +140,6 @@ struct PartitionMoverTests {
                     balance(of: old),
                 ],
                 for: owner(of: old))
-            try await Task.sleep(for: .milliseconds(10))
         }
         return ids
     }
