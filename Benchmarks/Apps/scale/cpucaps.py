@@ -12,11 +12,13 @@ from pathlib import Path
 from Support.programs import process_tree, tree_cpu_seconds
 
 PERIOD_SECONDS = 0.02
+# The default of Kubernetes. The kernel hands out 5 ms at a time, so a shorter period leaves much of the quota unused.
+CGROUP_PERIOD_SECONDS = 0.1
 
 
 def create_cgroup(cores: float) -> Path | None:
     """Creates a limited cgroup below that of this process, so that the limits of that still apply. Returns None if it cannot."""
-    period = round(PERIOD_SECONDS * 1e6)
+    period = round(CGROUP_PERIOD_SECONDS * 1e6)
     quota = round(cores * period)
     for line in Path("/proc/self/cgroup").read_text().splitlines():
         _, controllers, own = line.split(":", 2)

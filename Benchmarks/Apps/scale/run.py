@@ -131,14 +131,14 @@ class Benchmark:
         print_table(f"{title}: CPU µs per order", ["partitions", "under the caps", *parts],
                     [[name, *(f"{row[part]:,.0f}" for part in ["cpu", *parts])] for name, row in rows.items()])
         ratio = rows["4"]["rate"] / rows["1"]["rate"]
-        growth = max(rows[name]["cpu"] for name in ("2", "4")) / rows["1"]["cpu"] - 1
+        change = max((rows[name]["cpu"] / rows["1"]["cpu"] - 1 for name in ("2", "4")), key=abs)
         remote = max(row["remote"] for row in results)
         return [Target(f"{title}: four partitions reach 3.4 times the rate of one", f"{ratio:.2f}", ratio >= 3.4),
-                Target(f"{title}: CPU per order grows by at most 15%", f"{growth:+.1%}", growth <= 0.15),
+                Target(f"{title}: CPU per order stays within 15%", f"{change:+.1%}", abs(change) <= 0.15),
                 Target(f"{title}: under 1% of calls cross partitions", f"{remote:.2%}", remote < 0.01)]
 
     def run_uncapped(self, partitions: int, buyers: int) -> Figures:
-        """Arranges the processes as Data/sql/run.py does. With 0 partitions, the data is unpartitioned."""
+        """Arranges the processes as Data/sql/run.py does. With 0 partitions, one process runs without a control plane."""
         with scaled_shop(self.programs, 1) as shop:
             shop.start(f"{SERVICES},mail,{FRONT}", is_partitioned=partitions > 0)
             if partitions == 2:

@@ -64,8 +64,8 @@ class ScaledShop:
     def start(self, parts: str, is_partitioned: bool = True) -> int:
         """Starts the next process, and returns its process ID when it is ready."""
         number = len(self.processes) + 1
-        command = [self.program, "run", *self.data_flags(number), "--endpoints", self.endpoint, "--number", str(number), "--only", parts,
-                   "--port", str(self.port), *(["--partitioned"] if is_partitioned else [])]
+        command = [self.program, "run", *self.data_flags(number), "--number", str(number), "--only", parts,
+                   "--port", str(self.port), *(["--partitioned", "--endpoints", self.endpoint] if is_partitioned else [])]
         with open(self.directory / f"{number}.log", "wb") as log:
             process = subprocess.Popen(command, stdout=log, stderr=log, env=ENVIRONMENT)
         self.processes[number] = process
