@@ -12,10 +12,13 @@ import Metrics
 /// A finding of two rounds in a row is a breach: the services are read at different moments, perhaps from replicas.
 final class LiveAuditor: Sendable {
     static let pause = Duration.milliseconds(200)
+    /// Every partition has an auditor, so their rounds would otherwise add up to much of a shared machine.
+    private static let partitionPause: Duration = .seconds(1)
     /// Older orders that are checked again in each round.
     static let revisits = 32
     /// The most findings that are kept, and orders that are checked again for them.
     static let maxFindings = 100
+    private static let maxFresh: Int = Books.maxExcerpt - revisits - maxFindings
     /// How long a transaction may take from reading the clock to its commit, in milliseconds. What takes longer is left to the circle.
     private static let commitLag: Int64 = 400
 
@@ -51,6 +54,8 @@ final class LiveAuditor: Sendable {
         var cursors: [Cursor]
         var findings: [Discrepancy] = []
         var suspects: [String] = []
+        /// Whether the last round has left ended orders unchecked.
+        var isBehind: Bool = false
         var status = Status()
     }
 
@@ -66,6 +71,12 @@ final class LiveAuditor: Sendable {
     }
 
     var status: Status { state.withLock { $0.status } }
+
+    /// The time until the next round.
+    var nextPause: Duration {
+        stores[0].partition == nil || state.withLock { $0.isBehind || !$0.findings.isEmpty }
+            ? Self.pause : Self.partitionPause
+    }
 
     var breachGauge: Meter {
         Meter(
@@ -87,7 +98,7 @@ final class LiveAuditor: Sendable {
                 (
                     try OrderStore.oldestOpen(in: connection),
                     try OrderStore.ended(
-                        after: cursor.ended, upTo: settled, limit: Books.maxExcerpt - Self.revisits - Self.maxFindings,
+                        after: cursor.ended, upTo: settled, limit: Self.maxFresh,
                         in: connection),
                     try OrderStore.ids(after: cursor.revisited, limit: Self.revisits, in: connection)
                 )
@@ -107,6 +118,7 @@ final class LiveAuditor: Sendable {
         report(breaches, after: next.status.breaches)
         next.suspects = Set(batches.joined().filter { id in findings.contains { $0.subject.hasSuffix(id) } }).sorted()
         next.findings = findings
+        next.isBehind = freshCount >= Self.maxFresh
         next.status = Status(
             rounds: next.status.rounds + 1, orders: next.status.orders + freshCount, checkedAt: clock.milliseconds,
             breaches: breaches)

@@ -31,7 +31,10 @@ enum OrderHost {
         var services: [any Service] = [config, Pace(config: config, desk: desk)]
         if let shards { services.append(shards.set) }
         for service in desk.services {
-            let relay = OutboxRelay(from: service.store.database, interval: relayInterval, logger: platform.logger) {
+            let relay = OutboxRelay(
+                from: service.store.database,
+                interval: platform.partition == nil ? relayInterval : partitionRelayInterval, logger: platform.logger
+            ) {
                 try await service.store.partition?.waitForEarlierEvents()
                 try await brokers.publish($0, to: $1)
             }
@@ -47,7 +50,7 @@ enum OrderHost {
             stores: desk.services.map(\.store), peers: .init(calling: platform.client), clock: platform.clock,
             logger: platform.logger)
         let rounds = PeriodicWork(
-            name: "the live audit", pause: { LiveAuditor.pause }, time: .continuous, logger: platform.logger
+            name: "the live audit", pause: { auditor.nextPause }, time: .continuous, logger: platform.logger
         ) {
             if OrderSettings(SettingValues(config)).isAuditing { try await auditor.round() }
         }
@@ -106,6 +109,8 @@ enum OrderHost {
 
     /// Each batch costs a write that orders share the database with, and no mail is urgent.
     private static let relayInterval = Duration.milliseconds(100)
+    /// A partition has only a share of the events, so its batches take longer to fill.
+    private static let partitionRelayInterval: Duration = .milliseconds(400)
 
     /// How long the steps of an order that has ended can be looked at.
     private static let sagaRetention = Duration.seconds(90 * 86_400)
