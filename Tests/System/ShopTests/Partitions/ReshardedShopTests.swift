@@ -136,8 +136,9 @@ extension LiveTests {
         private func run(_ settings: RunSettings, _ body: (ShopApplication, _ url: String) async throws -> Void)
             async throws
         {
-            var logger: Logger = Logger(label: "test")
-            logger.logLevel = .error
+            let warnings = Locked<[String]>([])
+            let logger: Logger = Logger(label: "test") { _ in LogRecorder(warnings, level: .warning) }
+            defer { #expect(warnings.withLock { $0 }.filter { $0.contains("by gRPC") } == []) }
             let shop: ShopApplication = try await ShopApplication(settings, logger: logger)
             try await shop.runtime.store.put("apus/config/user/scrypt_log2_n", "10")
             try await shop.runtime.store.put("apus/config/user/scrypt_p", "1")

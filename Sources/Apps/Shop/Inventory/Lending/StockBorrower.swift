@@ -128,16 +128,13 @@ final class StockBorrower: Sendable {
         wake()
         let verdict = try? await Deadline.within(Self.timeout) { try await waiter.verdict.value }
         try Task.checkCancellation()
-        switch verdict {
-        case .lent:
-            let outcome = try await take()
-            // While a product is not scarce, other orders take from the same shelf.
-            if case .outOfStock = outcome { return .unconfirmed }
-            return outcome
-        case .short(let shortage): return .outOfStock(shortage)
-        case .unknownProduct(let id): return .unknownProduct(id)
-        case .unconfirmed, nil: return .unconfirmed
-        }
+        if let shortage = verdict?.shortage { return .outOfStock(shortage) }
+        if let id = verdict?.unknownProduct { return .unknownProduct(id) }
+        guard verdict?.isLent == true else { return .unconfirmed }
+        let outcome = try await take()
+        // While a product is not scarce, other orders take from the same shelf.
+        if case .outOfStock = outcome { return .unconfirmed }
+        return outcome
     }
 
     private func wake() { state.withLock { $0.isFailing ? nil : $0.due }?.send() }
@@ -156,7 +153,7 @@ final class StockBorrower: Sendable {
                 state.isFailing = true
                 return Array(state.waiters.values)
             }
-            for waiter in waiters { waiter.verdict.send(.unconfirmed) }
+            for waiter in waiters { waiter.verdict.send(StockExchange.Verdict()) }
             outcome.fail(error)
             throw error
         }
@@ -199,7 +196,7 @@ final class StockBorrower: Sendable {
             state.catalogVersion = response.catalogVersion
             state.isFailing = false
             for (entry, verdict) in zip(batch, response.verdicts) {
-                state.waiters[entry.key]?.isEarmarked = verdict == .lent
+                state.waiters[entry.key]?.isEarmarked = verdict.isLent
             }
             return state.earmarked
         }

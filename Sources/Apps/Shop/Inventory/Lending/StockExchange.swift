@@ -11,13 +11,12 @@ enum StockExchange {
         let waits: Bool
     }
 
-    enum Verdict: Codable, Sendable, Equatable {
-        /// The grants include the units of all its lines.
-        case lent
-        case short(ReservationOutcome.Shortage)
-        case unknownProduct(String)
-        /// The order must ask again.
-        case unconfirmed
+    /// With no field set, the order must ask again. As an enum with payloads it would have no protobuf schema.
+    struct Verdict: Codable, Sendable {
+        /// Whether the grants include the units of all its lines.
+        var isLent: Bool = false
+        var shortage: ReservationOutcome.Shortage?
+        var unknownProduct: String?
     }
 
     struct Request: Codable, Sendable {

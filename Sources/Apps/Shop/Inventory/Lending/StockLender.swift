@@ -37,7 +37,7 @@ final class StockLender: Sendable {
         var response = try await database.transaction { try self.lend(request, terms: terms, now: now, $0) }
         var arriving: [String: Bool] = [:]
         let deadline = Deadline(after: Self.siteTimeout, from: TimeSource.continuous.now())
-        for case (let index, .short(let found)) in response.verdicts.enumerated() {
+        for case (let index, let found?) in response.verdicts.map(\.shortage).enumerated() {
             var shortage = review(found, of: request.demands[index].orderID, now: now)
             if let shares, !found.isUnconfirmed, arriving[found.productID] == nil {
                 let result = try? await deadline.run {
@@ -46,7 +46,7 @@ final class StockLender: Sendable {
                 arriving[found.productID] = result ?? true
             }
             if arriving[found.productID] == true { shortage.isUnconfirmed = true }
-            response.verdicts[index] = .short(shortage)
+            response.verdicts[index].shortage = shortage
         }
         return response
     }
@@ -140,7 +140,7 @@ final class StockLender: Sendable {
 
         let verdicts = try decide(request, terms: terms, now: now, connection)
         var demanded = Books.Quantities()
-        for (demand, verdict) in zip(request.demands, verdicts) where verdict == .lent {
+        for (demand, verdict) in zip(request.demands, verdicts) where verdict.isLent {
             for line in demand.lines { demanded[line.productID, default: 0] += line.quantity }
         }
         let queued: [String] = try connection.query(
@@ -177,19 +177,19 @@ final class StockLender: Sendable {
         for orderID in request.cancelled { book.leaveLines(orderID) }
         let verdicts: [StockExchange.Verdict] = try request.demands.map { demand in
             if let unknown = demand.lines.first(where: { !book.has($0.productID) }) {
-                return .unknownProduct(unknown.productID)
+                return .init(unknownProduct: unknown.productID)
             }
             guard shares?.admits(demand.orderID) != false,
                 demand.lines.allSatisfy({ request.reports[$0.productID] != nil && !recall.includes($0.productID) })
-            else { return .unconfirmed }
+            else { return .init() }
             guard
                 case .outOfStock(var shortage) = try book.take(
                     demand.lines, for: demand.orderID, to: .reserved, now: now)
-            else { return .lent }
+            else { return .init(isLent: true) }
             if demand.waits, shortage.mayPass, let orderID = demand.orderID {
                 shortage.position = try book.joinLine(orderID, for: shortage, on: terms, now: now)
             }
-            return .short(shortage)
+            return .init(shortage: shortage)
         }
         try book.save()
         return verdicts

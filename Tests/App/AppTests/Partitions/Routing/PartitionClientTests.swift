@@ -38,6 +38,8 @@ final class PartitionClientTests {
 
         let time = ManualTime()
         let client = ServiceClient(directory: stage.directory, time: time.source)
+        // The host would compare a deadline with its own clock.
+        client.update(.init(deadline: nil))
         async let waiting = client.who(.key("bob"))
         try await time.waitForSleepers()
         try await stage.start("successor", RoutingStage.partition(2, epoch: 2, keys: "bob"))

@@ -95,7 +95,8 @@ final class SimulatedOwner {
     func freeze(_ slots: Set<Int>, delay: Duration, then: @escaping (Set<Int>) -> Void) {
         guard !slots.isEmpty, world.bug != .noFreeze else { return then(slots) }
         gate.drain(slots, delay: delay)
-        let timeout = Int(max(delay, ReleasePace.minTimeout) / .milliseconds(1))
+        // It is shorter than the real one, so that more freezes time out.
+        let timeout = max(Int(delay / .milliseconds(1)), 25)
         world.after(gate.frozen.isEmpty ? timeout : 0, in: scope, during: .move) { [self] in
             gate.drain([], delay: .zero)
             then(gate.frozen.intersection(slots))

@@ -20,5 +20,7 @@ struct MoveRequest: Codable, Sendable, Equatable {
     /// The slots that the source should release if they are idle.
     var release: Set<Int> = []
     /// How long the source may hold new work on these back.
-    var delay: Duration = .zero
+    var delayMilliseconds: Int = 0
+
+    var delay: Duration { .milliseconds(delayMilliseconds) }
 }

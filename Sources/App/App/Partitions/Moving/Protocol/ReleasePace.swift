@@ -1,13 +1,13 @@
 /// Chooses the slots that a target asks for, and how long their work may be held back. A value without I/O.
 struct ReleasePace: Sendable {
     /// The least time for which the source waits for an idle slot.
-    static let minTimeout: Duration = .milliseconds(25)
+    static let minTimeout: Duration = .milliseconds(100)
 
-    /// The delay in milliseconds at each level. It stays short for about two seconds, in which a slow request can end.
+    /// The delay in milliseconds at each level. It stays short for about five seconds, in which a slow request can end.
     private static let delays: [Int] = [0, 10, 20, 40, 40, 40, 40, 80, 160, 320, 640, 1_280]
     private static let attemptsPerLevel: Int = 8
     /// Fewer slots have fewer last changes, and so a shorter switch.
-    private static let maxSlots: Int = 32
+    private static let maxSlots: Int = 16
     private static let maxDelayedSlots: Int = 4
 
     private var failures: Int = 0
@@ -19,7 +19,7 @@ struct ReleasePace: Sendable {
     /// Adds a release to the request. The slots take turns, so that a busy one does not block the others.
     mutating func ask(for arriving: Set<Int>, in request: inout MoveRequest) {
         let slots: [Int] = arriving.sorted()
-        request.delay = .milliseconds(Self.delays[failures / Self.attemptsPerLevel])
+        request.delayMilliseconds = Self.delays[failures / Self.attemptsPerLevel]
         let count: Int = min(slots.count, request.delay == .zero ? Self.maxSlots : Self.maxDelayedSlots)
         request.release = Set((offset..<offset + count).map { slots[$0 % slots.count] })
         offset += count
