@@ -80,7 +80,10 @@ extension Books {
                 pools = try await database.read { try StockPool.read(at: site.schema.partition, $0) }
             }
         case .payment: try await readPayments(database)
-        case .cart: try await readCarts(database)
+        case .cart:
+            try await readCarts(database)
+            guard try await site.isPartitioned() else { return }
+            carts = try await database.query("SELECT user_id FROM carts ORDER BY user_id").map { try $0.decode(at: 0) }
         case .order:
             try await readOrders(database)
             let rows: [SQLRow] = try await database.read { connection in
@@ -123,7 +126,6 @@ extension Books {
     }
 
     private mutating func readCarts(_ database: any SQLDatabase) async throws {
-        carts = try await database.query("SELECT user_id FROM carts ORDER BY user_id").map { try $0.decode(at: 0) }
         checkouts = try await database.read { connection in
             let lines = try Self.lines("checkout_lines", in: connection)
             return try connection.query("SELECT order_id, user_id, state FROM checkouts ORDER BY order_id").map { row in
