@@ -24,21 +24,11 @@ extension ComponentContext {
         }
         // Calls have no headers, so a second method marks those that were forwarded.
         let forwarded = RPCMethod<Input, Output>(signature.name + "AfterForwarding", signature.effect)
-        addInternal(
-            RPCService(signature.service) { service in
-                service.on(forwarded) { input in
-                    do { return try await run(input, true) } catch is WrongPartition { throw Problem.keyIsElsewhere }
-                }
-            })
-        return RPCService(signature.service) { service in
-            service.on(method) { input in
-                do {
-                    return try await run(input, false)
-                } catch let wrong as WrongPartition {
-                    return try await owner.call(forwarded, input, by: wrong.route)
-                }
-            }
+        let keyed: PartitionedMethod<Input, Output> = PartitionedMethod(forwarded: forwarded, run: run) {
+            try await owner.call(forwarded, $0, by: $1)
         }
+        addInternal(RPCService(signature.service) { $0.on(forwarded) { try await keyed.receive($0) } })
+        return RPCService(signature.service) { $0.on(method) { try await keyed($0) } }
     }
 
     /// This component, at the owner of a key.

@@ -69,6 +69,7 @@ extension ComponentContext {
 }
 
 extension Problem {
-    static let keyIsElsewhere: Problem = .unavailable(
+    /// The 503 response to work whose key is in another partition, and which cannot be forwarded.
+    public static let keyIsElsewhere: Problem = .unavailable(
         "The data of this request is in another partition.", policy: "partition", retryAfter: .seconds(1))
 }

@@ -3,6 +3,7 @@ import ApusCache
 import ApusConsistency
 import ApusHTTP
 import ApusHosting
+import ApusMesh
 import ApusRPC
 import ApusSites
 import ServiceLifecycle
@@ -20,7 +21,7 @@ enum CartHost {
             CartReplica(
                 database: platform.data.database, partition: platform.partition,
                 storeDatabase: platform.firstPartitionDatabase, peers: $0,
-                settings: platform.site == nil ? CRDTStoreSettings() : SiteReplica.settings(of: .cart),
+                settings: platform.site == nil ? CRDTStoreSettings() : ShopPart.cart.siteStoreSettings,
                 clock: platform.clock, logger: platform.logger)
         }
         let service = CartService(

@@ -26,7 +26,7 @@ enum CartRPC {
     private static func checked(_ userID: String, in partition: Partition?) throws -> String {
         guard Identifiers.isRecordID(userID) else { throw FieldErrors.fail("userID", "must be an identifier") }
         // The order service holds the pass. A nested one would be delayed by a move, and so keep the slot busy.
-        guard partition?.serves(userID) ?? true else { throw Problem.buyerHasMoved }
+        guard partition?.serves(userID) ?? true else { throw Problem.keyIsElsewhere }
         return userID
     }
 }

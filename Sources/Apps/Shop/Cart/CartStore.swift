@@ -84,7 +84,7 @@ final class CartStore: Sendable {
     /// Loads a cart for the cache. A load can outlast its request's pass, and must not cache a cart that has left as empty.
     func cart(of userID: String) async throws -> Cart {
         let cart = try await read(userID)
-        guard partition?.serves(userID) ?? true else { throw Problem.buyerHasMoved }
+        guard partition?.serves(userID) ?? true else { throw Problem.keyIsElsewhere }
         return cart
     }
 

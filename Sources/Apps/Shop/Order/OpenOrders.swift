@@ -1,3 +1,4 @@
+import ApusApp
 import ApusChannels
 import ApusPrimitives
 import ApusResilience
@@ -22,7 +23,7 @@ final class OpenOrders: Sendable {
     static let maxRemembered = 2_048
 
     private struct State {
-        var queue: OrderQueue
+        var queue: QueueEstimate
         var isReading = false
         var allowsWaits: Bool = true
         var watchers: [String: (end: Signal<SagaStatus>, count: Int)] = [:]
@@ -37,11 +38,11 @@ final class OpenOrders: Sendable {
 
     init(store: OrderStore, concurrency: Int) {
         self.store = store
-        state = Locked(State(queue: OrderQueue(concurrency: concurrency)))
+        state = Locked(State(queue: QueueEstimate(concurrency: concurrency)))
     }
 
     /// Reads the queue again if it is due, unless somebody else is at it.
-    func queue(isFull: Bool = false) async throws -> OrderQueue {
+    func queue(isFull: Bool = false) async throws -> QueueEstimate {
         let now = Self.now
         let (known, reads) = state.withLock { state in
             (state.queue, state.queue.needsRead(at: now, isFull: isFull) && !exchange(&state.isReading, with: true))

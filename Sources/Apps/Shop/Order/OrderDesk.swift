@@ -1,3 +1,4 @@
+import ApusApp
 import ApusMessaging
 import ApusRPC
 import ApusSQL
@@ -43,7 +44,7 @@ struct OrderDesk: Sendable {
 
     /// - Returns: with the place of a new order in the longest queue.
     func sale(audit: LiveAuditor.Status) async throws -> SaleStatus.Orders {
-        var (open, limit, ended, places) = (0, 0, 0, [OrderQueue.Place]())
+        var (open, limit, ended, places) = (0, 0, 0, [QueueEstimate.Place]())
         for service in services {
             open += try await service.open.queue().length
             limit += service.settings().maxPending

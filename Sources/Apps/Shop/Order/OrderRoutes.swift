@@ -1,6 +1,7 @@
 import ApusApp
 import ApusHosting
 import ApusRPC
+import ApusSites
 import HTTPTypes
 import Hummingbird
 
@@ -33,7 +34,7 @@ final class OrderRoutes: Sendable {
         router.post("/orders") { request, context in try await self.place(request, context) }
         router.get("/orders") { request, _ in try await self.list(request) }
         router.get("/orders/:id") { request, context in try await self.show(request, context) }
-        if let site = sites?.site { router.get(RouterPath(ShopSite.path)) { _, _ in try Response.json(site.summary) } }
+        if let site = sites?.site { router.get(RouterPath(LocalSite.path)) { _, _ in try Response.json(site.summary) } }
         router.get("/internal/orders/recent") { request, _ in
             let limit = try request.queryNumber("limit", in: 1...Self.maxRecent) ?? 20
             return try Response.json(try await self.desk.recent(limit: limit))

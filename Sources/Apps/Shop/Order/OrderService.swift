@@ -41,7 +41,7 @@ final class OrderService: Sendable {
         /// False when the key had this order already.
         let isNew: Bool
         /// Where it stood when it was accepted, if it had to queue.
-        let place: OrderQueue.Place?
+        let place: QueueEstimate.Place?
     }
 
     /// How often a request starts again because of concurrent requests of the same user.
@@ -163,7 +163,7 @@ final class OrderService: Sendable {
     }
 
     /// Nil when a new order would begin at once, however many wait for a retry or for stock.
-    func nextPlace() async throws -> OrderQueue.Place? {
+    func nextPlace() async throws -> QueueEstimate.Place? {
         coordinator.isSaturated ? try await open.queue().nextPlace : nil
     }
 

@@ -13,12 +13,12 @@ extension OrderStore {
         /// Nil in a shop without shards, which has no such column.
         let slot: Int?
         /// Nil unless it has to queue.
-        let place: OrderQueue.Place?
+        let place: QueueEstimate.Place?
         let trace = TraceContext.active
 
         init(
             order: Order, attempt: Attempt? = nil, limits: BuyerLimits = BuyerLimits(), slot: Int? = nil,
-            place: OrderQueue.Place? = nil
+            place: QueueEstimate.Place? = nil
         ) {
             self.order = order
             self.attempt = attempt
@@ -70,7 +70,7 @@ extension OrderStore {
         try connection.execute(each: orders, insertion)
         var lines: [(orderID: String, position: Int, line: OrderLine)] = []
         lines.reserveCapacity(orders.count)
-        var places: [(orderID: String, place: OrderQueue.Place)] = []
+        var places: [(orderID: String, place: QueueEstimate.Place)] = []
         for new in orders {
             for (position, line) in new.order.lines.enumerated() { lines.append((new.order.id, position, line)) }
             if let place = new.place { places.append((new.order.id, place)) }

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusSQL
 import ApusSecurity
 
@@ -32,9 +33,9 @@ extension OrderStore {
     }
 
     /// The place that an order was told when it was accepted.
-    func firstPlace(of id: String) async throws -> OrderQueue.Place? {
+    func firstPlace(of id: String) async throws -> QueueEstimate.Place? {
         try await database.query("SELECT position, wait_ms FROM order_places WHERE order_id = \(id)").first.map {
-            OrderQueue.Place(position: try $0.decode(at: 0), waitMilliseconds: try $0.decode(at: 1))
+            QueueEstimate.Place(position: try $0.decode(at: 0), waitMilliseconds: try $0.decode(at: 1))
         }
     }
 

@@ -18,7 +18,7 @@ struct OrderRequest: Decodable, Sendable {
 
 struct OrderReceipt: Sendable {
     let order: Order
-    let queue: OrderQueue.Place?
+    let queue: QueueEstimate.Place?
 
     var json: [UInt8] {
         var accepted = order
@@ -33,11 +33,11 @@ struct OrderReceipt: Sendable {
 struct OrderView: Sendable {
     let order: Order
     let steps: [OrderStep]?
-    let queue: OrderQueue.Place?
+    let queue: QueueEstimate.Place?
     /// Its home, if the shop has sites.
     var site: String?
 
-    init(_ order: Order, steps: [OrderStep]?, queue: OrderQueue.Place? = nil) {
+    init(_ order: Order, steps: [OrderStep]?, queue: QueueEstimate.Place? = nil) {
         self.order = order
         self.steps = steps
         self.queue = queue

@@ -1,4 +1,3 @@
-import ApusCoordination
 import ArgumentParser
 
 extension RunSettings {
@@ -21,13 +20,8 @@ extension RunSettings {
 
     /// Reads `--partitioned`. Call it after the settings that `partitionConflict` checks have been read.
     mutating func readPartitioned(_ flag: Bool, _ environment: [String: String]) throws {
-        guard let (text, name) = Self.pick(flag ? "1" : nil, "--partitioned", environment, "SHOP_PARTITIONED") else {
-            return
-        }
-        guard case .bool(let isOn)? = SettingValue(text, like: false) else {
-            throw ValidationError("\(name): '\(text)' is neither 1 (partition the data) nor 0")
-        }
-        isPartitioned = isOn
-        if isOn, let partitionConflict { throw ValidationError(partitionConflict) }
+        isPartitioned = try Self.isOn(
+            flag, "--partitioned", environment, "SHOP_PARTITIONED", meaning: "partition the data")
+        if isPartitioned, let partitionConflict { throw ValidationError(partitionConflict) }
     }
 }

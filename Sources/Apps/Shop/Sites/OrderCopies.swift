@@ -3,6 +3,7 @@ import ApusCRDT
 import ApusConsistency
 import ApusPrimitives
 import ApusSQL
+import ApusSites
 import Foundation
 
 /// The copies of the orders of all sites, this one's included. All partitions share them.
@@ -37,7 +38,7 @@ struct OrderCopies: Sendable {
     private let database: any SQLDatabase
     private let site: String
 
-    init(_ platform: ShopPlatform, at site: ShopSite) {
+    init(_ platform: ShopPlatform, at site: LocalSite) {
         database = platform.firstPartitionDatabase ?? platform.data.database
         self.site = site.name
         store = platform.store(at: site, in: database) { _, value, incoming, change in

@@ -11,7 +11,7 @@ extension SiteDoor {
     ///
     /// - Parameter index: into the links of the site.
     static func ofShop(
-        _ site: ShopSite, index: Int, store: any CoordinationStore, directory: ServiceDirectory, client: PeerClient,
+        _ site: LocalSite, index: Int, store: any CoordinationStore, directory: ServiceDirectory, client: PeerClient,
         logger: Logger
     ) -> SiteDoor {
         func passing<Input, Output>(_ method: RPCMethod<Input, Output>, to part: ShopPart) -> SiteMethod {
@@ -26,7 +26,7 @@ extension SiteDoor {
             }
         }
         let methods =
-            SiteReplica.stores.map { passing(SiteRecords.changesMethod(of: $0.name), to: $0.part) }
+            ShopPart.siteStores.map { passing(SiteRecords.changesMethod(of: $0.name), to: $0.part) }
             + orders + [passing(StockShares.askMethod, to: .inventory)]
         let namespaces = ShopPart.services.filter { !$0.settings.isEmpty }.map(\.rawValue) + [LivePolicies.namespace]
         return SiteDoor(
@@ -34,7 +34,7 @@ extension SiteDoor {
             logger: logger
         ) {
             var states: [SiteReplica.State] = []
-            for (part, _) in SiteReplica.stores {
+            for (part, _) in ShopPart.siteStores {
                 let count = directory.instances(of: part.rawValue).count { $0.partition?.number ?? 1 == 1 }
                 if count > 0, let state = await Self.replicaState(of: part, among: count, client) {
                     states.append(state)
@@ -42,7 +42,7 @@ extension SiteDoor {
             }
             let takesPayments = !directory.instances(of: ShopPart.payment.rawValue).isEmpty
             return SiteReport(
-                isReady: takesPayments && states.count(where: \.isReady) == SiteReplica.stores.count,
+                isReady: takesPayments && states.count(where: \.isReady) == ShopPart.siteStores.count,
                 load: states.map(\.load).max() ?? 0, copies: states.map(\.progress))
         }
     }
@@ -51,10 +51,10 @@ extension SiteDoor {
     private static func replicaState(of part: ShopPart, among count: Int, _ client: PeerClient) async -> SiteReplica
         .State?
     {
-        try? await Deadline.within(SiteReplica.patience) {
-            var state = try await client.call(SiteReplica.state(of: part), NoContent(), of: part)
+        try? await Deadline.within(SiteReplica.timeout) {
+            var state = try await client.call(part.replicaID.state, NoContent(), of: part)
             for _ in 0..<callsForEachOtherInstance * (count - 1) where !state.isReady {
-                state = try await client.call(SiteReplica.state(of: part), NoContent(), of: part)
+                state = try await client.call(part.replicaID.state, NoContent(), of: part)
             }
             return state
         }

@@ -2,6 +2,7 @@ import ApusCRDT
 import ApusConsistency
 import ApusPrimitives
 import ApusRPC
+import ApusSites
 import Logging
 
 /// Lets a cart travel with its order, so that the home site orders what the customer saw.
@@ -10,7 +11,7 @@ enum SiteCarts {
     static let pack = RPCMethod<String, [UInt8]>("shop.SiteCarts.Pack", .safe)
     static let merge = RPCMethod<CartRPC.OfUser<[UInt8]>, NoContent>("shop.SiteCarts.Merge", .idempotent)
 
-    static func part(_ carts: CartReplica, at site: ShopSite, logger: Logger) -> SitePart {
+    static func part(_ carts: CartReplica, at site: LocalSite, logger: Logger) -> SitePart {
         let rpc = RPCService("shop.SiteCarts") { service in
             service.on(pack) { try await carts.pieces(of: $0).encoded().array }
             service.on(merge) { packed in
@@ -21,6 +22,7 @@ enum SiteCarts {
                 return NoContent()
             }
         }
-        return SitePart(replica: SiteReplica(carts.store, of: .cart, at: site, logger: logger), rpc: [rpc])
+        return SitePart(
+            replica: SiteReplica(carts.store, id: ShopPart.cart.replicaID, at: site, logger: logger), rpc: [rpc])
     }
 }

@@ -10,7 +10,7 @@ struct SiteMiddleware: RouterMiddleware {
     typealias Context = ServiceContext
 
     private static let header = HTTPField.Name("Apus-Site")!
-    private static let pathsForOperators = ["/internal/", "/livez", "/readyz", "/metrics", ShopSite.path]
+    private static let pathsForOperators = ["/internal/", "/livez", "/readyz", "/metrics", LocalSite.path]
 
     let replica: SiteReplica
 
@@ -35,7 +35,7 @@ struct SiteMiddleware: RouterMiddleware {
     }
 }
 
-extension ShopSite {
+extension LocalSite {
     static let path = "/site"
 
     /// What `GET /site` answers.

@@ -3,6 +3,7 @@ import ApusPrimitives
 import ApusRPC
 import ApusResilience
 import ApusSQL
+import ApusSites
 
 extension SiteOrders {
     /// As `OrderService.orders`, of all sites.
@@ -31,7 +32,7 @@ extension SiteOrders {
             }
             // A copy stays a copy, so the partition's rows are not read again.
             PartitionPass.current?.end()
-            try await time.sleep(for: RowSweep.pause)
+            try await time.sleep(for: RowSweep.interval)
         }
         // Not from memory: a confirmed order may since have been refunded as a duplicate.
         return try await service.storedOrder(id, of: user, waiting: max(.zero, limit - time.now())).at(site.name)

@@ -1,7 +1,9 @@
 import ApusApp
+import ApusChannels
 import ApusRPC
 import ApusSQL
 import ApusSecurity
+import ApusSites
 import Logging
 import ServiceLifecycle
 
@@ -13,10 +15,10 @@ extension SiteOrders {
     }
 
     /// Only the buyer's partition can tell whether an order is lost.
-    private var repair: BuyerMethod<Repair, NoContent> {
-        BuyerMethod(
-            method: RPCMethod("shop.SiteOrders.Repair", .idempotent), partition: partition, client: client,
-            buyer: { $0.copy.order.userID },
+    private var repair: PartitionedMethod<Repair, NoContent> {
+        PartitionedMethod(
+            RPCMethod("shop.SiteOrders.Repair", .idempotent), in: partition, service: ShopPart.order.rawValue,
+            client: client.routed, key: { $0.copy.order.userID },
             work: { repair in
                 switch repair.chore {
                 case .check: try await check(repair.copy)
@@ -27,23 +29,25 @@ extension SiteOrders {
     }
 
     /// Runs the sagas once the inventory has written off what a restore has lost.
-    func delaying(_ sagas: any Service) -> any Service { SiteReplica.Delayed(opening: stockIsKnown, work: sagas) }
+    func delaying(_ sagas: any Service) -> any Service { sagas.starting { try await stockIsKnown.value } }
 
     func part(of platform: ShopPlatform, door: WaitingRoom) -> SitePart {
         var publishing = desk.services.flatMap { service in
-            RowSweep.services("copying orders", of: platform) { try await publish(after: $0, in: service.store) }
+            RowSweep.services("copying orders", of: platform.app, firstID: Identifiers.first) {
+                try await publish(after: $0, in: service.store)
+            }
         }
         publishing.append(
-            platform.repeating("copying the ends of orders", every: RowSweep.pause) { try await publishEnds() })
+            platform.repeating("copying the ends of orders", every: RowSweep.interval) { try await publishEnds() })
         let mending = platform.repeating("mending orders", every: .milliseconds(500)) {
             // The first partition distributes the chores of all.
             guard partition?.number ?? 1 == 1 else { return }
             try await perform(.check)
             try await perform(.refund)
         }
-        let place = BuyerMethod<Request, Reply>(
-            method: RPCMethod("shop.SiteOrders.PlaceForwarded"), partition: partition, client: client,
-            buyer: { $0.user },
+        let place = PartitionedMethod<Request, Reply>(
+            RPCMethod("shop.SiteOrders.PlaceForwarded"), in: partition, service: ShopPart.order.rawValue,
+            client: client.routed, key: { $0.user },
             work: { request in
                 try await replica.admit()
                 return try await door.admit { try await take(request) }
@@ -51,8 +55,8 @@ extension SiteOrders {
         let rpc = RPCService("shop.SiteOrders") { service in
             for method in [Self.placeMethod, Self.placeIfMethod] { service.on(method) { try await place($0) } }
             if partition != nil {
-                service.on(place.method) { try await place.receive($0) }
-                service.on(repair.method) { try await repair.receive($0) }
+                service.on(place.forwarded) { try await place.receive($0) }
+                service.on(repair.forwarded) { try await repair.receive($0) }
             }
             service.on(Self.lostMethod) { _ in
                 guard replica.hasCaughtUp else { return Losses() }

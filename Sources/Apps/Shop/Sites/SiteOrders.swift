@@ -21,7 +21,7 @@ struct SiteOrders: Sendable {
     struct Reply: Codable, Sendable {
         let copy: OrderCopy
         let isNew: Bool
-        let place: OrderQueue.Place?
+        let place: QueueEstimate.Place?
     }
 
     struct Losses: Codable, Sendable {
@@ -49,17 +49,19 @@ struct SiteOrders: Sendable {
     let client: PeerClient
     private let homes = Locked<[String: String]>([:])
 
-    var site: ShopSite { replica.site }
+    var site: LocalSite { replica.site }
 
-    init(_ platform: ShopPlatform, at site: ShopSite, desk: OrderDesk) {
+    init(_ platform: ShopPlatform, at site: LocalSite, desk: OrderDesk) {
         (self.desk, client, logger) = (desk, platform.client, platform.logger)
         partition = platform.partition
         copies = OrderCopies(platform, at: site)
-        replica = SiteReplica(copies.store, of: .order, at: site, logger: logger, load: { try await desk.load() }) {
+        replica = SiteReplica(
+            copies.store, id: platform.part.replicaID, at: site, logger: logger, load: { try await desk.load() }
+        ) {
             [client, copies, partition, stockIsKnown] in
             // Until then the inventory may count pieces that were sold after a backup.
             if !site.others.isEmpty {
-                let state = SiteReplica.state(of: .inventory)
+                let state = ShopPart.inventory.replicaID.state
                 let inventory =
                     if partition == nil {
                         try await client.call(state, NoContent(), of: .inventory)
@@ -130,7 +132,7 @@ struct SiteOrders: Sendable {
             where ["empty-cart", "cart-changed"].contains(problem.slug) && !site.reachable.isEmpty
         {
             // It may have been changed at another site a moment ago.
-            _ = try await call(SiteReplica.catchUp(of: .cart), NoContent(), of: .cart)
+            _ = try await call(ShopPart.cart.replicaID.catchUp, NoContent(), of: .cart)
             placement = try await service.place(user: request.user, card: card, key: key, if: request.condition)
         }
         return Reply(
@@ -140,7 +142,7 @@ struct SiteOrders: Sendable {
 
     /// Nil is here. A repeated request goes where the first one went.
     private func destination(of request: Request, key: IdempotencyKey?) async throws -> String? {
-        guard let other = site.site(of: request.user, home: try await home(of: request.user)) else { return nil }
+        guard let other = site.destination(of: request.user, home: try await home(of: request.user)) else { return nil }
         guard let key else { return other }
         let attempt = try await attempt(of: request.user, key: key)
         guard let copy = attempt.copy else { return attempt.isHere ? nil : other }

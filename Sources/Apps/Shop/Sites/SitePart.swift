@@ -1,4 +1,5 @@
 import ApusRPC
+import ApusSites
 import ServiceLifecycle
 
 /// What an instance of a service runs and serves in addition when the shop is a site.

@@ -4,6 +4,7 @@ import ApusConsistency
 import ApusPrimitives
 import ApusRPC
 import ApusSQL
+import ApusSites
 import Foundation
 import Logging
 import ServiceLifecycle
@@ -27,18 +28,20 @@ struct SiteUsers: Sendable {
     private let store: SiteRecords
     private let database: any SQLDatabase
 
-    init(_ platform: ShopPlatform, at site: ShopSite) {
+    init(_ platform: ShopPlatform, at site: LocalSite) {
         database = platform.data.database
         store = platform.store(at: site) { [logger = platform.logger] id, value, incoming, change in
             value.merge(incoming)
             guard let bytes = value.values.first else { return }
             try Self.add(JSONDecoder().decode(Account.self, from: Data(bytes.array)), id, change.connection, logger)
         }
-        replica = SiteReplica(store, of: .user, at: site, logger: platform.logger)
+        replica = SiteReplica(store, id: platform.part.replicaID, at: site, logger: platform.logger)
     }
 
     func part(of platform: ShopPlatform) -> SitePart {
-        let copying = RowSweep.services("copying users", of: platform) { try await publish(after: $0) }
+        let copying = RowSweep.services("copying users", of: platform.app, firstID: Identifiers.first) {
+            try await publish(after: $0)
+        }
         let rpc = RPCService("shop.SiteUsers") { $0.on(Self.homeMethod) { try await home(of: $0) } }
         return SitePart(replica: replica, services: [store] + copying, rpc: [rpc])
     }

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusRPC
 import ApusSQL
 import AsyncHTTPClient
@@ -42,7 +43,7 @@ extension LiveTests {
 
         private struct Queued: Decodable {
             let id: String
-            let queue: OrderQueue.Place?
+            let queue: QueueEstimate.Place?
         }
 
         private func order(_ customer: Customer, _ key: String, _ card: TestCard = .approves) async throws

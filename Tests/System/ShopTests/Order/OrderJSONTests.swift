@@ -1,3 +1,4 @@
+import ApusApp
 import ApusRPC
 import Testing
 
@@ -25,7 +26,7 @@ struct OrderJSONTests {
     @Test func `a view, a receipt and a list have their members in the order of the names`() throws {
         let step = OrderStep(
             name: "n", phase: "p", attempts: 1, undoAttempts: 2, startedAt: "s", endedAt: "e", retryAt: "r")
-        let place = OrderQueue.Place(position: 4, waitMilliseconds: 5)
+        let place = QueueEstimate.Place(position: 4, waitMilliseconds: 5)
         var view = OrderView(Self.order, steps: [step], queue: place)
         view.site = "east"
         let head = try

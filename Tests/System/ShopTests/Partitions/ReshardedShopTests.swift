@@ -48,7 +48,7 @@ extension LiveTests {
                     try await DataLayout.shop.reshard(settings.dataSettings, .parse(["--to", String(count)])) { _ in }
                     try await eventually {
                         ShopPart.partitioned.allSatisfy {
-                            shop.runtime.directory.partitions(of: $0) == (Array(1...count), true)
+                            shop.runtime.directory.partitions(of: $0.rawValue) == (Array(1...count), true)
                         }
                     }
                     for buyer in buyers { try await check(buyer, at: shop.runtime.directory) }

@@ -1,12 +1,11 @@
+import ApusApp
 import Testing
 
-@testable import shop
-
-struct OrderQueueTests {
+struct QueueEstimateTests {
     private static func ids(_ range: Range<Int>) -> [String] { range.map { "\(100_000 + $0)" } }
 
-    @Test func `only an order behind those that run has a place`() {
-        var queue = OrderQueue(concurrency: 4)
+    @Test func `only an item behind those that run has a place`() {
+        var queue = QueueEstimate(concurrency: 4)
         queue.update(Self.ids(0..<3), counts: queue.counts, at: 0)
         #expect(queue.nextPlace == nil)
         queue.counts.accepted += 3
@@ -17,8 +16,8 @@ struct OrderQueueTests {
         #expect(Self.ids(3..<6).map { queue.place(of: $0)?.position } == [nil, nil, 5] && queue.length == 5)
     }
 
-    @Test func `a new order waits in memory only while the queue is shorter than a second`() {
-        var queue = OrderQueue(concurrency: 100)
+    @Test func `a new item waits in memory only while the queue is shorter than a second`() {
+        var queue = QueueEstimate(concurrency: 100)
         queue.update(Self.ids(0..<150), counts: queue.counts, at: 0)
         #expect(queue.maxAdmissionWait == .seconds(1))
         queue.update(Self.ids(0..<150), counts: queue.counts, at: 1_000)
@@ -27,7 +26,7 @@ struct OrderQueueTests {
 
     @Test(arguments: [2, 50, 300])
     func `the estimate follows the rate of all instances, also when it falls`(perTick: Int) throws {
-        var (queue, head, now) = (OrderQueue(concurrency: 64), 0, 0.0)
+        var (queue, head, now) = (QueueEstimate(concurrency: 64), 0, 0.0)
         for rate in [perTick, perTick / 2] {
             for _ in 0..<80 {
                 (head, now) = (head + rate, now + 100)
@@ -38,8 +37,8 @@ struct OrderQueueTests {
         }
     }
 
-    @Test func `a long queue is read less often, and a short one before every refusal`() {
-        var queue = OrderQueue(concurrency: 4)
+    @Test func `a long queue is read less often, and a short one before every rejection`() {
+        var queue = QueueEstimate(concurrency: 4)
         #expect(queue.needsRead(at: 0))
         queue.update(Self.ids(0..<2), counts: queue.counts, at: 0)
         #expect(!queue.needsRead(at: 99) && queue.needsRead(at: 0, isFull: true))

@@ -1,0 +1,53 @@
+import ApusApp
+import ApusCRDT
+import ApusConsistency
+import ApusPrimitives
+import ApusSecurity
+import ApusSites
+import ServiceLifecycle
+
+/// Records by key, each as JSON.
+typealias SiteRecords = CRDTStore<MVRegister<Bytes>>
+
+extension ShopPart {
+    /// The name of the store of each service that has one.
+    static let siteStores: [(part: ShopPart, name: String)] = [
+        (.user, "users"), (.auth, "sessions"), (.cart, "carts"), (.inventory, "stock"), (.order, "orders"),
+    ]
+
+    var replicaID: SiteReplica.ID { SiteReplica.ID(application: "shop", component: rawValue) }
+
+    var siteStoreSettings: CRDTStoreSettings {
+        var settings: CRDTStoreSettings = CRDTStoreSettings()
+        // Accounts, carts and stock are also fetched on demand, but an order that is not copied yet can be lost.
+        settings.interval = .milliseconds(self == .order ? 200 : self == .inventory ? 2_000 : 500)
+        // A call to a site that does not respond to probes fails without traffic.
+        settings.maxInterval = .seconds(1)
+        return settings
+    }
+}
+
+extension ShopPlatform {
+    /// The database in which all partitions keep what they replicate; nil without partitions. It has no fence, so it is only for
+    /// data that merges.
+    var firstPartitionDatabase: ComponentDatabase? {
+        partition == nil ? nil : runtime.data.databases(of: part.rawValue).first
+    }
+
+    /// The store that this service shares with the other sites.
+    func store<Value>(
+        at site: LocalSite, in database: (any SQLDatabase)? = nil, merging: @escaping CRDTStore<Value>.Merge
+    ) -> CRDTStore<Value> {
+        CRDTStore(
+            ShopPart.siteStores.first { $0.part == part }?.name ?? part.rawValue, database: database ?? data.database,
+            peers: site.network.peers(), settings: part.siteStoreSettings,
+            milliseconds: { [clock] in clock.milliseconds }, logger: logger,
+            merging: merging)
+    }
+
+    func repeating(_ name: String, every pause: Duration, _ work: @escaping @Sendable () async throws -> Void)
+        -> any Service
+    {
+        PeriodicWork(name: name, pause: { pause }, time: .continuous, logger: logger, work: work)
+    }
+}

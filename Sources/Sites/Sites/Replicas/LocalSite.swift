@@ -1,0 +1,54 @@
+public import ApusRPC
+import ApusSiteHealth
+public import Logging
+
+/// The site of this process, with its view of the other sites.
+public struct LocalSite: Sendable {
+    public let name: String
+    /// The names of the other sites, in the order of the site file.
+    public let others: [String]
+    /// The connections to all sites. Run it as a service; it throws if the map lacks `name`.
+    public let network: SiteNetwork
+
+    public init(_ name: String, of map: SiteMap, settings: SiteSettings = SiteSettings(), logger: Logger) {
+        self.name = name
+        network = SiteNetwork(map, local: name, settings: settings, logger: logger)
+        others = network.otherSites
+    }
+
+    /// The other sites that respond to probes from here.
+    public var reachable: [String] {
+        let view: SiteView = network.view
+        return others.filter { view[$0]?.isReachable == true }
+    }
+
+    /// The reachable sites that are up, and therefore accept work.
+    public var open: [String] {
+        let view: SiteView = network.view
+        return others.filter { view[$0]?.isReachable == true && view[$0]?.condition == .up }
+    }
+
+    /// Whether an operator is draining this site.
+    public var isDraining: Bool { network.drill == .drain }
+
+    /// The 503 response of a site whose data may be out of date.
+    public var notCaughtUp: Problem { unavailable("has not caught up with a majority of the sites since it started") }
+
+    /// Returns a 503 response that sends the client to another site.
+    ///
+    /// - Parameter reason: completes the sentence "The site NAME …".
+    public func unavailable(_ reason: String) -> Problem {
+        .unavailable("The site \(name) \(reason). Try another site.", policy: "site", retryAfter: .seconds(1))
+    }
+
+    /// Returns the other site that should do the work on a key, or nil if this site should.
+    ///
+    /// The work belongs to `home` while that is open, and otherwise to a substitute on which sites with the same view agree.
+    public func destination(of key: String, home: String) -> String? {
+        let candidates: [String] = (open + (isDraining ? [] : [name])).sorted()
+        guard !candidates.isEmpty else { return nil }
+        let substitute: String = candidates[key.utf8.reduce(0) { $0 + Int($1) } % candidates.count]
+        let chosen: String = candidates.contains(home) ? home : substitute
+        return chosen == name ? nil : chosen
+    }
+}

@@ -1,0 +1,152 @@
+public import ApusCRDT
+import ApusChannels
+public import ApusConsistency
+import ApusObservability
+import ApusPrimitives
+public import ApusRPC
+import ApusResilience
+public import Logging
+public import ServiceLifecycle
+
+/// Keeps an instance from serving requests until its `CRDTStore` has caught up with the other sites.
+///
+/// A database cannot detect that it was restored from a backup. So after each start, an instance first fetches from a majority of
+/// the sites, which returns the changes that it made after the backup. Run the replica as a service, next to the store.
+public final class SiteReplica: Service {
+    /// The name of a replica, with the methods by which other services of its site call it.
+    public struct ID: Sendable {
+        fileprivate let component: String
+        fileprivate let service: String
+
+        /// Both names become part of the names of the methods.
+        public init(application: String, component: String) {
+            self.component = component
+            service = "\(application).Site.\(component)"
+        }
+
+        /// The method that returns the replica's state.
+        public var state: RPCMethod<NoContent, State> { RPCMethod("\(service).State", .safe) }
+        /// The method that runs `SiteReplica.catchUp()`.
+        public var catchUp: RPCMethod<NoContent, NoContent> { RPCMethod("\(service).CatchUp", .idempotent) }
+    }
+
+    /// A replica's contribution to the `SiteReport`.
+    public struct State: Codable, Sendable {
+        public let isReady: Bool
+        /// The load of the instance, from 0 to 1.
+        public let load: Double
+        public let progress: ReplicationProgress
+    }
+
+    /// The longest wait of `admit` and `catchUp`.
+    public static let timeout: Duration = .seconds(3)
+    private static let startupTimeout: Duration = .seconds(10)
+    private static let pollInterval: Duration = .milliseconds(100)
+
+    public let site: LocalSite
+    private let id: ID
+    private let logger: Logger
+    private let changes: RPCService
+    private let progress: @Sendable () async throws -> ReplicationProgress
+    private let caughtUpPeers: @Sendable () -> Set<String>
+    private let fetch: @Sendable (CRDTPeer) async throws -> Void
+    private let prepare: @Sendable () async throws -> Void
+    private let load: @Sendable () async throws -> Double
+    private let opening: Signal<Void> = Signal()
+    private let created: MonotonicTime = TimeSource.continuous.now()
+    private let isOpen: Locked<Bool> = Locked(false)
+
+    /// - Parameters:
+    ///   - store: has `site.network.peers()` as its peers.
+    ///   - load: returns the load of the instance, from 0 to 1.
+    ///   - prepare: runs once the store has caught up, and is repeated until it succeeds. The replica is ready after that.
+    public init<Value: CRDT>(
+        _ store: CRDTStore<Value>, id: ID, at site: LocalSite, logger: Logger,
+        load: @escaping @Sendable () async throws -> Double = { 0 },
+        prepare: @escaping @Sendable () async throws -> Void = {}
+    ) {
+        self.id = id
+        self.site = site
+        self.logger = logger.lateBound
+        self.load = load
+        self.prepare = prepare
+        changes = store.service
+        progress = { try await store.progress() }
+        caughtUpPeers = { store.caughtUpPeers }
+        fetch = { try await store.catchUp(with: $0) }
+    }
+
+    /// The methods that the instance should serve: the changes of the store, and those of `ID`.
+    public var rpc: [RPCService] {
+        let own: RPCService = RPCService(id.service) { service in
+            service.on(id.state) { [self] _ in
+                State(isReady: isReady, load: try await load(), progress: try await progress())
+            }
+            service.on(id.catchUp) { [self] _ in
+                await catchUp()
+                return NoContent()
+            }
+        }
+        return [changes, own]
+    }
+
+    /// Whether the store has caught up and `prepare` has succeeded. It never becomes false again.
+    public var isReady: Bool { isOpen.withLock { $0 } }
+
+    /// Whether the store has caught up with a majority of the sites and, during the first 10 s, with every reachable site.
+    public var hasCaughtUp: Bool {
+        if isReady { return true }
+        let peers = caughtUpPeers()
+        guard 2 * (peers.count + 1) > site.others.count + 1 else { return false }
+        return peers.isSuperset(of: site.reachable) || TimeSource.continuous.now() - created > Self.startupTimeout
+    }
+
+    /// Fetches the changes of all reachable sites, within `timeout`. It ignores their errors, which must not open a breaker here.
+    public func catchUp() async {
+        let reachable = site.reachable
+        await withDiscardingTaskGroup { group in
+            for peer in site.network.peers() where reachable.contains(peer.name) {
+                group.addTask { [self] in try? await Deadline.within(Self.timeout) { try await self.fetch(peer) } }
+            }
+        }
+    }
+
+    /// Returns when the instance may serve a request.
+    ///
+    /// - Throws: `Problem` 503 during a failure drill, or if the replica is not ready within `timeout`.
+    public func admit() async throws {
+        guard site.network.drill != .fail else { throw site.unavailable("is down for a drill") }
+        guard !isReady else { return }
+        do {
+            try await Deadline.within(Self.timeout) { [opening] in try await opening.value }
+        } catch {
+            throw site.notCaughtUp
+        }
+    }
+
+    /// Waits without a time limit until the replica is ready.
+    ///
+    /// - Throws: `CancellationError`.
+    public func waitUntilReady() async throws { try await opening.value }
+
+    public func run() async throws {
+        await cancelWhenGracefulShutdown { [self] in
+            var warnAt: MonotonicTime? = created + Self.startupTimeout
+            while !isReady, !Task.isCancelled {
+                do {
+                    guard hasCaughtUp else { throw site.notCaughtUp }
+                    try await prepare()
+                    isOpen.withLock { $0 = true }
+                    opening.send()
+                } catch {
+                    if let time = warnAt, TimeSource.continuous.now() > time {
+                        logger.warning("\(id.component) is not ready yet", metadata: ["error": "\(error)"])
+                        warnAt = nil
+                    }
+                    try? await TimeSource.continuous.sleep(for: Self.pollInterval)
+                }
+            }
+        }
+        try? await gracefulShutdown()
+    }
+}
