@@ -1,5 +1,6 @@
 import ApusApp
 import ApusConsistency
+import ApusDeployment
 import ApusPrimitives
 import ApusRPC
 import ApusSQL
@@ -157,7 +158,7 @@ struct CartReplicaTests {
         let settings = try RunSettings(flags: .init(instances: "2", carts: flags), environment: [:])
         let cluster = ShopCluster(
             settings, programs: .init(shop: "shop", apus: "apus"), nodePorts: nil, gatewayPorts: [], environment: [:])
-        #expect(try CartReplication(.init(), cluster.member(.only(.cart), 1).environment) == settings.carts)
+        #expect(try CartReplication(.init(), cluster.member(.only(.cart), 1).command.environment) == settings.carts)
         #expect(settings.carts?.peers.map(\.addresses.count) == [2, 1])
         #expect(settings.cartAddress(of: ComponentInstance("cart", suffix: "2"))?.description == "[::1]:7401")
         #expect(try RunSettings(flags: .init(), environment: [:]).carts == nil)

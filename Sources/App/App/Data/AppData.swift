@@ -37,6 +37,11 @@ public final class AppData: Sendable {
         keys = startup.keys
         record = startup.record
         self.logger = logger
+        if isPartitioned, !settings.replicas.isEmpty {
+            logger.warning(
+                "read replicas are ignored for partitioned data; these components read from their primaries",
+                metadata: ["components": "\(layout.partitionedSchemas.map(\.name).joined(separator: ","))"])
+        }
     }
 
     /// Whether this process runs components whose data is partitioned.

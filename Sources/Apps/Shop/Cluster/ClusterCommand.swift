@@ -42,17 +42,7 @@ struct ClusterCommand: AsyncParsableCommand {
             discussion: "0 picks two free ones. Environment: SHOP_PORT. Default: 8080.", valueName: "number"))
     var port: String?
 
-    @Option(help: PublicURL.help)
-    var publicURL: String?
-
-    @Option(help: ShopConsole.help)
-    var console: String?
-
-    @OptionGroup(title: "Healer")
-    var healing: HealingOptions
-
-    @OptionGroup(title: "Mesh")
-    var mesh: MeshOptions
+    @OptionGroup var common: CommonOptions
 
     @Option(
         help: ArgumentHelp(
@@ -66,33 +56,8 @@ struct ClusterCommand: AsyncParsableCommand {
             valueName: "path"))
     var apus: String?
 
-    @Option(
-        help: ArgumentHelp(
-            "Origins allowed to call the shop from a browser.",
-            discussion: """
-                Such as https://app.example or https://*.app.example; * allows any. Environment: SHOP_CORS_ORIGINS. \
-                Default: only its own.
-                """,
-            valueName: "origin,…"))
+    @Option(help: CommonOptions.corsHelp)
     var corsOrigins: String?
-
-    @OptionGroup(title: "PostgreSQL")
-    var database: DatabaseOptions
-
-    @OptionGroup(title: "RabbitMQ")
-    var events: BrokerOptions
-
-    @OptionGroup(title: "Caches")
-    var caches: CacheOptions
-
-    @OptionGroup(title: "Carts")
-    var carts: CartOptions
-
-    @OptionGroup(title: "Sites")
-    var sites: SiteOptions
-
-    @OptionGroup(title: "Control plane")
-    var controlPlane: ControlPlaneOptions
 
     @Option(
         help: ArgumentHelp(
@@ -115,11 +80,8 @@ struct ClusterCommand: AsyncParsableCommand {
 
     private func settings() throws -> ClusterSettings {
         try ClusterSettings(
-            flags: .init(
-                host: host, port: port, publicURL: publicURL, data: data, logLevel: logLevel, corsOrigins: corsOrigins,
-                controlPlane: controlPlane.given, database: database.given, broker: events.broker, cache: caches.cache,
-                carts: carts.given, site: sites.given, console: console, heal: healing.heal,
-                playbooks: healing.playbooks, mesh: mesh.mesh),
+            flags: common.added(
+                to: .init(host: host, port: port, data: data, logLevel: logLevel, corsOrigins: corsOrigins)),
             apus: apus, environment: ProcessInfo.processInfo.environment)
     }
 }

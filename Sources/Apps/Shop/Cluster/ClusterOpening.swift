@@ -2,12 +2,14 @@ import ApusApp
 import ApusCoordination
 import ApusDeployment
 import ApusEtcd
+import ApusHealer
+import ApusMesh
 import ApusResilience
 import Foundation
 import ServiceLifecycle
 
 /// Waits until every process of a cluster is ready, and prints their addresses.
-struct ClusterOpening: Service {
+struct ClusterOpening: Sendable {
     /// On a busy machine a debug build takes its time.
     static let limit = Duration.seconds(180)
     /// After this time, the shop opens for the buyers of those partitions that run.
@@ -17,27 +19,23 @@ struct ClusterOpening: Service {
     let settings: RunSettings
     let directory: ServiceDirectory
     let supervisor: LocalSupervisor
-    let console: ShopConsole?
+    let console: LocalConsole?
     let credentials: MeshCredentials?
 
-    func run() async throws {
-        do {
-            try await cancelWhenGracefulShutdown {
-                let instances = try await supervisor.waitUntilReady(within: Self.limit)
-                if plan.isPartitioned { try await waitForPartitions() }
-                if !plan.nodes.isEmpty {
-                    try DataDirectory(.shop, at: settings.data).record(directories: [], files: ShopCluster.nodeFiles)
-                }
-                ClusterProcess.write(announcement(instances, console: try await console?.announcement()))
+    var service: any Service {
+        supervisor.whenReady(within: Self.limit) { instances in
+            if plan.isPartitioned { try await waitForPartitions() }
+            if !plan.nodes.isEmpty {
+                try DataDirectory(.shop, at: settings.data).record(directories: [], files: ShopCluster.nodeFiles)
             }
-        } catch is CancellationError {}
-        try? await gracefulShutdown()
+            ClusterProcess.write(announcement(instances, console: try await console?.announcement()))
+        }
     }
 
     private func waitForPartitions() async throws {
         try? await Deadline.within(Self.partitionTimeout) {
             for await _ in directory.changes() {
-                if ShopPart.partitioned.allSatisfy({ directory.partitions(of: $0).isComplete }) { return }
+                if ShopPart.partitioned.allSatisfy({ directory.partitions(of: $0.rawValue).isComplete }) { return }
             }
         }
         try Task.checkCancellation()
@@ -60,7 +58,7 @@ struct ClusterOpening: Service {
             : "Control plane:\n\(list(plan.nodes))"
         let doors = plan.gateways.compactMap(\.url)
         let partitions: String? = plan.isPartitioned ? OpeningMessage.partitions : nil
-        let notes = [partitions, console, credentials?.instructions].compactMap { $0.map { "\n\($0)" } }
+        let notes = [partitions, console, credentials.map(settings.instructions)].compactMap { $0.map { "\n\($0)" } }
         return """
             \(nodes)
 

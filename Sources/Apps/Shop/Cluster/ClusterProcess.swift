@@ -1,8 +1,9 @@
 import ApusApp
-import ApusConsole
 import ApusCoordination
 import ApusDeployment
 import ApusEtcd
+import ApusHealer
+import ApusMesh
 import ApusObservability
 import ApusRuntime
 import ApusText
@@ -29,11 +30,8 @@ enum ClusterProcess {
         let files: [String] = common.controlPlane == nil ? ["control-plane/ports.json"] + ShopCluster.nodeFiles : []
         let eventLogs: [String] = (1...ShopCluster.instanceCount).map { "messages/mail-\($0)" }
         try folder.check(directories: directories + (common.hasEventLog ? eventLogs : []), files: files)
-        var consolePort: Int?
-        if let port = common.console {
-            consolePort = try await ShopConsole.choose(port, besides: [common.port, common.port + 1])
-        }
-        let credentials = try MeshCredentials(common, isCluster: true)
+        let consolePort: Int? = try common.console?.choose(besides: [common.port, common.port + 1])
+        let credentials = try common.meshCredentials(isCluster: true)
         var plan = try await plan(settings, consolePort: consolePort, token: credentials?.token)
         // A mistake is reported here once, and not in twelve logs.
         plan.isPartitioned = try await ServiceData.migrate(common, logger: logger)
@@ -43,9 +41,7 @@ enum ClusterProcess {
             plan.servicePlans(directory: directory, hasEventLog: common.hasEventLog), folder: common.data.path,
             allowsChaos: settings.allowsChaos, onEvent: { write("\($0)") })
         let console = try consolePort.map {
-            try ShopConsole(
-                port: $0, settings: common, store: store, additions: ConsoleAdditions(), deployment: supervisor,
-                logger: logger)
+            try common.openConsole(port: $0, store: store, deployment: supervisor, logger: logger)
         }
         try folder.record(directories: directories, files: files)
         let opening = ClusterOpening(
@@ -54,7 +50,8 @@ enum ClusterProcess {
         var services: [any Service] = [store, directory] + (console?.services ?? []) + [supervisor]
         if let healer = console?.healer { services.append(healer) }
         try await runUntilSignal(
-            services + [opening], shutdownTimeout: shutdownLimit, cancellationTimeout: .seconds(10), logger: logger)
+            services + [opening.service], shutdownTimeout: shutdownLimit, cancellationTimeout: .seconds(10),
+            logger: logger)
     }
 
     static func write(_ line: String) {
@@ -73,21 +70,20 @@ enum ClusterProcess {
         let apus =
             settings.apus
             ?? URL(filePath: shop).deletingLastPathComponent().appending(path: "apus").path(percentEncoded: false)
-        var nodePorts: ClusterPorts?
+        var nodePorts: LocalControlPlane.Ports?
         if common.controlPlane == nil {
             guard FileManager.default.isExecutableFile(atPath: apus) else {
                 throw AppError(
                     "\(apus) does not exist; build it (`swift build --product apus`), name it with "
                         + "--apus, or use another control plane with --endpoints")
             }
-            nodePorts = try ClusterPorts.kept(
-                in: common.data.appending(path: "control-plane"), count: ShopCluster.nodeCount)
+            nodePorts = try .kept(in: common.data.appending(path: "control-plane"), count: ShopCluster.nodeCount)
         }
         let environment = ProcessInfo.processInfo.environment
         return ShopCluster(
             common, programs: .init(shop: shop, apus: apus), nodePorts: nodePorts, gatewayPorts: ports,
             environment: consolePort.map {
-                ShopConsole.environment(environment, port: $0, isHealed: common.healing != nil, token: token)
+                LocalConsole.environment(environment, port: $0, hasHealer: common.healing != nil, token: token)
             } ?? environment)
     }
 

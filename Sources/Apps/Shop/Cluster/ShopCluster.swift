@@ -1,6 +1,7 @@
 import ApusApp
 import ApusDeployment
 import ApusEtcd
+import ApusMesh
 import Foundation
 import Logging
 
@@ -8,9 +9,7 @@ import Logging
 struct ClusterMember: Sendable, Equatable {
     /// "node-1", "order-2", "gateway-1".
     let name: String
-    let program: String
-    let arguments: [String]
-    let environment: [String: String]
+    let command: ProcessCommand
     /// Where it answers; nil for a service, which takes any free port and registers.
     let url: String?
 }
@@ -22,6 +21,8 @@ struct ShopCluster: Sendable, Equatable {
     static let nodeCount = 3
     static let instanceCount = 2
 
+    /// Nil with `--endpoints`.
+    let localControlPlane: LocalControlPlane?
     let nodes: [ClusterMember]
     let gateways: [ClusterMember]
     /// What the services and gateways use.
@@ -55,18 +56,20 @@ struct ShopCluster: Sendable, Equatable {
     ///   - gatewayPorts: one for each gateway.
     ///   - environment: what the processes inherit; settings of the shop and of etcd are left out of it.
     init(
-        _ settings: RunSettings, programs: Programs, nodePorts: ClusterPorts?, gatewayPorts: [Int],
+        _ settings: RunSettings, programs: Programs, nodePorts: LocalControlPlane.Ports?, gatewayPorts: [Int],
         environment: [String: String]
     ) {
         var inherited = environment.filter { name, _ in
             !["SHOP_", "ETCD_", "APUSCTL_", "ETCDCTL_"].contains { name.hasPrefix($0) }
         }
         let data = settings.data.path(percentEncoded: false)
-        let certificate = settings.isInMesh ? MeshCredentials.certificateFile(in: settings.data) : nil
-        nodes =
-            nodePorts.map {
-                Self.nodes($0, programs.apus, data: data, certificate: certificate, environment: inherited)
-            } ?? []
+        let certificate = settings.isInMesh ? MeshCredentials.certificateFile(in: settings.meshDirectory) : nil
+        localControlPlane = nodePorts.map {
+            LocalControlPlane(
+                "shop", apus: ProcessCommand(programs.apus, environment: inherited), directory: "\(data)/control-plane",
+                ports: $0, certificateFile: certificate)
+        }
+        nodes = localControlPlane?.nodes.map { ClusterMember(name: $0.name, command: $0.command, url: $0.url) } ?? []
         var own = ControlPlaneAccess(endpoints: nodes.compactMap(\.url))
         own.authority = certificate
         own.certificate = certificate
@@ -101,42 +104,10 @@ struct ShopCluster: Sendable, Equatable {
 
     private static func member(
         _ role: ClusterRole, _ number: Int, of run: ProcessCommand, _ more: [String] = [], url: String? = nil
-    )
-        -> ClusterMember
-    {
-        ClusterMember(
-            name: "\(role.name)-\(number)", program: run.program,
-            arguments: run.arguments + [
-                "--only", role.parts.map(\.rawValue).joined(separator: ","), "--number", String(number),
-            ] + more,
-            environment: run.environment, url: url)
-    }
-
-    private static func nodes(
-        _ ports: ClusterPorts, _ program: String, data: String, certificate: String?, environment: [String: String]
-    ) -> [ClusterMember] {
-        let names = ports.clients.indices.map { "node-\($0 + 1)" }
-        // Members store only each other's host and port for connecting, so existing data starts with either scheme.
-        let scheme = certificate == nil ? "http" : "https"
-        let tls = certificate.map { file in
-            ["--", "--peer-"].flatMap {
-                ["\($0)cert-file", file, "\($0)key-file", file, "\($0)trusted-ca-file", file, "\($0)client-cert-auth"]
-            }
-        }
-        let clients = ports.clients.map { "\(scheme)://127.0.0.1:\($0)" }
-        let peers = ports.peers.map { "\(scheme)://127.0.0.1:\($0)" }
-        let cluster = zip(names, peers).map { "\($0)=\($1)" }.joined(separator: ",")
-        return names.indices.map { index in
-            ClusterMember(
-                name: names[index], program: program,
-                arguments: [
-                    "server", "--name", names[index], "--data-dir", "\(data)/control-plane/\(names[index])",
-                    "--listen-client-urls", clients[index], "--advertise-client-urls", clients[index],
-                    "--listen-peer-urls", peers[index], "--initial-advertise-peer-urls", peers[index],
-                    "--initial-cluster", cluster, "--initial-cluster-token", "shop",
-                    // Registrations and settings need no history; a revision that somebody watches from stays.
-                    "--auto-compaction-retention", "1",
-                ] + (tls ?? []), environment: environment, url: clients[index])
-        }
+    ) -> ClusterMember {
+        var command: ProcessCommand = run
+        command.arguments += ["--only", role.parts.map(\.rawValue).joined(separator: ","), "--number", String(number)]
+        command.arguments += more
+        return ClusterMember(name: "\(role.name)-\(number)", command: command, url: url)
     }
 }

@@ -18,10 +18,9 @@ enum DashboardHost {
         let front = FreshValue(maxAge: .seconds(1)) { [client = platform.client] in
             await Storefront.page(asking: client)
         }
-        let settings = SettingsRoutes(desk: platform.controls.settings)
         // It is built after the services of this process.
         platform.serve(services: platform.configsOfOthers()) { router in
-            settings.add(to: router)
+            platform.controls.settings.addRoutes(to: router)
             OverdueRoutes(client: platform.client).add(to: router)
             router.get("/") { _, _ in site.response(await front.value, at: "/") }
             router.get("/sale") { _, _ in site.response(await pages.sale(isPublic: true), at: "/sale") }

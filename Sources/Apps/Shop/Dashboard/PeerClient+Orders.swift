@@ -1,3 +1,4 @@
+import ApusApp
 import ApusPlacement
 import ApusRPC
 
@@ -40,7 +41,7 @@ extension PeerClient {
     ///
     /// - Throws: as `OrderService.intervene`; not its 404 while a partition that may have the order is unavailable.
     func intervene(_ asked: OrderService.Intervention) async throws -> RecentOrder {
-        let (numbers, isComplete) = directory.partitions(of: .order)
+        let (numbers, isComplete) = directory.partitions(of: ShopPart.order.rawValue)
         guard !numbers.isEmpty else { return try await call(OrderRPC.intervene, asked, of: .order) }
         var failure: Problem =
             isComplete

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusConsole
 
 extension SaleStatus {

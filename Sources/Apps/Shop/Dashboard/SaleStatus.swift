@@ -1,3 +1,4 @@
+import ApusApp
 import ApusRPC
 import ApusResilience
 
@@ -7,7 +8,7 @@ struct SaleStatus: Codable, Sendable {
         let open: Int
         let limit: Int
         /// Where a new order would stand.
-        let next: OrderQueue.Place?
+        let next: QueueEstimate.Place?
         /// Orders that ended in the last second.
         let perSecond: Int
         let audit: LiveAuditor.Status

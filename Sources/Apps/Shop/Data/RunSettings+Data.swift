@@ -1,5 +1,6 @@
 import ApusApp
 import ApusCoordination
+import ApusMesh
 import ApusPostgres
 import ArgumentParser
 import Foundation
@@ -28,7 +29,7 @@ extension RunSettings {
         if console != nil { settings.directories.append("console") }
         // Services would take a preserved instance for one that is ready, and the dashboard would show it.
         if parts == [.gateway] { settings.selfPreservation = SelfPreservation() }
-        settings.eventLogCertificate = { try MeshCredentials(self)?.certificate }
+        settings.eventLogCertificate = { try meshCredentials()?.certificate }
         return settings
     }
 
@@ -60,14 +61,8 @@ extension RunSettings {
             }
             orderShards = count
         }
-        if let (text, name) = Self.pick(
-            flags.upgradeData ? "1" : nil, "--upgrade-data", environment, "SHOP_UPGRADE_DATA")
-        {
-            guard case .bool(let isOn)? = SettingValue(text, like: false) else {
-                throw ValidationError("\(name): '\(text)' is neither 1 (upgrade the data) nor 0")
-            }
-            upgradesData = isOn
-        }
+        upgradesData = try Self.isOn(
+            flags.upgradeData, "--upgrade-data", environment, "SHOP_UPGRADE_DATA", meaning: "upgrade the data")
         if let (text, name) = Self.pick(flags.keys, "--keys", environment, "SHOP_KEYS", exactly: true) {
             guard !text.isEmpty else { throw ValidationError("\(name): the path of a folder is missing") }
             keys = URL(filePath: text, directoryHint: .isDirectory)

@@ -17,7 +17,7 @@ extension ShopPart {
     var migrations: [SQLMigration] {
         switch self {
         case .user: UserService.migrations
-        case .auth: AuthService.migrations
+        case .auth: AuthStore.migrations
         case .cart: CartService.migrations
         case .inventory: InventoryService.migrations
         case .payment: PaymentService.migrations

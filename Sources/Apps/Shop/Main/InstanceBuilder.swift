@@ -3,6 +3,7 @@ import ApusCoordination
 import ApusHosting
 import ApusMesh
 import ApusSecurity
+import ApusSites
 import Logging
 import ServiceLifecycle
 
@@ -12,9 +13,9 @@ struct InstanceBuilder: Sendable {
     let data: [ShopPart: ServiceData]
     let publicURL: PublicURL
     let caches: ShopCaches
-    let mesh: ShopMesh?
+    let mesh: LocalMesh?
     let credentials: MeshCredentials?
-    let site: ShopSite?
+    let site: LocalSite?
     let clock: WallClock
 
     /// Adds one instance to the runtime of the process or of a partition.
@@ -24,7 +25,7 @@ struct InstanceBuilder: Sendable {
         _ instance: ComponentInstance, of part: ShopPart, to runtime: inout AppRuntime, clients: ShopClients,
         prepare: (inout ShopPlatform) -> Void
     ) async throws {
-        let member: MeshMember? = mesh?.member(part)
+        let member: MeshMember? = mesh?.member(part.rawValue)
         let client: PeerClient = clients.client(of: member)
         var stored: ServiceData? = data[part]
         if let database = runtime.partition?.database(of: part.rawValue) {
@@ -46,7 +47,7 @@ struct InstanceBuilder: Sendable {
     /// Returns the services that run this process's share of the partitions, or none for data without partitions.
     func partitionServices(of runtime: AppRuntime, clients: ShopClients, logger: Logger) -> [any Service] {
         guard runtime.data.isPartitioned else { return [] }
-        let member: MeshMember? = mesh?.member(.order)
+        let member: MeshMember? = mesh?.member(ShopPart.order.rawValue)
         let client: PeerClient = clients.client(of: member)
         let keys: StandbyKeys = StandbyKeys { try await client.signingKeys() }
         // It outlives the partitions, so a takeover needs no new keys from the auth service.
@@ -70,7 +71,11 @@ struct InstanceBuilder: Sendable {
         }
         services += verifier.services
         if let member { services.append(member) }
-        if let owner { services += [keys.service(directory: runtime.directory, logger: logger), owner] }
+        if let owner {
+            services += [
+                keys.service(issuer: ShopPart.auth.rawValue, directory: runtime.directory, logger: logger), owner,
+            ]
+        }
         return services
     }
 }

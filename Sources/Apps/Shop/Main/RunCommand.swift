@@ -45,17 +45,7 @@ struct RunCommand: AsyncParsableCommand {
             valueName: "number"))
     var port: String?
 
-    @Option(help: PublicURL.help)
-    var publicURL: String?
-
-    @Option(help: ShopConsole.help)
-    var console: String?
-
-    @OptionGroup(title: "Healer")
-    var healing: HealingOptions
-
-    @OptionGroup(title: "Mesh")
-    var mesh: MeshOptions
+    @OptionGroup var common: CommonOptions
 
     @Option(
         help: ArgumentHelp(
@@ -91,14 +81,7 @@ struct RunCommand: AsyncParsableCommand {
             valueName: "number"))
     var number: String?
 
-    @Option(
-        help: ArgumentHelp(
-            "Origins allowed to call the shop from a browser.",
-            discussion: """
-                Such as https://app.example or https://*.app.example; * allows any. Environment: SHOP_CORS_ORIGINS. \
-                Default: only its own.
-                """,
-            valueName: "origin,…"))
+    @Option(help: CommonOptions.corsHelp)
     var corsOrigins: String?
 
     @Option(
@@ -122,24 +105,6 @@ struct RunCommand: AsyncParsableCommand {
             valueName: "text"))
     var name: String?
 
-    @OptionGroup(title: "PostgreSQL")
-    var database: DatabaseOptions
-
-    @OptionGroup(title: "RabbitMQ")
-    var events: BrokerOptions
-
-    @OptionGroup(title: "Caches")
-    var caches: CacheOptions
-
-    @OptionGroup(title: "Carts")
-    var carts: CartOptions
-
-    @OptionGroup(title: "Sites")
-    var sites: SiteOptions
-
-    @OptionGroup(title: "Control plane")
-    var controlPlane: ControlPlaneOptions
-
     @Option(
         help: ArgumentHelp(
             "The log level; logs are JSON on standard error.",
@@ -159,15 +124,9 @@ struct RunCommand: AsyncParsableCommand {
     }
 
     private func settings() throws -> RunSettings {
-        try RunSettings(
-            flags: .init(
-                host: host, port: port, publicURL: publicURL, data: data, only: only, instances: instances,
-                number: number,
-                logLevel: logLevel, corsOrigins: corsOrigins, controlPlane: controlPlane.given,
-                database: database.given, broker: events.broker, cache: caches.cache,
-                carts: carts.given, site: sites.given, internalHost: internalHost,
-                internalPort: internalPort,
-                name: name, console: console, heal: healing.heal, playbooks: healing.playbooks, mesh: mesh.mesh),
-            environment: ProcessInfo.processInfo.environment)
+        let flags: RunSettings.Given = RunSettings.Given(
+            host: host, port: port, data: data, only: only, instances: instances, number: number, logLevel: logLevel,
+            corsOrigins: corsOrigins, internalHost: internalHost, internalPort: internalPort, name: name)
+        return try RunSettings(flags: common.added(to: flags), environment: ProcessInfo.processInfo.environment)
     }
 }

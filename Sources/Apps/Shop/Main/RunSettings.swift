@@ -1,6 +1,8 @@
+import ApusApp
 import ApusCoordination
 import ApusEtcd
 import ApusGateway
+import ApusHealer
 import ApusHealing
 import ApusPostgres
 import ApusPrimitives
@@ -53,7 +55,7 @@ struct RunSettings: Sendable, Equatable {
     /// Whether faults can be switched on, for tests of what the shop bears.
     var allowsFaults = false
     var isInMesh = false
-    var console: ShopConsole.Port?
+    var console: LocalConsole.Port?
     var healing: HealingLevel?
     /// The path of their file.
     var playbooks: String?
@@ -101,10 +103,12 @@ struct RunSettings: Sendable, Equatable {
             }
             port = number
         }
-        publicURL = try Self.pick(flags.publicURL, "--public-url", environment, "SHOP_PUBLIC_URL").map(PublicURL.origin)
-        console = try Self.pick(flags.console, "--console", environment, "SHOP_CONSOLE").map(ShopConsole.Port.init)
+        publicURL = try Self.pick(flags.publicURL, "--public-url", environment, "SHOP_PUBLIC_URL").map {
+            try PublicURL.origin($0, from: $1, example: "https://shop.example")
+        }
+        console = try Self.pick(flags.console, "--console", environment, "SHOP_CONSOLE").map(Self.consolePort)
         try readHealing(flags, environment)
-        try readMesh(flags.mesh, environment)
+        isInMesh = try Self.isOn(flags.mesh, "--mesh", environment, "SHOP_MESH", meaning: "in the mesh")
         if let (text, name) = Self.pick(flags.data, "--data", environment, "SHOP_DATA", exactly: true) {
             guard !text.isEmpty else { throw ValidationError("\(name): the path of a folder is missing") }
             data = URL(filePath: text, directoryHint: .isDirectory)
@@ -158,12 +162,18 @@ struct RunSettings: Sendable, Equatable {
                 throw ValidationError("\(name): \(error.message)")
             }
         }
-        if let (text, name) = Self.pick(nil, "", environment, "SHOP_FAULTS") {
-            guard case .bool(let isOn)? = SettingValue(text, like: false) else {
-                throw ValidationError("\(name): '\(text)' is neither 1 (allow fault injection) nor 0")
-            }
-            allowsFaults = isOn
+        allowsFaults = try Self.isOn(false, "", environment, "SHOP_FAULTS", meaning: "allow fault injection")
+    }
+
+    /// Returns whether a switch is on, by its flag or else by its variable.
+    static func isOn(
+        _ flag: Bool, _ flagName: String, _ environment: [String: String], _ variable: String, meaning: String
+    ) throws -> Bool {
+        guard let (text, name) = pick(flag ? "1" : nil, flagName, environment, variable) else { return false }
+        guard case .bool(let isOn)? = SettingValue(text, like: false) else {
+            throw ValidationError("\(name): '\(text)' is neither 1 (\(meaning)) nor 0")
         }
+        return isOn
     }
 
     /// What was given, by flag or else by a variable that is not blank.

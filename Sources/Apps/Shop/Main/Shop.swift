@@ -16,7 +16,8 @@ struct Shop: AsyncParsableCommand {
         version: ApusVersion.text,
         subcommands: [
             RunCommand.self, ClusterCommand.self, AuditCommand.self, MoveCommand.self, BackupCommand.self,
-            RestoreCommand.self, ReshardCommand.self, PartitionsCommand.self, ClientsCommand.self, HealthCommand.self,
+            RestoreCommand.self, ReshardCommand.self, PartitionsCommand.self, ClientsCommand<DataOptions>.self,
+            HealthCommand.self,
             LoadCommand.self,
         ],
         defaultSubcommand: RunCommand.self)

@@ -24,9 +24,9 @@ struct ShopApplication: Sendable {
     let consoleAdditions: ConsoleAdditions
     let credentials: MeshCredentials?
     private let caches: ShopCaches
-    private let mesh: ShopMesh?
+    private let mesh: LocalMesh?
     private let gatewayMember: MeshMember?
-    private let site: ShopSite?
+    private let site: LocalSite?
     private let door: SiteDoor?
     private let partitionServices: [any Service]
 
@@ -49,13 +49,13 @@ struct ShopApplication: Sendable {
         self.data = data
         controls = ShopControls(store: store, allowsFaults: settings.allowsFaults, logger: logger)
         caches = try ShopCaches(settings, coordination: store, logger: logger)
-        let mesh = settings.isInMesh ? try ShopMesh(settings, store: store, logger: logger) : nil
+        let mesh = try settings.openMesh(store: store, logger: logger)
         self.mesh = mesh
-        credentials = try MeshCredentials(settings)
-        gatewayMember = settings.parts.contains(.gateway) ? mesh?.member(.gateway) : nil
+        credentials = try settings.meshCredentials()
+        gatewayMember = settings.parts.contains(.gateway) ? mesh?.member(ShopPart.gateway.rawValue) : nil
         let clients: ShopClients = ShopClients(of: opened, controls: controls)
         let choice = try await settings.site?.settingLegacyHandshake(from: data, store: store, logger: logger)
-        site = choice.map { ShopSite($0, logger: logger) }
+        site = choice.map { LocalSite($0.name, of: $0.map, logger: logger) }
         if let site, settings.parts.contains(.gateway), settings.firstNumber <= settings.site?.doorCount ?? 0 {
             door = .ofShop(
                 site, index: settings.firstNumber - 1, store: store, directory: directory,
@@ -145,7 +145,7 @@ struct ShopApplication: Sendable {
         // The one route that knows an `Idempotency-Key`; see `OrderRoutes`.
         GatewayRoute(.exact("/orders"), to: "order", methods: ["POST"], honoursIdempotencyKey: true).byBuyer,
         GatewayRoute(.prefix("/orders"), to: "order").byBuyer,
-        GatewayRoute(.exact(ShopSite.path), to: "order", methods: ["GET", "HEAD"]),
+        GatewayRoute(.exact(LocalSite.path), to: "order", methods: ["GET", "HEAD"]),
     ]
 }
 

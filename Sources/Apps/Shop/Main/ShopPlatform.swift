@@ -6,6 +6,7 @@ import ApusMesh
 import ApusRPC
 import ApusResilience
 import ApusSecurity
+import ApusSites
 import Hummingbird
 import Logging
 import ServiceLifecycle
@@ -28,7 +29,7 @@ struct ShopPlatform: Sendable {
     var caches = ShopCaches()
     var mesh: MeshMember?
     var credentials: MeshCredentials?
-    var site: ShopSite?
+    var site: LocalSite?
     /// The verifier that all partitions of the process share; nil outside a partition.
     var sharedVerifier: TokenVerifier?
 
@@ -87,13 +88,13 @@ struct ShopPlatform: Sendable {
             app.run(site.services + [site.replica])
             methods += site.rpc + site.replica.rpc
         }
-        let faults = controls.faults.map { FaultMiddleware(service: part.rawValue, desk: $0) }
+        let faults = controls.faults?.middleware(for: part.rawValue, except: OperatorSettings.path)
         for service in methods { app.serve(faults.map { service.within($0) } ?? service) }
 
         let detail = "A part of the shop is unavailable at the moment. Please try again shortly."
         app.internalMiddleware(PeerProblems(detail: detail, logger: logger))
         // Its policy admits plaintext, for the operator's curl.
-        if part == .dashboard, let credentials { app.internalMiddleware(OperatorGuard(token: credentials.token)) }
+        if part == .dashboard, let credentials { app.internalMiddleware(OperatorGuard(credentials)) }
         if let site { app.internalMiddleware(SiteMiddleware(replica: site.replica)) }
         app.internalMiddleware(MirroredWrites())
         if let partition, [.cart, .order].contains(part) {

@@ -1,8 +1,8 @@
 import ApusApp
 import ApusCoordination
 import ApusGateway
+import ApusHealer
 import ApusHosting
-import ApusOTLP
 import ApusObservability
 import Foundation
 import Logging
@@ -30,7 +30,7 @@ enum ShopProcess {
             try shop.runtime.recordDirectories()
             if let made = console {
                 // After the store, and so there for the last spans of all else.
-                services.insert(contentsOf: made.services + [made.exporter as any Service], at: 1)
+                services.insert(contentsOf: made.services + [made.exporter], at: 1)
                 if let healer = made.healer { services.append(healer) }
             }
             try await AppProcess.run(services, logger: logger) { try await announcement(of: shop, console, settings) }
@@ -43,21 +43,20 @@ enum ShopProcess {
 
     /// With `auto` and no healer, the shop opens also when its console cannot.
     private static func console(of shop: ShopApplication, _ settings: RunSettings, logger: Logger) async throws
-        -> ShopConsole?
+        -> LocalConsole?
     {
         guard let wish = settings.console else { return nil }
-        let port = try await ShopConsole.choose(wish, besides: [settings.port] + settings.internalPorts)
+        let port = try wish.choose(besides: [settings.port] + settings.internalPorts)
         do {
-            return try ShopConsole(
-                port: port, settings: settings, store: shop.runtime.store, additions: shop.consoleAdditions,
-                logger: logger)
+            return try settings.openConsole(
+                port: port, store: shop.runtime.store, additions: shop.consoleAdditions, logger: logger)
         } catch  where wish == .auto && settings.healing == nil {
             logger.warning("going on without a console", metadata: ["error": "\(error)"])
             return nil
         }
     }
 
-    private static func announcement(of shop: ShopApplication, _ console: ShopConsole?, _ settings: RunSettings)
+    private static func announcement(of shop: ShopApplication, _ console: LocalConsole?, _ settings: RunSettings)
         async throws -> String
     {
         try await shop.waitUntilReady()
@@ -79,7 +78,8 @@ enum ShopProcess {
         for log in shop.runtime.eventLogs { logs.append(try await log.registration) }
         let mail = settings.parts.contains(.mail) ? OpeningMessage.mail(in: settings.data, logs: logs) : nil
         let partitions: String? = shop.runtime.data.isPartitioned ? OpeningMessage.partitions : nil
-        let notes = [partitions, try await console?.announcement(), shop.credentials?.instructions].compactMap(\.self)
+        let notes = [partitions, try await console?.announcement(), shop.credentials.map(settings.instructions)]
+            .compactMap(\.self)
         return OpeningMessage.text(
             url: url, instances: instances, mail: mail, console: notes.isEmpty ? nil : notes.joined(separator: "\n"),
             isWhole: isWhole)

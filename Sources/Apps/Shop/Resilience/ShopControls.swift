@@ -10,18 +10,20 @@ import ServiceLifecycle
 struct ShopControls: Sendable {
     let settings = OperatorSettings()
     let policies: LivePolicies
-    /// Nil in a shop that is not here to be disturbed.
-    let faults: FaultDesk?
+    /// Nil unless the shop was started with `SHOP_FAULTS=1`.
+    let faults: FaultInjector?
     private let store: any CoordinationStore
     private let logger: Logger
 
     init(store: any CoordinationStore, allowsFaults: Bool, logger: Logger) {
         policies = LivePolicies(store: store, names: ShopPolicies.names, logger: logger)
-        faults = allowsFaults ? FaultDesk(store: store, logger: logger) : nil
+        faults =
+            allowsFaults
+            ? FaultInjector(store: store, services: ShopPart.services.map(\.rawValue), logger: logger) : nil
         self.store = store
         self.logger = logger
         settings.add(policies.center) { [policies] key, text in policies.validationError(of: text, for: key) }
-        if let faults { settings.add(faults.center) { _, text in FaultDesk.flaw(of: text) } }
+        if let faults { settings.add(faults.center) { _, text in FaultInjector.validationError(of: text) } }
     }
 
     /// Creates the controls of one partition, so that its policies and settings end with it. Run its `policies`.

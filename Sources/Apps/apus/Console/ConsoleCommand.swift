@@ -117,11 +117,9 @@ struct ConsoleCommand: AsyncParsableCommand {
             settings.consulLocks = { try await store.consulLocks() }
             (sources.store, sources.config, services) = (store, config, [store, config])
         }
-        let healer = try healing.healer(joining: &sources, folder: "\(dataDir)/healer", logger: logger)
-        try sources.addAlerts(
-            rules: healer == nil ? ruleSet : ruleSet.withHealer(), routing: routing, folder: "\(dataDir)/alerts",
-            settings: alertSettings(settings),
-            logger: logger)
+        let healer = try sources.addAlerts(
+            rules: ruleSet, routing: routing, healer: healing.settings(), directory: dataDir,
+            settings: alertSettings(settings), logger: logger)
         // The telemetry store has checked all recorded parts of the directory.
         try Installation(directory: dataDir, advice: "restore it from a backup")
             .add([.directory("alerts"), .directory("healer"), .constant("token")])

@@ -1,10 +1,8 @@
-import ApusConsole
 import ApusDeployment
 import ApusHealer
 import ApusHealing
 import ApusKubernetes
 import ArgumentParser
-import Logging
 
 struct HealerOptions: ParsableArguments {
     @Option(
@@ -33,13 +31,11 @@ struct HealerOptions: ParsableArguments {
     }
 
     /// Nil without `--heal`.
-    func healer(joining sources: inout ConsoleSources, folder: String, logger: Logger) throws -> Healer? {
+    func settings() throws -> HealerSettings? {
         guard let level = heal.flatMap(HealingLevel.init) else { return nil }
         let deployment: (any Deployment)? =
             kubernetes
             ? KubernetesDeployment(try .standard(context: nil)) : supervisor.map { SupervisorClient(folder: $0) }
-        return try Healer(
-            level, playbooks: playbooks.map { try Playbook.all(inFile: $0) } ?? Playbook.standard, joining: &sources,
-            deployment: deployment, folder: folder, logger: logger)
+        return HealerSettings(level, playbookFile: playbooks, deployment: deployment)
     }
 }

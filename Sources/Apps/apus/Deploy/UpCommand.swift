@@ -32,20 +32,6 @@ struct UpCommand: AsyncParsableCommand {
     @Flag(help: "Let `apus chaos` inject faults into the processes.") var chaos = false
     @Flag(help: "Only check the file.") var check = false
 
-    private struct Opening: Service {
-        let supervisor: LocalSupervisor
-        let limit: Duration
-
-        func run() async throws {
-            do {
-                _ = try await cancelWhenGracefulShutdown { try await supervisor.waitUntilReady(within: limit) }
-                announce(line: DeploymentTable(supervisor.services()).text)
-                announce(line: "\nAll services are ready. Logs are in \(supervisor.logs). Ctrl-C stops them.")
-            } catch is CancellationError {}
-            try? await gracefulShutdown()
-        }
-    }
-
     func run() async throws {
         guard let limit = GoDuration.parse(timeout) else {
             throw ValidationError("--timeout: '\(timeout)' is not a time like 30s or 5m")
@@ -62,8 +48,11 @@ struct UpCommand: AsyncParsableCommand {
         let supervisor = try LocalSupervisor(plans, folder: options.folder, allowsChaos: chaos) {
             announce(line: "\($0)")
         }
+        let opening: any Service = supervisor.whenReady(within: limit) { _ in
+            announce(line: DeploymentTable(supervisor.services()).text)
+            announce(line: "\nAll services are ready. Logs are in \(supervisor.logs). Ctrl-C stops them.")
+        }
         // Its shutdown needs no limit: each service has a grace period.
-        try await runUntilSignal(
-            [supervisor, Opening(supervisor: supervisor, limit: limit)], logger: Logger(label: "apus.up"))
+        try await runUntilSignal([supervisor, opening], logger: Logger(label: "apus.up"))
     }
 }

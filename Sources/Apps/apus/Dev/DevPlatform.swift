@@ -1,5 +1,6 @@
 import ApusConsole
 import ApusDeployment
+import ApusHealer
 import ApusText
 import Foundation
 
@@ -61,18 +62,14 @@ struct DevPlatform: Sendable {
 
         variables["APUS_DATA"] = root
         variables["APUS_HOST"] = Self.host
-        variables["OTEL_EXPORTER_OTLP_ENDPOINT"] = consoleURL
-        environment = variables.merging(["OTEL_TRACES_SAMPLER_ARG": "1"]) { given, all in given.isEmpty ? all : given }
+        environment = LocalConsole.environment(variables, port: console)
     }
 
     static func url(port: Int) -> String { "http://\(host):\(port)" }
 
     /// Returns the plan of a single process that serves `/readyz` on `port`.
     static func plan(_ name: String, _ command: ProcessCommand, port: Int, after: [String] = []) -> ServicePlan {
-        let probe = Probe.http("\(url(port: port))/readyz", status: 200)
-        let process = ProcessPlan(
-            command, address: { "\(host):\(port)" }, isReady: { await probe.failure(within: probeTimeout) == nil })
-        return ServicePlan(name, after: after) { _ in process }
+        ServicePlan(name, after: after) { _ in .server(command) { "\(host):\(port)" } }
     }
 
     private static func isInUse(_ port: Int) async -> Bool {

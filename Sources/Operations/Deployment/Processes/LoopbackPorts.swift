@@ -24,12 +24,15 @@ public enum LoopbackPorts: Sendable {
         return ports
     }
 
-    static func isInUse(_ port: Int) -> Bool {
+    static func isInUse(_ port: Int) -> Bool { bindError(port) == EADDRINUSE }
+
+    /// Returns the `errno` of binding the port, or nil if that succeeds.
+    package static func bindError(_ port: Int) -> Int32? {
         let descriptor = socket(AF_INET, SocketType.stream | SocketType.closeOnExec, 0)
         defer { close(descriptor) }
         var isOn: Int32 = 1
         setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &isOn, socklen_t(MemoryLayout<Int32>.size))
         let address = try? SocketAddress(ipAddress: "127.0.0.1", port: port)
-        return address?.withSockAddr { bind(descriptor, $0, socklen_t($1)) } != 0 && errno == EADDRINUSE
+        return address?.withSockAddr { bind(descriptor, $0, socklen_t($1)) } == 0 ? nil : errno
     }
 }

@@ -1,4 +1,5 @@
 import ApusPostgres
+import ApusPrimitives
 import ApusSQL
 import Foundation
 import TestSupport
@@ -47,6 +48,21 @@ struct PartitionedDataTests {
         try await data.changeCatalog { $0.members.removeLast() }
         try await data.run()
         #expect(try await !data.backup().contains("notes-p2"))
+    }
+
+    @Test(arguments: [false, true]) func `replicas of partitioned data cause one warning`(isPartitioned: Bool)
+        async throws
+    {
+        var data = try await DataFixture(DataFixture.notes, onServer: true)
+        data.settings.isPartitioned = isPartitioned
+        data.settings.replicas = [try #require(data.settings.database)]
+        let lines = Locked<[String]>([])
+        let logger = Logger(label: "test") { _ in LogRecorder(lines) }
+        try await AppData(data.layout, settings: data.settings, opening: data.schemas.map(\.name), logger: logger)
+            .close()
+        withExtendedLifetime(data) {}
+        let warnings = lines.withLock { $0 }.filter { $0.contains("read replicas are ignored") }
+        #expect(warnings.count == (isPartitioned ? 1 : 0))
     }
 
     @Test(arguments: [false, true]) func `concurrent starts partition the data once`(onServer: Bool) async throws {

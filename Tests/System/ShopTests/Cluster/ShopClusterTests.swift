@@ -1,3 +1,4 @@
+import ApusDeployment
 import ApusEtcd
 import ArgumentParser
 import Foundation
@@ -7,7 +8,7 @@ import Testing
 
 struct ShopClusterTests {
     private let programs = ShopCluster.Programs(shop: "/bin/shop", apus: "/bin/apus")
-    private let ports = ClusterPorts(clients: [1, 2, 3], peers: [4, 5, 6])
+    private let ports = LocalControlPlane.Ports(clients: [1, 2, 3], peers: [4, 5, 6])
 
     private func settings(
         _ controlPlane: ControlPlaneAccess.Given = .init(), environment: [String: String] = [:]
@@ -22,20 +23,22 @@ struct ShopClusterTests {
         #expect(Set(plan.members.map(\.name)).count == 21)
         #expect(plan.nodes.map(\.url) == ["http://127.0.0.1:1", "http://127.0.0.1:2", "http://127.0.0.1:3"])
         let cluster = "node-1=http://127.0.0.1:4,node-2=http://127.0.0.1:5,node-3=http://127.0.0.1:6"
-        #expect(plan.nodes.allSatisfy { $0.program == "/bin/apus" && $0.arguments.contains(cluster) })
+        #expect(plan.nodes.allSatisfy { $0.command.program == "/bin/apus" && $0.command.arguments.contains(cluster) })
         for part in ShopPart.services {
             #expect(plan.services.filter { $0.name.hasPrefix("\(part.rawValue)-") }.count == 2)
         }
         #expect(plan.gateways.map(\.url) == ["http://127.0.0.1:8080", "http://127.0.0.1:8081"])
         let endpoints = "http://127.0.0.1:1,http://127.0.0.1:2,http://127.0.0.1:3"
-        for member in plan.services + plan.gateways { #expect(member.environment["SHOP_ENDPOINTS"] == endpoints) }
+        for member in plan.services + plan.gateways {
+            #expect(member.command.environment["SHOP_ENDPOINTS"] == endpoints)
+        }
     }
 
     @Test func theGatewaysKnowWhosePagesMayUseThem() throws {
         let plan = try ShopCluster(
             settings(environment: ["SHOP_CORS_ORIGINS": "https://a.example"]), programs: programs, nodePorts: ports,
             gatewayPorts: [1, 2], environment: [:])
-        #expect(plan.gateways.allSatisfy { $0.arguments.suffix(2) == ["--cors-origins", "https://a.example"] })
+        #expect(plan.gateways.allSatisfy { $0.command.arguments.suffix(2) == ["--cors-origins", "https://a.example"] })
     }
 
     @Test func `every service gets the broker in its environment`() throws {
@@ -43,7 +46,10 @@ struct ShopClusterTests {
         let plan = try ShopCluster(
             settings(environment: ["SHOP_BROKER": url]), programs: programs, nodePorts: ports, gatewayPorts: [1, 2],
             environment: [:])
-        #expect(plan.services.allSatisfy { $0.environment["SHOP_BROKER"] == url && !$0.arguments.contains(url) })
+        #expect(
+            plan.services.allSatisfy {
+                $0.command.environment["SHOP_BROKER"] == url && !$0.command.arguments.contains(url)
+            })
     }
 
     @Test func aPasswordIsInNoCommandLineAndSettingsOfTheStarterGoToNobody() throws {
@@ -59,8 +65,8 @@ struct ShopClusterTests {
             "SHOP_PUBLIC_URL": "http://127.0.0.1:1",
         ]
         for member in plan.members {
-            #expect(member.environment == variables)
-            #expect(!member.arguments.contains { $0.contains("secret") })
+            #expect(member.command.environment == variables)
+            #expect(!member.command.arguments.contains { $0.contains("secret") })
         }
     }
 

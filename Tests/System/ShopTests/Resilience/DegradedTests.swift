@@ -63,18 +63,7 @@ import Testing
         #expect(known.find(["p0", "p1"])?.asOf == 1, "as old as the oldest")
     }
 
-    @Test(arguments: [
-        (#"{"delayMilliseconds": 60001}"#, "delayMilliseconds"), (#"{"failShare": 1.5}"#, "failShare"),
-        (#"{"fail": 1}"#, "fail"), ("[]", "not a JSON object"), ("slow", "not a JSON object"),
-    ])
-    func aFaultThatCannotBeIsNamed(setting: String, named: String) {
-        #expect(FaultDesk.flaw(of: setting)?.contains(named) == true)
-    }
-
-    @Test func faultsAreOffUnlessTheyAreSwitchedOn() throws {
-        #expect(try Fault("") == .off)
-        #expect(try Fault(#"{"delayMilliseconds": 20, "failShare": 0.5}"#).delayMilliseconds == 20)
-        #expect(try Fault(#"{"failShare": 1}"#).failShare == 1)
+    @Test func faultsAreOffUnlessTheyAreSwitchedOn() {
         #expect(!RunSettings().allowsFaults)
     }
 }

@@ -1,16 +1,15 @@
-import ApusApp
 import ApusRPC
 
-/// What is done on purpose to the requests of a service, to see how the others bear it.
-struct Fault: Sendable, Equatable {
-    /// How long each request waits before it is worked on: up to a minute.
+/// The value of a `FaultInjector`'s setting.
+struct FaultSetting: Sendable, Equatable {
+    /// The delay of each request, up to a minute.
     var delayMilliseconds: Int64 = 0
-    /// Which share of the requests is answered with 500 instead: 0 to 1.
+    /// The share of the requests that fail with status 500, from 0 to 1.
     var failShare: Double = 0
 
-    static let off = Fault()
+    static let off: FaultSetting = FaultSetting()
 
-    /// - Throws: `AppError` naming what cannot be. An empty text is no fault.
+    /// - Throws: `AppError` that names the invalid member. An empty text means no fault.
     init(_ json: String) throws(AppError) {
         guard !json.isEmpty else { return }
         let members: [String: JSONValue]

@@ -1,0 +1,67 @@
+import ApusApp
+import ApusConsole
+import ArgumentParser
+
+/// The flags that `shop run` and `shop cluster` share.
+struct CommonOptions: ParsableArguments {
+    static let corsHelp: ArgumentHelp = ArgumentHelp(
+        "Origins allowed to call the shop from a browser.",
+        discussion: """
+            Such as https://app.example or https://*.app.example; * allows any. Environment: SHOP_CORS_ORIGINS. \
+            Default: only its own.
+            """,
+        valueName: "origin,…")
+
+    @Option(help: PublicURL.help)
+    var publicURL: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Serve the console on this port of the loopback: traces, logs, metrics, alerts and settings.",
+            discussion: """
+                auto takes \(ConsoleSettings.usualPort) if it is free, otherwise any. Every request is traced unless \
+                OTEL_TRACES_SAMPLER_ARG names a share. SHOP_RULES names further files of alert rules, with commas, \
+                and SHOP_RECEIVERS the file of who is told. Environment: SHOP_CONSOLE. Default: no console.
+                """, valueName: "port"))
+    var console: String?
+
+    @OptionGroup(title: "Healer")
+    var healing: HealingOptions
+
+    @OptionGroup(title: "Mesh")
+    var mesh: MeshOptions
+
+    @OptionGroup(title: "PostgreSQL")
+    var database: DatabaseOptions
+
+    @OptionGroup(title: "RabbitMQ")
+    var events: BrokerOptions
+
+    @OptionGroup(title: "Caches")
+    var caches: CacheOptions
+
+    @OptionGroup(title: "Carts")
+    var carts: CartOptions
+
+    @OptionGroup(title: "Sites")
+    var sites: SiteOptions
+
+    @OptionGroup(title: "Control plane")
+    var controlPlane: ControlPlaneOptions
+
+    func added(to others: RunSettings.Given) -> RunSettings.Given {
+        var flags: RunSettings.Given = others
+        flags.publicURL = publicURL
+        flags.console = console
+        flags.heal = healing.heal
+        flags.playbooks = healing.playbooks
+        flags.mesh = mesh.mesh
+        flags.database = database.given
+        flags.broker = events.broker
+        flags.cache = caches.cache
+        flags.carts = carts.given
+        flags.site = sites.given
+        flags.controlPlane = controlPlane.given
+        return flags
+    }
+}

@@ -1,0 +1,10 @@
+import ArgumentParser
+
+/// The flag that puts the shop into the mesh.
+struct MeshOptions: ParsableArguments {
+    @Flag(
+        help: ArgumentHelp(
+            "Services call each other by mutual TLS, and only the order service may call the payment service.",
+            discussion: "The keys and the policy are in mesh/ of the data folder. Environment: SHOP_MESH=1."))
+    var mesh = false
+}

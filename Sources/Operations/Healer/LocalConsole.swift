@@ -1,0 +1,111 @@
+import ApusAlerting
+import ApusConfig
+public import ApusConsole
+public import ApusCoordination
+import ApusHosting
+import ApusOTLP
+import ApusTelemetryStore
+public import Foundation
+public import Logging
+public import ServiceLifecycle
+
+/// A console inside a program, on the loopback, with telemetry, alerts, settings and optionally a healer.
+public struct LocalConsole: Sendable {
+    /// The settings of a `LocalConsole`.
+    public struct Settings: Sendable {
+        /// The port, from 1 to 65535; see `Port.choose`.
+        public var port: Int
+        /// The directory of its files, which is created if missing.
+        public var directory: URL
+        /// The token that people and programs must send; nil for none.
+        public var token: String?
+        /// Nil runs no healer.
+        public var healer: HealerSettings?
+        /// Prometheus rule files that add to the built-in rules.
+        public var ruleFiles: [String] = []
+        /// An Alertmanager file that routes the alerts.
+        public var receiversFile: String?
+
+        public init(port: Int, directory: URL) {
+            self.port = port
+            self.directory = directory
+        }
+    }
+
+    static let host: String = "127.0.0.1"
+
+    /// The healer. Run it after the services that it watches, so that it does not see their shutdown.
+    public let healer: Healer?
+    private let server: ConsoleServer
+    private let config: ConfigManager
+
+    /// - Throws: `HealerError` if the directory or one of the files cannot be used.
+    public init(
+        _ settings: Settings, store: any CoordinationStore, additions: ConsoleAdditions = ConsoleAdditions(),
+        logger: Logger
+    ) throws {
+        let directory: String = settings.directory.path(percentEncoded: false)
+        var console: ConsoleSettings = ConsoleSettings(host: Self.host, port: settings.port)
+        console.token = settings.token
+        var alerting: AlertSettings = AlertSettings()
+        alerting.externalURL = Self.url(port: settings.port)
+        config = ConfigManager(store: store, logger: logger)
+        do {
+            var sources: ConsoleSources = ConsoleSources(
+                store: store, config: config, telemetry: try TelemetryStore(folder: directory, logger: logger),
+                additions: additions)
+            healer = try sources.addAlerts(
+                rules: RuleSet(files: settings.ruleFiles),
+                routing: settings.receiversFile.map { try AlertRouting(file: $0) } ?? AlertRouting.none,
+                healer: settings.healer, directory: directory, settings: alerting, logger: logger)
+            server = ConsoleServer(sources, settings: console, logger: logger)
+        } catch {
+            throw HealerError("cannot start the console: \(error)")
+        }
+    }
+
+    /// The services to run after the store and before the services that the console watches.
+    public var services: [any Service] { [config, server] }
+
+    /// A service that feeds the console with the telemetry of its own process.
+    public var exporter: any Service {
+        let environment: [String: String] = ProcessInfo.processInfo.environment
+        var settings: TelemetrySettings = TelemetrySettings(environment: environment)
+        // A process has one sampling rate, and raising it would flood another collector.
+        if settings.destinations.isEmpty {
+            settings = TelemetrySettings(environment: Self.addingDefaults(to: environment, hasHealer: healer != nil))
+        }
+        return TelemetryExporter(settings: settings) { [server] in await server.receive($0) }
+    }
+
+    /// Waits until the console listens, and returns a line that tells the operator where it is.
+    ///
+    /// - Throws: the error that kept it from listening, or `CancellationError`.
+    public func announcement() async throws -> String {
+        let port: Int = try await server.boundAddress.port
+        let url: String = Self.url(port: port)
+        let flag: String = port == ConsoleSettings.usualPort ? "" : " --console \(url)"
+        return "The console is at \(url): traces, logs, alerts and settings. In a terminal: apus top\(flag)"
+    }
+
+    /// Returns the environment of a child process that sends its telemetry only to the console on `port`.
+    ///
+    /// Unless `inherited` says otherwise, it traces every request, and with a healer it exports metrics every second.
+    public static func environment(
+        _ inherited: [String: String], port: Int, hasHealer: Bool = false, token: String? = nil
+    ) -> [String: String] {
+        var environment: [String: String] = inherited.filter { !$0.key.hasPrefix("OTEL_EXPORTER_OTLP_") }
+        environment["OTEL_EXPORTER_OTLP_ENDPOINT"] = url(port: port)
+        environment["OTEL_EXPORTER_OTLP_HEADERS"] = token.map { "authorization=Bearer%20\($0)" }
+        return addingDefaults(to: environment, hasHealer: hasHealer)
+    }
+
+    private static func url(port: Int) -> String { "http://\(host):\(port)" }
+
+    /// A developer looks for the one request that they sent, and a healer needs three samples to detect anything.
+    private static func addingDefaults(to environment: [String: String], hasHealer: Bool) -> [String: String] {
+        var defaults: [String: String] = ["OTEL_TRACES_SAMPLER_ARG": "1"]
+        if hasHealer { defaults["OTEL_METRIC_EXPORT_INTERVAL"] = "1000" }
+        return environment.merging(defaults) { given, standard in given.isEmpty ? standard : given }
+    }
+}

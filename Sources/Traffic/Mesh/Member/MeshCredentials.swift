@@ -1,0 +1,52 @@
+public import ApusHTTP
+import ApusIdentity
+import ApusSecurity
+public import Foundation
+
+/// The secrets that protect the ports that mesh identities do not cover.
+public struct MeshCredentials: Sendable {
+    private static let certificateYears: Int = 30
+
+    /// The certificate for the control plane, event logs and replication; nil if its file is missing.
+    public let certificate: SharedCertificate?
+    /// The operator's bearer token, for `OperatorGuard` and the console.
+    public let token: String
+    /// The path of `operator.token`.
+    public let tokenFile: String
+    private let certificateFile: String
+
+    /// Reads the secrets in `directory`, and creates those that are missing.
+    ///
+    /// - Parameter createsCertificate: pass false if peers have other directories, because they would reject a new one.
+    /// - Throws: `MeshError` if a file cannot be read or written.
+    public init(directory: URL, createsCertificate: Bool = true) throws {
+        certificateFile = Self.certificateFile(in: directory)
+        tokenFile = directory.appending(path: "operator.token").path(percentEncoded: false)
+        do {
+            token = try PrivateFile(tokenFile).text(creating: Secrets.newToken())
+            if createsCertificate {
+                let new: SelfSignedCertificate = try SelfSignedCertificate(years: Self.certificateYears, names: [])
+                _ = try PrivateFile(certificateFile).text(creating: new.certificate + "\n" + new.key)
+            }
+            let exists: Bool = FileManager.default.fileExists(atPath: certificateFile)
+            certificate = exists ? try SharedCertificate(file: certificateFile) : nil
+        } catch {
+            throw MeshError("cannot use \(certificateFile) and \(tokenFile): \(error)")
+        }
+    }
+
+    /// Returns the path of the PEM file with the certificate and its key.
+    public static func certificateFile(in directory: URL) -> String {
+        directory.appending(path: "cluster.pem").path(percentEncoded: false)
+    }
+
+    /// Returns a line with the variables that give `apus ctl` the certificate, or nil if there is none.
+    ///
+    /// - Parameter includesControlPlane: whether the control plane uses it too, and not only the event logs.
+    public func commandLineHint(includesControlPlane: Bool) -> String? {
+        guard certificate != nil else { return nil }
+        let names: [String] = (includesControlPlane ? ["CACERT", "CERT", "KEY"] : []) + ["BROKER_CERT"]
+        let path: String = certificateFile.replacing("'", with: #"'\''"#)
+        return "For apus ctl and apus mesh: export " + names.map { "APUSCTL_\($0)='\(path)'" }.joined(separator: " ")
+    }
+}
