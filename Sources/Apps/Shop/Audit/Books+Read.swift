@@ -77,7 +77,7 @@ extension Books {
         case .inventory:
             try await readInventory(database)
             if try await site.isPartitioned() {
-                pools = try await database.read { try StockPool.read(at: site.schema.partition, $0) }
+                pools = try await database.read { try InventoryStore.table().pools(at: site.schema.partition, $0) }
             }
         case .payment: try await readPayments(database)
         case .cart:

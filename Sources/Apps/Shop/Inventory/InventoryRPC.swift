@@ -20,7 +20,8 @@ enum InventoryRPC {
     /// Takes the IDs of orders.
     static let reservations = RPCMethod<[String], [Books.Reservation]>("shop.Inventory.Reservations", .safe)
     /// A partition's call to the home. It is not retried, because the home would lend the units of its orders again.
-    static let borrow: RPCMethod<StockExchange.Request, StockExchange.Response> = RPCMethod("shop.Inventory.Borrow")
+    static let borrow: RPCMethod<StockExchange.Request, StockExchange.Response<Product>> = RPCMethod(
+        "shop.Inventory.Borrow")
     /// The home's call to another partition: see `StockBorrower.sync`.
     static let sync: RPCMethod<NoContent, Bool> = RPCMethod("shop.Inventory.Sync", .idempotent)
 
@@ -35,7 +36,7 @@ enum InventoryRPC {
             }
             if let lender = inventory.lender {
                 service.on(borrow) {
-                    try await lender.respond(to: $0, terms: inventory.lineTerms, now: inventory.clock.milliseconds)
+                    try await lender.respond(to: $0, limits: inventory.lineTerms, now: inventory.clock.milliseconds)
                 }
             }
             // A move changes the rows of ended orders, so each check would have to count everything.

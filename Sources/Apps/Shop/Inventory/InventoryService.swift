@@ -2,6 +2,7 @@ import ApusApp
 import ApusRPC
 import ApusSQL
 import ApusSecurity
+import ApusSites
 
 /// The stock: what there is, and what is set aside or sold for which order.
 final class InventoryService: Sendable {
@@ -22,13 +23,13 @@ final class InventoryService: Sendable {
     /// Nil for a shop on its own.
     private let shares: StockShares?
     /// Nil except in the home partition.
-    let lender: StockLender?
+    let lender: StockLender<Product>?
     /// Nil except in the other partitions.
-    let borrower: StockBorrower?
+    let borrower: StockBorrower<Product>?
 
     init(
         database: any SQLDatabase, tunables: SettingValues = .defaults, clock: WallClock = .system,
-        shares: StockShares? = nil, lender: StockLender? = nil, borrower: StockBorrower? = nil,
+        shares: StockShares? = nil, lender: StockLender<Product>? = nil, borrower: StockBorrower<Product>? = nil,
         isMoving: @escaping @Sendable () -> Bool = { false }
     ) {
         self.shares = shares
@@ -39,19 +40,19 @@ final class InventoryService: Sendable {
         self.clock = clock
     }
 
-    var lineTerms: StockLine.Terms {
-        StockLine.Terms(
-            maxLength: tunables[InventoryTunable.lineLength], patience: tunables[InventoryTunable.lineSeconds] * 1000)
+    var lineTerms: StockQueue.Settings {
+        StockQueue.Settings(
+            maxLength: tunables[InventoryTunable.lineLength], timeout: tunables[InventoryTunable.lineSeconds] * 1000)
     }
 
     func stock() async throws -> [InventoryAPI.Stock] {
         let local = try await store.stock()
-        return try await lender?.totals(of: local) ?? local
+        return try await lender?.recall.totals(of: local) ?? local
     }
 
     func products() async throws -> [Product] {
         let local = try await store.products()
-        return shown(try await lender?.totals(of: local) ?? local)
+        return shown(try await lender?.recall.totals(of: local) ?? local)
     }
 
     /// Returns those of `ids` that exist. With `isLocal`, the units of other partitions are left out, which saves a query.
@@ -66,7 +67,7 @@ final class InventoryService: Sendable {
         guard !ids.isEmpty else { return [] }
         let local = try await store.products(ids: ids)
         guard !isLocal, let lender else { return shown(local) }
-        return shown(try await lender.totals(of: local))
+        return shown(try await lender.recall.totals(of: local))
     }
 
     private func shown(_ products: [Product]) -> [Product] { shares?.shown(products) ?? products }
@@ -132,8 +133,9 @@ final class InventoryService: Sendable {
                 request.lines, for: request.orderID, token: token.value, expiresAt: expiresAt, now: now,
                 waiting: terms, mayTake: borrower?.hasShare(of: request.lines) ?? true)
             if let borrower, outcome.lacksUnits {
-                outcome = try await borrower.borrow(
-                    for: .init(orderID: request.orderID, lines: Reservation.sorted(request.lines), waits: waits)
+                outcome = try await borrow(
+                    from: borrower,
+                    for: .init(id: request.orderID, lines: Reservation.sorted(request.lines), waits: waits)
                 ) {
                     try await store.reserve(
                         request.lines, for: request.orderID, token: token.value, expiresAt: expiresAt, now: now)
@@ -152,7 +154,7 @@ final class InventoryService: Sendable {
         let now = clock.milliseconds
         var outcome = try await store.commit(orderID: orderID, token: token.value, now: now, mayTake: borrower == nil)
         if let borrower, outcome.lacksUnits, let expired = try await store.reservation(orderID: orderID) {
-            outcome = try await borrower.borrow(for: .init(orderID: nil, lines: expired.lines, waits: false)) {
+            outcome = try await borrow(from: borrower, for: .init(id: nil, lines: expired.lines, waits: false)) {
                 try await store.commit(orderID: orderID, token: token.value, now: now)
             }
         }
@@ -175,12 +177,26 @@ final class InventoryService: Sendable {
         try await store.boundWaits(
             now: clock.milliseconds, lease: tunables[InventoryTunable.reservationSeconds] * 1000,
             lineTimeout: tunables[InventoryTunable.lineSeconds] * 1000)
-        try await lender?.dropAbsentOrders(now: clock.milliseconds)
+        try await lender?.dropAbsentClaims(now: clock.milliseconds)
         var total = 0
         while true {
             let count = try await store.expireReservations(now: clock.milliseconds, limit: Self.sweepBatch)
             total += count
             if count < Self.sweepBatch { return total }
+        }
+    }
+
+    private func borrow(
+        from borrower: StockBorrower<Product>, for claim: StockClaim, step: () async throws -> ReservationOutcome
+    ) async throws -> ReservationOutcome {
+        do {
+            return try await borrower.borrow(for: claim) {
+                let outcome = try await step()
+                if case .outOfStock(let shortage) = outcome { throw StockError.outOfStock(shortage) }
+                return outcome
+            }
+        } catch let error as StockError {
+            return ReservationOutcome(error)
         }
     }
 
@@ -193,7 +209,9 @@ final class InventoryService: Sendable {
     ) throws -> Reservation {
         switch outcome {
         case .done(let reservation):
-            borrower?.record(reservation)
+            borrower?.record(reservation.lines, isTaken: reservation.state == .held)
+            // An order that is released without lines has never had units, so it may be queued.
+            if reservation.lines.isEmpty { borrower?.cancel(orderID) }
             return reservation
         case .outOfStock(let found):
             let shortage = lender?.review(found, of: orderID, now: clock.milliseconds) ?? found
@@ -229,7 +247,7 @@ final class InventoryService: Sendable {
         return Problem("stock-unconfirmed", status: 409, title: "Stock Unconfirmed", detail: detail)
     }
 
-    private static func outOfStock(_ shortage: ReservationOutcome.Shortage) -> Problem {
+    private static func outOfStock(_ shortage: StockError.Shortage) -> Problem {
         var problem = Problem(
             "out-of-stock", status: 409, title: "Out of Stock",
             detail:

@@ -1,10 +1,11 @@
+import ApusApp
 import ApusSQL
 import ApusSecurity
 
 /// How a step on a reservation ended. Whatever is not `done` has moved no stock.
 enum ReservationOutcome: Hashable, Sendable {
     case done(Reservation)
-    case outOfStock(Shortage)
+    case outOfStock(StockError.Shortage)
     case unknownProduct(String)
     /// Nothing was ever reserved for this order.
     case noReservation
@@ -24,17 +25,12 @@ enum ReservationOutcome: Hashable, Sendable {
         }
     }
 
-    struct Shortage: Codable, Hashable, Sendable {
-        let productID: String
-        let requested: Int64
-        let available: Int64
-        /// There would be enough if others gave back what they have reserved or wait for.
-        let mayPass: Bool
-        let ordersAhead: Int64
-        /// Set when the order waits in the product's line: from 1.
-        var position: Int64?
-        /// Whether other partitions may have the units, so that the order must not be rejected.
-        var isUnconfirmed: Bool = false
+    init(_ error: StockError) {
+        switch error {
+        case .outOfStock(let shortage): self = .outOfStock(shortage)
+        case .unknownProduct(let id): self = .unknownProduct(id)
+        case .unconfirmed: self = .unconfirmed
+        }
     }
 }
 
@@ -48,7 +44,7 @@ extension InventoryStore {
     ///   - waiting: the terms on which the order joins a line if its shortage may pass; nil when it does not wait.
     func reserve(
         _ lines: [Reservation.Line], for orderID: String, token: Int64, expiresAt: Int64?, now: Int64,
-        waiting: StockLine.Terms? = nil, mayTake: Bool = true
+        waiting: StockQueue.Settings? = nil, mayTake: Bool = true
     ) async throws -> ReservationOutcome {
         let action = ReservationStep.Action.reserve(Reservation.sorted(lines), expiresAt: expiresAt, waiting: waiting)
         return try await step(
@@ -84,7 +80,7 @@ extension InventoryStore {
     ///
     /// - Returns: how many were ended; fewer than `limit` means that none is left.
     func expireReservations(now: Int64, limit: Int) async throws -> Int {
-        try await database.transaction { [site, isLender, isMoving] connection in
+        try await database.transaction { [table, isMoving] connection in
             // The copy of a moving reservation would give its units back a second time.
             guard !isMoving() else { return 0 }
             let due: [String] = try connection.query(
@@ -95,9 +91,9 @@ extension InventoryStore {
             ).map { try $0.decode(at: 0) }
             let reservations = try ReservationBook.find(due, connection)
             let productIDs = Set(reservations.flatMap { $0?.lines ?? [] }.map(\.productID))
-            var book = try ReservationBook(of: productIDs, site: site, isLender: isLender, connection)
+            var book = try ReservationBook(of: productIDs, in: table, connection)
             for case (let orderID, let found?) in zip(due, reservations) {
-                try book.move(found.lines, from: .reserved, to: .available)
+                try book.stock.move(found.lines, from: .reserved, to: .available)
                 book.put(
                     Reservation(orderID: orderID, state: .expired, lines: found.lines, expiresAt: nil),
                     token: found.token, isNew: false, now: now)

@@ -1,12 +1,11 @@
+import ApusApp
+import ApusPlacement
 import ApusSQL
 
 /// The rows of the inventory: stock, and what of it is set aside for whom.
 final class InventoryStore: Sendable {
     let database: any SQLDatabase
-    /// The site whose share the rows show; nil for a shop on its own.
-    let site: String?
-    /// Whether this is the home partition.
-    let isLender: Bool
+    let table: StockTable
     /// Returns whether the database may have reservations that another partition serves.
     let isMoving: @Sendable () -> Bool
     /// Reservations, commits and releases share one batch, so that a product's row is updated once for all of them.
@@ -17,10 +16,17 @@ final class InventoryStore: Sendable {
         isMoving: @escaping @Sendable () -> Bool = { false }
     ) {
         self.database = database
-        self.site = site
-        self.isLender = isLender
+        let table = Self.table(site: site, isLender: isLender)
+        self.table = table
         self.isMoving = isMoving
-        step = database.batched(key: { $0.orderID }) { try ReservationStep.run($0, site: site, isLender: isLender, $1) }
+        step = database.batched(key: { $0.orderID }) { try ReservationStep.run($0, in: table, $1) }
+    }
+
+    /// - Parameter site: the site whose share the rows show; nil for a shop on its own.
+    static func table(site: String? = nil, isLender: Bool = false) -> StockTable {
+        var table = StockTable("products", isLender: isLender)
+        if let site { table.afterReturn = { try StockLedger.limitToShare($0, at: site, isLender: isLender, $1) } }
+        return table
     }
 
     /// `initial = available + reserved + sold` holds in every row at every moment: the database checks it.
@@ -77,7 +83,8 @@ final class InventoryStore: Sendable {
                     """)
             }
         },
-        StockLine.migration,
+        // A group of its own, so that the release before still starts on this data.
+        StockQueue.migration(group: "inventory-line"),
     ]
 
     static let allProducts: SQLQuery = """

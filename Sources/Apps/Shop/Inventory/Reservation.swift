@@ -1,3 +1,4 @@
+import ApusApp
 import ApusSQL
 
 /// Stock that is set aside for one order.
@@ -13,15 +14,7 @@ struct Reservation: Hashable, Sendable {
         case released
     }
 
-    struct Line: Codable, Hashable, Sendable {
-        let productID: String
-        let quantity: Int64
-
-        enum CodingKeys: String, CodingKey {
-            case productID = "product_id"
-            case quantity
-        }
-    }
+    typealias Line = StockClaim.Line
 
     let orderID: String
     let state: State

@@ -1,10 +1,11 @@
+import ApusApp
 import ApusSQL
 
 /// One request to change the reservation of an order.
 struct ReservationStep: Sendable {
     enum Action: Sendable {
         /// The lines are sorted by product.
-        case reserve([Reservation.Line], expiresAt: Int64?, waiting: StockLine.Terms?)
+        case reserve([Reservation.Line], expiresAt: Int64?, waiting: StockQueue.Settings?)
         case commit
         case release
     }
@@ -20,7 +21,7 @@ struct ReservationStep: Sendable {
 
     /// Runs the steps of different orders in the order of their arrival, and updates each product once.
     static func run(
-        _ steps: [ReservationStep], site: String?, isLender: Bool = false, _ connection: any SQLConnection
+        _ steps: [ReservationStep], in table: StockTable, _ connection: any SQLConnection
     ) throws -> [ReservationOutcome] {
         let reservations = try ReservationBook.find(steps.map(\.orderID), connection)
         var productIDs: Set<String> = []
@@ -29,7 +30,7 @@ struct ReservationStep: Sendable {
             if case .reserve(let wanted, _, _) = step.action { lines = wanted }
             for line in lines { productIDs.insert(line.productID) }
         }
-        var book = try ReservationBook(of: productIDs, site: site, isLender: isLender, connection)
+        var book = try ReservationBook(of: productIDs, in: table, connection)
         let outcomes = try zip(steps, reservations).map { step, found -> ReservationOutcome in
             if let found, found.token > step.token { return .superseded(by: found.token) }
             switch step.action {
@@ -44,7 +45,7 @@ struct ReservationStep: Sendable {
     }
 
     private func reserve(
-        _ lines: [Reservation.Line], expiresAt: Int64?, waiting: StockLine.Terms?, _ found: ReservationBook.Found?,
+        _ lines: [Reservation.Line], expiresAt: Int64?, waiting: StockQueue.Settings?, _ found: ReservationBook.Found?,
         in book: inout ReservationBook
     ) throws -> ReservationOutcome {
         if let found {
@@ -53,11 +54,10 @@ struct ReservationStep: Sendable {
         }
         let state = found?.state
         if !mayTake, state == nil || state == .expired { return .unconfirmed }
-        if state == nil || state == .expired, let obstacle = try book.take(lines, for: orderID, to: .reserved, now: now)
+        if state == nil || state == .expired,
+            let obstacle = try book.stock.take(lines, for: orderID, to: .reserved, waiting: waiting, now: now)
         {
-            guard let waiting, case .outOfStock(var shortage) = obstacle, shortage.mayPass else { return obstacle }
-            shortage.position = try book.joinLine(orderID, for: shortage, on: waiting, now: now)
-            return .outOfStock(shortage)
+            return ReservationOutcome(obstacle)
         }
         let held = state != .committed
         let reservation = Reservation(
@@ -69,9 +69,12 @@ struct ReservationStep: Sendable {
     private func commit(_ found: ReservationBook.Found?, in book: inout ReservationBook) throws -> ReservationOutcome {
         guard let found else { return .noReservation }
         switch found.state {
-        case .held: try book.move(found.lines, from: .reserved, to: .sold)
+        case .held: try book.stock.move(found.lines, from: .reserved, to: .sold)
         case .expired where !mayTake: return .unconfirmed
-        case .expired: if let obstacle = try book.take(found.lines, for: nil, to: .sold, now: now) { return obstacle }
+        case .expired:
+            if let obstacle = try book.stock.take(found.lines, for: nil, to: .sold, now: now) {
+                return ReservationOutcome(obstacle)
+            }
         case .committed: break
         case .released: return .released
         }
@@ -83,11 +86,11 @@ struct ReservationStep: Sendable {
     private func release(_ found: ReservationBook.Found?, in book: inout ReservationBook) throws -> ReservationOutcome {
         let lines = found?.lines ?? []
         switch found?.state {
-        case .held: try book.move(lines, from: .reserved, to: .available)
-        case .committed: try book.move(lines, from: .sold, to: .available)
+        case .held: try book.stock.move(lines, from: .reserved, to: .available)
+        case .committed: try book.stock.move(lines, from: .sold, to: .available)
         case .expired, .released, nil: break
         }
-        book.leaveLines(orderID)
+        book.stock.leaveQueues(orderID)
         let reservation = Reservation(orderID: orderID, state: .released, lines: lines, expiresAt: nil)
         book.put(reservation, token: token, isNew: found == nil, now: now)
         return .done(reservation)

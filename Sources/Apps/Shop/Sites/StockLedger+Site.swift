@@ -1,3 +1,4 @@
+import ApusApp
 import ApusPlacement
 import ApusSQL
 
@@ -55,7 +56,7 @@ extension StockLedger {
         guard entries[site] != nil else { return }
         let lost: Int64 = try connection.queryValue("SELECT pieces FROM lost_stock WHERE product_id = \(product)") ?? 0
         var initial = share(of: site) - lost
-        if isLender, let pool = try StockPool.read(at: StockPool.home, of: product, connection)[product] {
+        if isLender, let pool = try InventoryStore.table().pools(of: product, connection)[product] {
             let local: Int64 = try connection.queryValue("SELECT initial FROM products WHERE id = \(product)") ?? 0
             initial -= pool.supply - local
         }

@@ -12,7 +12,7 @@ import ApusSites
 import ServiceLifecycle
 
 /// Moves stock between the sites: towards those that run low, and at once for an order that lacks pieces.
-final class StockShares: Sendable {
+final class StockShares: StockSource {
     typealias Entries = ORMap<String, PNCounter>
 
     struct Request: Codable, Sendable {
@@ -41,7 +41,7 @@ final class StockShares: Sendable {
     /// For so long after an order has asked for a product, it is not levelled: that would take back what the order gathers.
     private static let gathering = Duration.seconds(5)
 
-    let site: ShopSite
+    let site: LocalSite
     private let store: CRDTStore<Entries>
     private let database: any SQLDatabase
     private let client: PeerClient
@@ -59,7 +59,7 @@ final class StockShares: Sendable {
     /// `SiteOrders.Losses.reruns`. Until they have ended, no other order and no other site gets a piece.
     private let reruns = Locked<Set<String>>([])
 
-    init(_ platform: ShopPlatform, at site: ShopSite, recall: StockRecall?) {
+    init(_ platform: ShopPlatform, at site: LocalSite, recall: StockRecall?) {
         self.recall = recall
         (self.site, database, client) = (site, platform.data.database, platform.client)
         store = platform.store(at: site) { product, entries, incoming, change in
@@ -70,7 +70,7 @@ final class StockShares: Sendable {
 
     func part(of platform: ShopPlatform) -> SitePart {
         let replica = SiteReplica(
-            store, of: .inventory, at: site, logger: platform.logger, prepare: { try await self.settle() })
+            store, id: platform.part.replicaID, at: site, logger: platform.logger, prepare: { try await self.settle() })
         let rounds =
             site.others.map { other in
                 platform.repeating("levelling stock with \(other)", every: Self.pause) { [self] in
@@ -78,7 +78,8 @@ final class StockShares: Sendable {
                 }
             } + [platform.repeating("settling stock", every: Self.pause) { try await self.settle() }]
         let rpc = RPCService("shop.StockShares") { $0.on(Self.askMethod) { try await self.answer($0) } }
-        return SitePart(replica: replica, services: [store] + rounds.map(replica.delaying), rpc: [rpc])
+        return SitePart(
+            replica: replica, services: [store] + rounds.map { $0.starting(after: replica.waitUntilReady) }, rpc: [rpc])
     }
 
     /// With what the sites that answer have available, too.
@@ -101,7 +102,7 @@ final class StockShares: Sendable {
     /// - Throws: `Problem` 503.
     func waitUntilSettled(for orderID: String? = nil) async throws {
         guard !admits(orderID) else { return }
-        do { try await Deadline.within(SiteReplica.patience) { [settling] in try await settling.value } } catch {
+        do { try await Deadline.within(SiteReplica.timeout) { [settling] in try await settling.value } } catch {
             throw site.notCaughtUp
         }
     }
@@ -163,7 +164,7 @@ final class StockShares: Sendable {
                 wanted: wanted[product.id] ?? 0)
         }
         let request = Request(site: site.name, shelves: shelves)
-        return try await Deadline.within(SiteReplica.patience) { [self] in
+        return try await Deadline.within(SiteReplica.timeout) { [self] in
             let reply = try await site.network.call(Self.askMethod, request, at: other)
             elsewhere.withLock { $0[other] = reply.available }
             guard reply.hasPiecesOnTheirWay else { return false }
@@ -210,8 +211,7 @@ final class StockShares: Sendable {
                 return (StockLedger.gift(from: giver, to: taker), min(shelf, gift(ledger, row)))
             }
         }
-        guard let recall,
-            let pool = try await database.read({ try StockPool.read(at: StockPool.home, of: product, $0)[product] }),
+        guard let recall, let pool = try await recall.pools(of: product)[product],
             wanted > pool.available, pool.availableElsewhere > 0
         else { return try await transfer() }
         return try await recall.withAllUnits(of: product, transfer)
@@ -220,9 +220,9 @@ final class StockShares: Sendable {
     /// Returns the stock of the whole site.
     private func products(in connection: any SQLConnection) throws -> [Books.Product] {
         guard recall != nil else { return try Books.products(in: connection) }
-        return try StockPool.read(at: StockPool.home, connection).map { id, pool in
+        return try InventoryStore.table().pools(connection).map { id, pool in
             Books.Product(
-                id: id, initial: pool.supply, available: pool.available + pool.availableElsewhere,
+                id: id, initial: pool.supply, available: pool.totalAvailable,
                 reserved: pool.totalReserved,
                 sold: pool.totalSold)
         }

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusPlacement
 import ApusPrimitives
 import ApusSQL
@@ -144,14 +145,14 @@ import Testing
                 let reserve = ReservationStep.Action.reserve(
                     dice.number(0...9) == 0 ? lines(&dice) : carts[order % carts.count],
                     expiresAt: dice.pick([nil, now + 15]),
-                    waiting: dice.pick([nil, .init(maxLength: 2, patience: 15), .init(maxLength: 9, patience: 60)]))
+                    waiting: dice.pick([nil, .init(maxLength: 2, timeout: 15), .init(maxLength: 9, timeout: 60)]))
                 return ReservationStep(
                     action: dice.pick([reserve, reserve, reserve, reserve, reserve, .commit, .commit, .release]),
                     orderID: "o\(100 + order)", token: dice.pick([1, 2, 2, 2]), now: now + dice.number(0...9))
             }
             seen.formUnion(
                 try await twins.compare(steps) {
-                    try ReservationStep.run($0, site: site, $1)
+                    try ReservationStep.run($0, in: store.table, $1)
                 } single: {
                     try Self.run($0, on: InventoryOracle(connection: $1, site: site))
                 })

@@ -1,6 +1,7 @@
 import ApusPlacement
 import ApusSQL
 
+@testable import ApusApp
 @testable import shop
 
 /// The inventory's operations for one order at a time, in plain statements: the reference for the batched body.
@@ -10,7 +11,7 @@ struct InventoryOracle {
 
     func reserve(
         _ lines: [Reservation.Line], for orderID: String, token: Int64, expiresAt: Int64?, now: Int64,
-        waiting: StockLine.Terms? = nil
+        waiting: StockQueue.Settings? = nil
     ) throws -> ReservationOutcome {
         let lines = lines.sorted { $0.productID < $1.productID }
         let book = OracleBook(connection: connection, now: now, site: site)
@@ -88,7 +89,7 @@ struct InventoryOracle {
 }
 
 private struct OracleBook {
-    typealias Place = ReservationBook.Place
+    typealias Place = StockBatch.Counter
 
     struct Found {
         let state: Reservation.State
@@ -138,7 +139,7 @@ private struct OracleBook {
             let shortage = ReservationOutcome.outOfStock(
                 .init(
                     productID: wanted.productID, requested: wanted.quantity,
-                    available: max(0, available - ahead.pieces), mayPass: mayPass, ordersAhead: ahead.orders))
+                    available: max(0, available - ahead.pieces), mayPass: mayPass, claimsAhead: ahead.orders))
             guard mayPass else { return shortage }
             passing = passing ?? shortage
         }
@@ -160,7 +161,7 @@ private struct OracleBook {
                 WHERE id = \(line.productID) AND available + \(change(.available)) >= 0
                     AND reserved + \(change(.reserved)) >= 0 AND sold + \(change(.sold)) >= 0
                 """)
-            guard moved == 1 else { throw ReservationBook.Inconsistent(productID: line.productID) }
+            guard moved == 1 else { throw StockBatch.MoveError(productID: line.productID) }
             if target == .available, let site { try StockLedger.limitToShare(line.productID, at: site, connection) }
         }
     }
@@ -205,13 +206,12 @@ private struct OracleLine {
         return (try row.decode(at: 0), try row.decode(at: 1))
     }
 
-    func join(_ orderID: String, for shortage: ReservationOutcome.Shortage, on terms: StockLine.Terms) throws -> Int64?
-    {
-        guard shortage.ordersAhead < terms.maxLength else { return nil }
+    func join(_ orderID: String, for shortage: StockError.Shortage, on terms: StockQueue.Settings) throws -> Int64? {
+        guard shortage.claimsAhead < terms.maxLength else { return nil }
         // Its time runs from its first wait, for whichever product.
         let known: Int64?? = try connection.queryValue(
             "SELECT MIN(expires_at) FROM stock_line WHERE order_id = \(orderID)")
-        let end = known.flatMap(\.self) ?? now + terms.patience
+        let end = known.flatMap(\.self) ?? now + terms.timeout
         guard end > now else { return nil }
         try connection.execute(
             """
@@ -219,7 +219,7 @@ private struct OracleLine {
             VALUES (\(shortage.productID), \(orderID), \(shortage.requested), \(end))
             ON CONFLICT (product_id, order_id) DO NOTHING
             """)
-        return shortage.ordersAhead + 1
+        return shortage.claimsAhead + 1
     }
 
     func leave(_ orderID: String) throws {

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusSQL
 import Testing
 
@@ -25,13 +26,13 @@ import Testing
     /// Makes all orders but the first wait in a product's line, and then releases them.
     private static func queue(_ ids: [String], _ connection: any SQLConnection) throws {
         let all = [Reservation.Line(productID: "first-light-print", quantity: 10)]
-        try run(.reserve(all, expiresAt: nil, waiting: .init(maxLength: 100, patience: 1)), ids, connection)
+        try run(.reserve(all, expiresAt: nil, waiting: .init(maxLength: 100, timeout: 1)), ids, connection)
         try run(.release, ids, connection)
     }
 
     private static func run(_ action: ReservationStep.Action, _ ids: [String], _ connection: any SQLConnection) throws {
         _ = try ReservationStep.run(
-            ids.map { .init(action: action, orderID: $0, token: 1, now: 0) }, site: nil, connection)
+            ids.map { .init(action: action, orderID: $0, token: 1, now: 0) }, in: InventoryStore.table(), connection)
     }
 
     private static func runAll(_ name: String, _ connection: any SQLConnection) throws {

@@ -1,4 +1,3 @@
-import ApusApp
 import ApusPlacement
 import ApusPrimitives
 import ApusRPC
@@ -10,6 +9,7 @@ import ServiceLifecycle
 import TestSupport
 import Testing
 
+@testable import ApusApp
 @testable import shop
 
 /// The inventories of three partitions in one process. They exchange stock only on demand, and never periodically.
@@ -87,7 +87,7 @@ final class LendingInventories: Sendable {
         var pools: [Int: [String: StockPool]] = [:]
         for number in 1...3 {
             let database = self[number].store.database
-            pools[number] = try await database.read { try StockPool.read(at: number, $0) }
+            pools[number] = try await database.read { try InventoryStore.table().pools(at: number, $0) }
             #expect(try await StockAuditor(database: database).findings(settledBefore: "0") == [])
         }
         let stock = PartitionedStock(pools)
@@ -100,24 +100,26 @@ final class LendingInventories: Sendable {
         let database = try await engine.database(InventoryStore.migrations + InventoryStore.partitioning.migrations)
         try await database.transaction { try InventoryStore.partitioning.afterCreation?(number, $0) }
         let recall = StockRecall(
-            database: database, borrowers: { [2, 3] }, sync: { try await self[$0].borrower?.sync() })
-        let borrower = StockBorrower(
-            number, database: database, isLeaving: { self.conditions.withLock { $0.leaving.contains(number) } },
+            table: InventoryStore.table(), database: database, borrowers: { [2, 3] },
+            sync: { try await self[$0].borrower?.sync() })
+        let borrower = StockBorrower<Product>(
+            number, table: InventoryStore.table(), database: database,
+            isLeaving: { self.conditions.withLock { $0.leaving.contains(number) } },
             call: { try await self.deliver($0) })
         let service = InventoryService(
             database: database, clock: clock.clock,
-            lender: number == 1 ? StockLender(database: database, recall: recall) : nil,
+            lender: number == 1 ? StockLender(recall: recall, maxQuantity: InventoryService.maxQuantity) : nil,
             borrower: number == 1 ? nil : borrower, isMoving: { self.conditions.withLock { $0.isMoving } })
         services.withLock { $0.append(service) }
     }
 
-    private func deliver(_ request: StockExchange.Request) async throws -> StockExchange.Response {
+    private func deliver(_ request: StockExchange.Request) async throws -> StockExchange.Response<Product> {
         let known = conditions.withLock { $0 }
         guard !known.unreachable.contains(request.borrower), let lender = self[1].lender else {
             throw Problem.unavailable("No route.")
         }
         requests.withLock { $0.append(request) }
-        let response = try await lender.respond(to: request, terms: self[1].lineTerms, now: clock.clock.milliseconds)
+        let response = try await lender.respond(to: request, limits: self[1].lineTerms, now: clock.clock.milliseconds)
         guard !known.losesResponses || request.demands.isEmpty else { throw Problem.unavailable("No response.") }
         return response
     }

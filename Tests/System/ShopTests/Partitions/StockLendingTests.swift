@@ -1,4 +1,3 @@
-import ApusApp
 import ApusPlacement
 import ApusPrimitives
 import ApusRPC
@@ -6,6 +5,7 @@ import ApusSQL
 import TestSupport
 import Testing
 
+@testable import ApusApp
 @testable import shop
 
 struct StockLendingTests {

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusPlacement
 import ApusPrimitives
 import ApusSQL

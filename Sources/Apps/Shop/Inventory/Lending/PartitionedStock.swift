@@ -5,7 +5,7 @@ struct PartitionedStock: Sendable {
     private let home: [String: StockPool]
     private let borrowers: [Int: [String: StockPool]]
 
-    /// - Parameter pools: the result of `StockPool.read` for each partition.
+    /// - Parameter pools: the result of `StockTable.pools` for each partition.
     init(_ pools: [Int: [String: StockPool]]) {
         home = pools[StockPool.home] ?? [:]
         borrowers = pools.filter { $0.key != StockPool.home }

@@ -2,7 +2,7 @@ import ApusPlacement
 
 @testable import ApusApp
 
-/// Follows the Shop's `InventoryService`, `StockBorrower` and `StockLender` for one product, with the real `StockPool`.
+/// Follows `StockBorrower`, `StockLender` and the Shop's `InventoryService` for one product, with the real `StockPool`.
 struct SimulatedInventory {
     enum Outcome { case done, unconfirmed, soldOut }
 

@@ -1,38 +1,41 @@
-import ApusPlacement
-import ApusSQL
+public import ApusPlacement
 
-extension StockPool {
-    /// `moved_stock` has the units of the reservations that moves have inserted, minus those that they have deleted.
-    static let migration: SQLMigration = SQLMigration(
-        "loans", group: "inventory-partition",
-        statements: [
-            """
-            CREATE TABLE stock_loans (
-                product_id TEXT NOT NULL,
-                borrower BIGINT NOT NULL,
-                version BIGINT NOT NULL,
-                lent BIGINT NOT NULL,
-                returned BIGINT NOT NULL,
-                reserved BIGINT NOT NULL,
-                sold BIGINT NOT NULL,
-                is_leaving BIGINT NOT NULL,
-                max_share BIGINT NOT NULL,
-                PRIMARY KEY (product_id, borrower)
-            )
-            """,
-            "CREATE TABLE moved_stock (product_id TEXT PRIMARY KEY, reserved BIGINT NOT NULL, sold BIGINT NOT NULL)",
-        ])
+extension StockTable {
+    /// `moved_stock` has the units of the claims that moves have inserted, minus those that they have deleted.
+    static func loanMigration(group: String) -> SQLMigration {
+        SQLMigration(
+            "loans", group: group,
+            statements: [
+                """
+                CREATE TABLE stock_loans (
+                    product_id TEXT NOT NULL,
+                    borrower BIGINT NOT NULL,
+                    version BIGINT NOT NULL,
+                    lent BIGINT NOT NULL,
+                    returned BIGINT NOT NULL,
+                    reserved BIGINT NOT NULL,
+                    sold BIGINT NOT NULL,
+                    is_leaving BIGINT NOT NULL,
+                    max_share BIGINT NOT NULL,
+                    PRIMARY KEY (product_id, borrower)
+                )
+                """,
+                "CREATE TABLE moved_stock (product_id TEXT PRIMARY KEY, reserved BIGINT NOT NULL, sold BIGINT NOT NULL)",
+            ])
+    }
 
-    /// Returns the pools of all products by ID, or only that of `product`.
-    static func read(at partition: Int, of product: String? = nil, _ connection: any SQLConnection) throws -> [String:
+    /// Returns the pools of all products by ID, or only that of `product`, from the database of `partition`.
+    public func pools(at partition: Int = StockPool.home, of product: String? = nil, _ connection: any SQLConnection)
+        throws -> [String:
         StockPool]
     {
         let condition: SQLQuery = if let product { "id = \(product)" } else { "1 = 1" }
         let rows = try connection.query(
             """
-            SELECT id, available, products.reserved - COALESCE(moved.reserved, 0), products.sold - COALESCE(moved.sold, 0),
-                borrower, version, lent, returned, loans.reserved, loans.sold, is_leaving, max_share
-            FROM products LEFT JOIN moved_stock AS moved ON moved.product_id = id
+            SELECT id, available, stock.reserved - COALESCE(moved.reserved, 0), stock.sold - COALESCE(moved.sold, 0),
+                loans.borrower, loans.version, loans.lent, loans.returned, loans.reserved, loans.sold, loans.is_leaving,
+                loans.max_share
+            FROM \(name) AS stock LEFT JOIN moved_stock AS moved ON moved.product_id = id
                 LEFT JOIN stock_loans AS loans ON loans.product_id = id
             WHERE \(condition)
             """)
@@ -44,7 +47,7 @@ extension StockPool {
             pool.reserved = try row.decode(at: 2)
             pool.sold = try row.decode(at: 3)
             if row.values[4] != .null {
-                var report = Report()
+                var report = StockPool.Report()
                 report.version = try row.decode(at: 5)
                 report.returned = try row.decode(at: 7)
                 report.reserved = try row.decode(at: 8)
@@ -61,14 +64,14 @@ extension StockPool {
     /// Calls `body` with the pool of each product, and stores what it changes in the shelf and in the loan of one borrower.
     ///
     /// - Returns: the results of `body` by product, except those that are nil.
-    static func update<Value>(
+    func updatePools<Value>(
         at partition: Int, borrower: Int, _ connection: any SQLConnection,
         _ body: (String, inout StockPool) throws -> Value?
     ) throws -> [String: Value] {
         var results: [String: Value] = [:]
         var shelves: [SQLQuery] = []
         var loans: [SQLQuery] = []
-        for (id, stored) in try read(at: partition, connection) {
+        for (id, stored) in try pools(at: partition, connection) {
             var pool = stored
             results[id] = try body(id, &pool)
             guard pool != stored, let report = pool.reports[borrower] else { continue }
@@ -77,7 +80,7 @@ extension StockPool {
             if available != 0 || reserved != 0 {
                 shelves.append(
                     """
-                    UPDATE products SET available = available + \(available), reserved = reserved + \(reserved),
+                    UPDATE \(name) SET available = available + \(available), reserved = reserved + \(reserved),
                         initial = initial + \(available + reserved) WHERE id = \(id)
                     """)
             }
@@ -94,4 +97,9 @@ extension StockPool {
         try connection.execute(each: shelves + loans)
         return results
     }
+}
+
+extension StockPool {
+    /// The units that are available in all partitions, according to the latest reports to the home.
+    public var totalAvailable: Int64 { available + availableElsewhere }
 }

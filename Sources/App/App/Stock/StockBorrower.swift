@@ -1,31 +1,30 @@
-import ApusApp
 import ApusChannels
 import ApusPlacement
 import ApusPrimitives
-import ApusResilience
-import ApusSQL
-import Logging
-import ServiceLifecycle
+public import ServiceLifecycle
 
-/// The side of lending of every partition but the home. It has one exchange with the home at a time.
+/// Borrows stock from the home partition for one of the others, with one exchange at a time.
 ///
-/// Earmarks are only in memory. The units of an order that does not take them, for whatever reason, return as surplus.
-final class StockBorrower: Sendable {
-    typealias Call = @Sendable (StockExchange.Request) async throws -> StockExchange.Response
+/// Earmarks are only in memory. The units of a claim that does not take them, for whatever reason, return as surplus.
+public final class StockBorrower<Product: StockProduct>: Sendable {
+    /// A call to the home's `StockLender.respond`, without retries.
+    public typealias Call = @Sendable (StockExchange.Request) async throws -> StockExchange.Response<Product>
 
     private struct Waiter {
-        let demand: StockExchange.Demand
+        let demand: StockClaim
         let verdict: Signal<StockExchange.Verdict> = Signal()
         var isSent: Bool = false
         var isEarmarked: Bool = false
     }
 
     private struct State {
-        /// For each product that orders may take from the shelf, the units that they can reserve before an early top-up.
+        /// For each product that claims may take from the shelf, the units that they can reserve before an early top-up.
         var headroom: [String: Int64] = [:]
         var waiters: [Int: Waiter] = [:]
         var nextTicket: Int = 0
         var cancelled: [String] = []
+        /// The IDs of the claims that were sent since the last response.
+        var unanswered: [String] = []
         /// Nil until the home has responded.
         var catalogVersion: Int?
         var isFailing: Bool = false
@@ -34,7 +33,7 @@ final class StockBorrower: Sendable {
         /// The outcome of the next exchange: whether nothing is left to return.
         var next: Signal<Bool> = Signal()
 
-        var earmarked: Books.Quantities {
+        var earmarked: [String: Int64] {
             waiters.values.filter(\.isEarmarked).flatMap(\.demand.lines).reduce(into: [:]) {
                 $0[$1.productID, default: 0] += $1.quantity
             }
@@ -42,34 +41,51 @@ final class StockBorrower: Sendable {
     }
 
     /// The shortest time between two exchanges, in which the demands of a rush accumulate.
-    private static let minInterval: Duration = .milliseconds(10)
+    private static var minInterval: Duration { .milliseconds(10) }
     /// Well below the deadline of a saga's call, so that a silent home causes a wait and not a failure.
-    private static let timeout: Duration = .seconds(3)
-    /// Further cancellations are not reported. The home drops those orders when they stop asking.
-    private static let maxCancelled: Int = 1_000
+    private static var timeout: Duration { .seconds(3) }
+    /// Further cancellations are not reported. The home drops those claims when they stop asking.
+    private static var maxCancelled: Int { 1_000 }
 
     private let number: Int
+    private let table: StockTable
     private let database: any SQLDatabase
-    private let isSite: Bool
+    private let needsConfirmation: Bool
     private let isLeaving: @Sendable () -> Bool
     private let call: Call
     private let state: Locked<State> = Locked(State())
 
-    /// - Parameter isSite: if true, the stored share is not sold before the home confirms it, because a restore may have undone its sale.
     init(
-        _ number: Int, database: any SQLDatabase, isSite: Bool = false, isLeaving: @escaping @Sendable () -> Bool,
+        _ number: Int, table: StockTable, database: any SQLDatabase, needsConfirmation: Bool = false,
+        isLeaving: @escaping @Sendable () -> Bool,
         call: @escaping Call
     ) {
         self.number = number
+        self.table = table
         self.database = database
-        self.isSite = isSite
+        self.needsConfirmation = needsConfirmation
         self.isLeaving = isLeaving
         self.call = call
         wake()
     }
 
-    /// Returns the service that makes the exchanges: one after each `interval`, and more when orders need them.
-    func exchanges(interval: Duration = .seconds(1), logger: Logger) -> any Service {
+    /// Creates a partition's borrower, which returns all units before its removal. It is nil in the home, and without partitions.
+    ///
+    /// - Parameter needsConfirmation: if true, the stored share is not used before the home's first response. Set it if the home
+    ///   has a `StockSource`, because a restore may have undone the sale of that share.
+    public convenience init?(
+        in partition: Partition?, table: StockTable, database: any SQLDatabase, needsConfirmation: Bool = false,
+        call: @escaping Call
+    ) {
+        guard let partition, partition.number != StockPool.home else { return nil }
+        self.init(
+            partition.number, table: table, database: database, needsConfirmation: needsConfirmation,
+            isLeaving: { partition.isVacated }, call: call)
+        partition.beforeRemoval { partition.isVacated ? try await self.sync() : false }
+    }
+
+    /// Returns the service that makes the exchanges: one after each `interval`, and more when claims need them.
+    public func exchanges(interval: Duration = .seconds(1), logger: Logger) -> any Service {
         PeriodicWork(name: "exchanging stock with partition 1", pause: { Self.minInterval }, logger: logger) { [self] in
             let due = state.withLock { $0.due }
             try? await Deadline.within(interval) { try await due.value }
@@ -81,8 +97,9 @@ final class StockBorrower: Sendable {
     /// Reports to the home now, and returns the units that it recalls.
     ///
     /// - Returns: whether the home has acknowledged all units that had to be returned.
+    /// - Throws: the error of an exchange that fails or takes more than 3 seconds.
     @discardableResult
-    func sync() async throws -> Bool {
+    public func sync() async throws -> Bool {
         for _ in 0..<2 {
             let (due, next) = state.withLock { ($0.due, $0.next) }
             due.send()
@@ -91,31 +108,36 @@ final class StockBorrower: Sendable {
         return false
     }
 
-    /// Returns whether orders may take these products from the shelf without asking the home.
-    func hasShare(of lines: [Reservation.Line]) -> Bool {
+    /// Returns whether claims may take these products from the shelf without asking the home.
+    public func hasShare(of lines: [StockClaim.Line]) -> Bool {
         state.withLock { state in lines.allSatisfy { state.headroom[$0.productID] != nil } }
     }
 
-    /// Starts an exchange if a step concerns a scarce product, or has used up half of the shelf.
-    func record(_ reservation: Reservation) {
+    /// Records that units were reserved, sold or released. It reports early if they are scarce, or half of the shelf is used.
+    ///
+    /// - Parameter isTaken: whether the units have just left the shelf.
+    public func record(_ lines: [StockClaim.Line], isTaken: Bool) {
         let isDue: Bool = state.withLock { state in
             var isDue = false
-            for line in reservation.lines {
-                if reservation.state == .held { state.headroom[line.productID]? -= line.quantity }
+            for line in lines {
+                if isTaken { state.headroom[line.productID]? -= line.quantity }
                 if state.headroom[line.productID, default: 0] <= 0 { isDue = true }
             }
-            // An order that is released without lines has never had units, so it may be queued.
-            guard reservation.lines.isEmpty, state.cancelled.count < Self.maxCancelled else { return isDue }
-            state.cancelled.append(reservation.orderID)
             return isDue
         }
         if isDue { wake() }
     }
 
-    /// Asks the home for exactly the units of one order, and runs `take` while they are on the shelf.
-    func borrow(for demand: StockExchange.Demand, take: () async throws -> ReservationOutcome) async throws
-        -> ReservationOutcome
-    {
+    /// Removes a claim from the home's queues with the next exchange.
+    public func cancel(_ claimID: String) {
+        state.withLock { if $0.cancelled.count < Self.maxCancelled { $0.cancelled.append(claimID) } }
+    }
+
+    /// Asks the home for exactly the units of one claim, and runs `take` while they are on the shelf.
+    ///
+    /// - Parameter take: calls `StockBatch.take` without waiting, and throws the error that it returns.
+    /// - Throws: `StockError`, which is `unconfirmed` if the home does not respond within 3 seconds, or another error of `take`.
+    public func borrow<Value>(for demand: StockClaim, take: () async throws -> Value) async throws -> Value {
         let waiter = Waiter(demand: demand)
         let ticket: Int? = state.withLock { state in
             guard !state.isFailing else { return nil }
@@ -123,18 +145,20 @@ final class StockBorrower: Sendable {
             state.waiters[state.nextTicket] = waiter
             return state.nextTicket
         }
-        guard let ticket else { return .unconfirmed }
+        guard let ticket else { throw StockError.unconfirmed }
         defer { if state.withLock({ $0.waiters.removeValue(forKey: ticket)?.isEarmarked == true }) { wake() } }
         wake()
         let verdict = try? await Deadline.within(Self.timeout) { try await waiter.verdict.value }
         try Task.checkCancellation()
-        if let shortage = verdict?.shortage { return .outOfStock(shortage) }
-        if let id = verdict?.unknownProduct { return .unknownProduct(id) }
-        guard verdict?.isLent == true else { return .unconfirmed }
-        let outcome = try await take()
-        // While a product is not scarce, other orders take from the same shelf.
-        if case .outOfStock = outcome { return .unconfirmed }
-        return outcome
+        if let shortage = verdict?.shortage { throw StockError.outOfStock(shortage) }
+        if let id = verdict?.unknownProduct { throw StockError.unknownProduct(id) }
+        guard verdict?.isLent == true else { throw StockError.unconfirmed }
+        do {
+            return try await take()
+        } catch StockError.outOfStock {
+            // While a product is not scarce, other claims take from the same shelf.
+            throw StockError.unconfirmed
+        }
     }
 
     private func wake() { state.withLock { $0.isFailing ? nil : $0.due }?.send() }
@@ -166,24 +190,27 @@ final class StockBorrower: Sendable {
         let reported = try await updatePools { id, pool in
             _ = pool.report(keeping: earmarked[id] ?? 0, isLeaving: isLeaving)
         }
-        if catalogVersion == nil, !isSite { state.withLock { $0.headroom = Self.headroom(of: reported) } }
+        if catalogVersion == nil, !needsConfirmation { state.withLock { $0.headroom = Self.headroom(of: reported) } }
 
         let (batch, cancelled) = state.withLock { state in
             let batch = state.waiters.filter { !$0.value.isSent }
-                .sorted { $0.value.demand.orderID ?? "~" < $1.value.demand.orderID ?? "~" }.prefix(
+                .sorted { $0.value.demand.id ?? "~" < $1.value.demand.id ?? "~" }.prefix(
                     StockExchange.maxDemands)
             for (ticket, _) in batch { state.waiters[ticket]?.isSent = true }
             return (batch, exchange(&state.cancelled, with: []))
         }
+        let sent: [String] = batch.compactMap(\.value.demand.id)
+        let unanswered: [String] = state.withLock { $0.unanswered }
+        state.withLock { $0.unanswered += sent }
         let request = StockExchange.Request(
             borrower: number, reports: reported.compactMapValues { $0.reports[number] },
             demands: batch.map(\.value.demand),
-            cancelled: cancelled, catalogVersion: catalogVersion)
+            cancelled: cancelled, catalogVersion: catalogVersion, unanswered: unanswered)
         let response = try await Deadline.within(Self.timeout) { [call] in try await call(request) }
 
         // The shelf of a scarce product is closed before earmarked units arrive on it.
         state.withLock { $0.headroom = $0.headroom.filter { response.grants[$0.key]?.maxShare ?? 0 > 0 } }
-        if !response.catalog.isEmpty { try await follow(response.catalog) }
+        if !response.catalog.isEmpty { try await database.transaction { try Product.store(response.catalog, in: $0) } }
         let receive: @Sendable (String, inout StockPool) -> Void = { id, pool in
             if let grant = response.grants[id] { pool.receive(grant) }
         }
@@ -191,10 +218,11 @@ final class StockBorrower: Sendable {
         for id in reported.keys { receive(id, &pools[id, default: StockPool(at: number)]) }
         if pools != reported { pools = try await updatePools(receive) }
 
-        let kept: Books.Quantities = state.withLock { state in
+        let kept: [String: Int64] = state.withLock { state in
             state.headroom = Self.headroom(of: pools)
             state.catalogVersion = response.catalogVersion
             state.isFailing = false
+            state.unanswered = []
             for (entry, verdict) in zip(batch, response.verdicts) {
                 state.waiters[entry.key]?.isEarmarked = verdict.isLent
             }
@@ -211,24 +239,10 @@ final class StockBorrower: Sendable {
     private func updatePools(_ change: @escaping @Sendable (String, inout StockPool) -> Void) async throws -> [String:
         StockPool]
     {
-        try await database.transaction { [number] connection in
-            try StockPool.update(at: number, borrower: number, connection) { id, pool -> StockPool? in
+        try await database.transaction { [number, table] connection in
+            try table.updatePools(at: number, borrower: number, connection) { id, pool -> StockPool? in
                 change(id, &pool)
                 return pool
-            }
-        }
-    }
-
-    private func follow(_ catalog: [Product]) async throws {
-        try await database.transaction { connection in
-            try connection.execute(each: catalog.enumerated()) { position, product in
-                """
-                INSERT INTO products (id, name, description, price, currency, position, initial, available, reserved, sold)
-                VALUES (\(product.id), \(product.name), \(product.description), \(product.price), \(product.currency),
-                    \(position), 0, 0, 0, 0)
-                ON CONFLICT (id) DO UPDATE SET name = excluded.name, description = excluded.description,
-                    price = excluded.price, currency = excluded.currency, position = excluded.position
-                """
             }
         }
     }

@@ -1,38 +1,55 @@
-import ApusApp
-import ApusPlacement
+public import ApusPlacement
 import ApusPrimitives
-import ApusRPC
-import ApusResilience
-import ApusSQL
 
 /// Makes the borrowers report to the home now, and brings the available units of a product home.
-final class StockRecall: Sendable {
+public final class StockRecall: Sendable {
     private static let timeout: Duration = .seconds(5)
-    /// Short, because the dashboard must not wait for a partition that is down.
+    /// Short, because a status page must not wait for a partition that is down.
     private static let refreshTimeout: Duration = .milliseconds(500)
 
     /// Returns the numbers of all partitions except the home.
     let borrowers: @Sendable () -> [Int]
-    private let database: any SQLDatabase
+    let table: StockTable
+    let database: any SQLDatabase
     private let sync: @Sendable (Int) async throws -> Void
     /// The number of running recalls of each product.
     private let running: Locked<[String: Int]> = Locked([:])
 
-    /// - Parameter sync: calls `StockBorrower.sync` of a partition.
     init(
-        database: any SQLDatabase, borrowers: @escaping @Sendable () -> [Int],
+        table: StockTable, database: any SQLDatabase, borrowers: @escaping @Sendable () -> [Int],
         sync: @escaping @Sendable (Int) async throws -> Void
     ) {
+        var table = table
+        table.isLender = true
+        self.table = table
         self.database = database
         self.borrowers = borrowers
         self.sync = sync
     }
 
+    /// Creates the recall of the home partition. It returns nil in any other partition, and without partitions.
+    ///
+    /// - Parameter sync: calls `StockBorrower.sync` in the partition with this number.
+    public convenience init?(
+        in partition: Partition?, table: StockTable, database: any SQLDatabase,
+        sync: @escaping @Sendable (Int) async throws -> Void
+    ) {
+        guard let partition, partition.number == StockPool.home else { return nil }
+        self.init(
+            table: table, database: database, borrowers: { partition.members.filter { $0 != StockPool.home } },
+            sync: sync)
+    }
+
+    /// Returns the home's pools by product, or only that of `product`. Their totals are as old as the latest reports.
+    public func pools(of product: String? = nil) async throws -> [String: StockPool] {
+        try await database.read { try self.table.pools(of: product, $0) }
+    }
+
     /// Returns whether no unit of the product may be lent at the moment.
     func includes(_ product: String) -> Bool { running.withLock { $0[product, default: 0] > 0 } }
 
-    /// Gets new reports from the borrowers that respond quickly.
-    func refresh() async {
+    /// Gets new reports from the borrowers that respond within 500 ms.
+    public func refresh() async {
         await withDiscardingTaskGroup { tasks in
             for number in borrowers() {
                 tasks.addTask { try? await Deadline.within(Self.refreshTimeout) { try await self.sync(number) } }
@@ -42,8 +59,8 @@ final class StockRecall: Sendable {
 
     /// Runs `body` while all available units of a product are on the home's shelf.
     ///
-    /// - Throws: `Problem` 503 if a partition does not return its units, or the error of `body`.
-    func withAllUnits<Value>(of product: String, _ body: () async throws -> Value) async throws -> Value {
+    /// - Throws: `Problem` 503 if a partition does not return its units within 5 seconds, or the error of `body`.
+    public func withAllUnits<Value>(of product: String, _ body: () async throws -> Value) async throws -> Value {
         running.withLock { $0[product, default: 0] += 1 }
         defer { running.withLock { $0[product, default: 0] -= 1 } }
         do {
@@ -62,7 +79,7 @@ final class StockRecall: Sendable {
                 for number in borrowers() { tasks.addTask { try await self.sync(number) } }
             }
             // A write transaction, so that it comes after any that began to lend before the recall.
-            let pools = try await database.transaction { try StockPool.read(at: StockPool.home, of: product, $0) }
+            let pools = try await database.transaction { try self.table.pools(of: product, $0) }
             guard let pool = pools[product], pool.availableElsewhere > 0 else { return }
             try await TimeSource.continuous.sleep(for: .milliseconds(20))
         }
