@@ -1,4 +1,3 @@
-import ApusApp
 import ApusCoordination
 import ApusKV
 import ApusPrimitives
@@ -11,6 +10,7 @@ import Logging
 import TestSupport
 import Testing
 
+@testable import ApusApp
 @testable import ApusSecurity
 @testable import shop
 
@@ -19,10 +19,10 @@ import Testing
     let time = ManualTime()
     let store = EmbeddedStore()
 
-    static let login = AuthAPI.LoginRequest(email: "ada@example.org", password: "correct horse")
+    static let login = AuthService.LoginRequest(email: "ada@example.org", password: "correct horse")
 
     func service(database: SQLiteDatabase? = nil, tunables: SettingValues = .defaults) async throws -> AuthService {
-        let database = try await database.asyncOr { try await Fixtures.database(AuthService.migrations) }
+        let database = try await database.asyncOr { try await Fixtures.database(AuthStore.migrations) }
         return AuthService(
             database: database, revocations: store, tunables: tunables, clock: clock.clock, time: time.source
         ) { request in
@@ -33,7 +33,7 @@ import Testing
 
     func verifier(_ service: AuthService) -> TokenVerifier {
         TokenVerifier(
-            keys: PublishedKeys(time: time.source) { try await service.signingKeys.published() },
+            keys: PublishedKeys(time: time.source) { try await service.sessions.signingKeys.published() },
             revocations: Revocations(store: store, prefix: ShopTokens.revocationPrefix, logger: Logger(label: "test")),
             clock: clock.clock)
     }
@@ -70,7 +70,7 @@ import Testing
         let service = try await service()
         let tokens = try await service.login(Self.login)
         let json = String(
-            decoding: try JSONCoding.encode(try await service.signingKeys.published()), as: UTF8.self)
+            decoding: try JSONCoding.encode(try await service.sessions.signingKeys.published()), as: UTF8.self)
         let keys = try await JWTKeyCollection().add(jwksJSON: json)
         let claims = try await keys.verify(tokens.accessToken, as: Claims.self)
         #expect(claims.sub.value == "user-1")
@@ -101,28 +101,28 @@ import Testing
     @Test func `a refresh token works once, and using it again ends the session`() async throws {
         let service = try await service()
         let first = try await service.login(Self.login)
-        let second = try await service.refresh(.init(refreshToken: first.refreshToken))
+        let second = try await service.sessions.refresh(first.refreshToken)
         _ = try await verifier(service).caller(token: second.accessToken)
-        let reuse = try await Self.problem { _ = try await service.refresh(.init(refreshToken: first.refreshToken)) }
+        let reuse = try await Self.problem { _ = try await service.sessions.refresh(first.refreshToken) }
         #expect(reuse.slug == "invalid-refresh-token")
         for token in [first.accessToken, second.accessToken] {
             let refused = try await Self.problem { _ = try await verifier(service).caller(token: token) }
             #expect(refused.detail?.contains("revoked") == true)
         }
-        let family = try await Self.problem { _ = try await service.refresh(.init(refreshToken: second.refreshToken)) }
+        let family = try await Self.problem { _ = try await service.sessions.refresh(second.refreshToken) }
         #expect(family.status == 401)
     }
 
     @Test func `of two that use one refresh token at once, at most one gets on`() async throws {
         let service = try await service()
         let tokens = try await service.login(Self.login)
-        async let one = try? service.refresh(.init(refreshToken: tokens.refreshToken))
-        async let two = try? service.refresh(.init(refreshToken: tokens.refreshToken))
+        async let one = try? service.sessions.refresh(tokens.refreshToken)
+        async let two = try? service.sessions.refresh(tokens.refreshToken)
         let outcomes = await [one, two]
         #expect(outcomes.count { $0 != nil } == 1)
         // It has been used twice: whoever was first is not believed either.
         for case let winner? in outcomes {
-            _ = try await Self.problem { _ = try await service.refresh(.init(refreshToken: winner.refreshToken)) }
+            _ = try await Self.problem { _ = try await service.sessions.refresh(winner.refreshToken) }
         }
     }
 
@@ -130,12 +130,12 @@ import Testing
         let service = try await service()
         let first = try await service.login(Self.login)
         clock.advance(seconds: 29 * 86_400)
-        let second = try await service.refresh(.init(refreshToken: first.refreshToken))
+        let second = try await service.sessions.refresh(first.refreshToken)
         clock.advance(seconds: 30 * 86_400)
-        let problem = try await Self.problem { _ = try await service.refresh(.init(refreshToken: second.refreshToken)) }
+        let problem = try await Self.problem { _ = try await service.sessions.refresh(second.refreshToken) }
         #expect(problem.detail?.contains("expired") == true)
         for token in ["", "nonsense", String(repeating: "x", count: 5000)] {
-            #expect(try await Self.problem { _ = try await service.refresh(.init(refreshToken: token)) }.status == 401)
+            #expect(try await Self.problem { _ = try await service.sessions.refresh(token) }.status == 401)
         }
     }
 
@@ -145,18 +145,18 @@ import Testing
         let other = try await service.login(Self.login)
         let verifier = verifier(service)
         let caller = try await verifier.caller(token: tokens.accessToken)
-        try await service.logout(caller, refreshToken: nil)
+        try await service.sessions.logout(caller, refreshToken: nil)
         #expect(try await Self.problem { _ = try await verifier.caller(token: tokens.accessToken) }.status == 401)
         #expect(
-            try await Self.problem { _ = try await service.refresh(.init(refreshToken: tokens.refreshToken)) }.status
+            try await Self.problem { _ = try await service.sessions.refresh(tokens.refreshToken) }.status
                 == 401)
         _ = try await verifier.caller(token: other.accessToken)
-        try await service.logout(caller, refreshToken: other.refreshToken)
+        try await service.sessions.logout(caller, refreshToken: other.refreshToken)
         #expect(try await Self.problem { _ = try await verifier.caller(token: other.accessToken) }.status == 401)
     }
 
     @Test func `a revocation that could not be made known is made known later`() async throws {
-        let database = try await Fixtures.database(AuthService.migrations)
+        let database = try await Fixtures.database(AuthStore.migrations)
         let service = try await service(database: database)
         let token = try await service.login(Self.login).accessToken
         let caller = try await verifier(service).caller(token: token)
@@ -164,19 +164,19 @@ import Testing
         await dead.close()
         let cutOff = AuthService(database: database, revocations: dead, clock: clock.clock, time: time.source) { _ in ""
         }
-        let problem = try await Self.problem { try await cutOff.logout(caller, refreshToken: nil) }
+        let problem = try await Self.problem { try await cutOff.sessions.logout(caller, refreshToken: nil) }
         #expect(problem.status == 503)
         _ = try await verifier(service).caller(token: token)
-        try await service.publishRevocations()
+        try await service.sessions.publishRevocations()
         #expect(try await Self.problem { _ = try await verifier(service).caller(token: token) }.status == 401)
-        #expect(try await service.store.unpublishedRevocations(limit: 10).isEmpty)
-        try await service.store.forgetPublications(now: clock.milliseconds)
-        #expect(try await service.store.unpublishedRevocations(limit: 10).count == 1)
+        #expect(try await service.sessions.store.unpublishedRevocations(limit: 10).isEmpty)
+        try await service.sessions.store.forgetPublications(now: clock.milliseconds)
+        #expect(try await service.sessions.store.unpublishedRevocations(limit: 10).count == 1)
     }
 
     @Test func `guessing is slowed down, and a right password is still let in after the pause`() async throws {
         let service = try await service()
-        let wrong = AuthAPI.LoginRequest(email: "ada@example.org", password: "wrong horse")
+        let wrong = AuthService.LoginRequest(email: "ada@example.org", password: "wrong horse")
         for _ in 0..<5 { #expect(try await Self.problem { _ = try await service.login(wrong) }.status == 401) }
         let blocked = try await Self.problem { _ = try await service.login(Self.login) }
         #expect(blocked.status == 429)
@@ -195,18 +195,18 @@ import Testing
             _ = try await service.login(Self.login)
         }
         #expect(
-            try await Self.problem { _ = try await service.refresh(.init(refreshToken: first.refreshToken)) }.status
+            try await Self.problem { _ = try await service.sessions.refresh(first.refreshToken) }.status
                 == 401)
-        #expect(try await service.store.unpublishedRevocations(limit: 10).count == 1)
+        #expect(try await service.sessions.store.unpublishedRevocations(limit: 10).count == 1)
     }
 
     @Test func `expired sessions are deleted`() async throws {
         let service = try await service()
         let tokens = try await service.login(Self.login)
         clock.advance(seconds: 31 * 86_400)
-        try await service.purge()
+        try await service.sessions.purge()
         #expect(
-            try await Self.problem { _ = try await service.refresh(.init(refreshToken: tokens.refreshToken)) }.detail?
+            try await Self.problem { _ = try await service.sessions.refresh(tokens.refreshToken) }.detail?
                 .contains("unknown") == true)
     }
 
@@ -214,9 +214,9 @@ import Testing
         let service = try await service()
         var tokens = try await service.login(Self.login)
         for _ in 0..<AuthStore.maxUsedTokens + 20 {
-            tokens = try await service.refresh(.init(refreshToken: tokens.refreshToken))
+            tokens = try await service.sessions.refresh(tokens.refreshToken)
         }
-        let count: Int64? = try await service.store.database.read { connection in
+        let count: Int64? = try await service.sessions.store.database.read { connection in
             try connection.queryValue("SELECT COUNT(*) FROM refresh_tokens")
         }
         #expect(count == Int64(AuthStore.maxUsedTokens + 1))
@@ -229,7 +229,7 @@ import Testing
     @Test func `instances share keys, rotate them once, and publish the old one until its tokens are gone`()
         async throws
     {
-        let store = AuthStore(database: try await Fixtures.database(AuthService.migrations))
+        let store = AuthStore(database: try await Fixtures.database(AuthStore.migrations))
         let instances = (0..<2).map { _ in
             SigningKeys(store: store, clock: clock.clock) { 86_400 }
         }
@@ -265,7 +265,7 @@ import Testing
 
     @Test func `over rotations, from the first start on`() async throws {
         let clock = MovableClock()
-        let store = AuthStore(database: try await Fixtures.database(AuthService.migrations))
+        let store = AuthStore(database: try await Fixtures.database(AuthStore.migrations))
         let instances = (0..<2).map { _ in
             SigningKeys(store: store, clock: clock.clock) { SigningKeys.minRotationSeconds }
         }
@@ -295,7 +295,7 @@ import Testing
 
     @Test func `keys that an earlier version began to use go on`() async throws {
         let clock = MovableClock()
-        let store = AuthStore(database: try await Fixtures.database(AuthService.migrations))
+        let store = AuthStore(database: try await Fixtures.database(AuthStore.migrations))
         func key(_ id: String, age: Int64) -> StoredSigningKey {
             StoredSigningKey(
                 id: id, privateKey: Array(P256.Signing.PrivateKey().rawRepresentation),

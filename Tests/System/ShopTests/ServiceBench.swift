@@ -108,7 +108,7 @@ struct ServiceBench: Sendable {
     static let password = "correct horse"
 
     /// Signs up and logs in.
-    func newUser(_ email: String = "ada@example.org") async throws -> (id: String, tokens: AuthAPI.TokenResponse) {
+    func newUser(_ email: String = "ada@example.org") async throws -> (id: String, tokens: SessionTokens) {
         let created = try await call(
             "POST", .user, "/users", json: ["name": "Ada", "email": .string(email), "password": .string(Self.password)])
         let login = try await call(

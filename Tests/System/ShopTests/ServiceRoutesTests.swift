@@ -1,3 +1,4 @@
+import ApusApp
 import ApusCoordination
 import ApusKV
 import ApusPrimitives
@@ -73,7 +74,7 @@ import Testing
             #expect(wrong.json["detail"] == unknown.json["detail"])
             #expect(wrong.json["type"] == unknown.json["type"])
 
-            let refreshed: AuthAPI.TokenResponse = try await bench.call(
+            let refreshed: SessionTokens = try await bench.call(
                 "POST", .auth, "/auth/refresh", json: ["refresh_token": .string(tokens.refreshToken)]
             ).decode()
             let keys = try await bench.call("GET", .auth, "/.well-known/jwks.json")
@@ -109,7 +110,7 @@ import Testing
             let token = try await bench.call("POST", .auth, "/auth/login", json: login)
             bench.clock.advance(seconds: 61)
             let expired = try await bench.call(
-                "GET", .user, "/users/x", token: try token.decode(as: AuthAPI.TokenResponse.self).accessToken)
+                "GET", .user, "/users/x", token: try token.decode(as: SessionTokens.self).accessToken)
             #expect(expired.status == 401)
         }
     }

@@ -29,7 +29,7 @@ struct RootCommand<A: App>: AsyncParsableCommand {
                 AppRunCommand<A>.self, TokenCommand<A>.self, SagasCommand<A>.self, BackupCommand<A>.self,
                 RestoreCommand<A>.self, AppReshardCommand<A>.self, AppPartitionsCommand<A>.self,
                 MoveCommand<A>.self, ManifestCommand<A>.self, HealthCommand<A>.self, DescribeCommand<A>.self,
-            ], defaultSubcommand: AppRunCommand<A>.self)
+            ] + AppClientSource<A>.commands, defaultSubcommand: AppRunCommand<A>.self)
     }
 
     func validate() throws { try A.validate() }

@@ -28,8 +28,15 @@ extension Component {
     /// The component's migrations, after those of the tables that every component has.
     package static var allMigrations: [SQLMigration] { ComponentTables.migrations + migrations }
 
+    /// Whether the migrations include those of `AuthStore`.
+    static var hasAuthStore: Bool {
+        let oauth: SQLMigration = AuthStore.oauthMigration
+        return migrations.contains { $0.group == oauth.group && $0.name == oauth.name }
+    }
+
     static var schema: DatabaseSchema {
         var schema = DatabaseSchema(name, migrations: allMigrations)
+        if hasAuthStore { schema.afterDataLoss = AuthStore.endAllSessions }
         guard let key = partitionKey else { return schema }
         schema.partitioning = key.partitioning
         schema.afterMigration = { stored in

@@ -3,6 +3,7 @@ import ApusHosting
 import ApusRPC
 import ApusResilience
 import ApusSecurity
+import Hummingbird
 import ServiceLifecycle
 
 /// Builds an instance of the auth service.
@@ -17,14 +18,18 @@ enum AuthHost {
         ) { request in
             try await client.call(UserRPC.verify, request, of: .user)
         }
-        let verifier = platform.verifier(keys: PublishedKeys { try await service.acceptedKeys() })
-        let routes = AuthRoutes(service: service, verifier: verifier)
-        let oauth = OAuthRoutes(service: service, page: LoginPage(), publicURL: platform.publicURL)
-        let services: [any Service] =
-            [config] + service.upkeep(time: .continuous, logger: platform.logger)
-        let site = try await sites?.part(of: platform, keys: service.signingKeys)
+        let sessions: SessionIssuer = service.sessions
+        let verifier = platform.verifier(keys: PublishedKeys { try await sessions.acceptedKeys() })
+        let oauth = OAuthRoutes(
+            sessions, publicURL: platform.publicURL, scopes: ShopScope.allCases.map(\.rawValue), page: LoginPage()
+        ) { try await service.authenticate(.init(email: $0, password: $1)) }
+        let services: [any Service] = [config] + sessions.maintenance(logger: platform.logger)
+        let site = try await sites?.part(of: platform, keys: sessions.signingKeys)
         platform.serve(services: services, site: site) { router in
-            routes.add(to: router)
+            router.post("/auth/login") { request, context in
+                try Response.json(try await service.login(try await request.decodeStrictly(context: context)))
+            }
+            sessions.addRoutes(to: router, verifier: verifier)
             oauth.add(to: router)
         }
     }

@@ -1,8 +1,9 @@
+import ApusApp
 import ApusCRDT
 import ApusConsistency
 import ApusPrimitives
-import ApusSQL
 import ApusSecurity
+import ApusSites
 import Foundation
 
 /// Makes an access token good at every site, and a logout end it at every site. Private keys stay where they were made.
@@ -12,16 +13,16 @@ struct SiteSessions: Sendable {
     private static let clockMargin: Int64 = 2 * 3_600_000
 
     private let store: SiteRecords
-    private let site: ShopSite
+    private let site: LocalSite
 
-    init(_ platform: ShopPlatform, at site: ShopSite) {
+    init(_ platform: ShopPlatform, at site: LocalSite) {
         self.site = site
         store = platform.store(at: site) { key, value, incoming, change in
             let isNew = value.values.isEmpty
             value.merge(incoming)
             guard isNew, key.hasPrefix(Self.endedPrefix), let until = value.values.first.flatMap({ Int64($0.text) })
             else { return }
-            try Self.end(String(key.dropFirst(Self.endedPrefix.count)), until: until + Self.clockMargin, change)
+            try Self.end(String(key.dropFirst(Self.endedPrefix.count)), until: until, change)
         }
     }
 
@@ -29,7 +30,7 @@ struct SiteSessions: Sendable {
         // Before any site can fetch, so that one that has caught up knows the keys.
         try await share(keys)
         return SitePart(
-            replica: SiteReplica(store, of: .auth, at: site, logger: platform.logger),
+            replica: SiteReplica(store, id: platform.part.replicaID, at: site, logger: platform.logger),
             services: [store, platform.repeating("sharing signing keys", every: .seconds(5)) { try await share(keys) }])
     }
 
@@ -49,7 +50,7 @@ struct SiteSessions: Sendable {
         try await store.update(Self.endedPrefix + sessionID, .eventual) { value, change in
             guard value.values.isEmpty else { return }
             value.set(Bytes(String(until)), at: change.replica)
-            try Self.end(sessionID, until: until + Self.clockMargin, change)
+            try Self.end(sessionID, until: until, change)
         }
     }
 
@@ -64,13 +65,7 @@ struct SiteSessions: Sendable {
         try value.values.flatMap { try JSONDecoder().decode(JSONWebKeySet.self, from: Data($0.array)).keys }
     }
 
-    /// A session of another site gets a row without a user, which is published and deleted like any other.
     private static func end(_ id: String, until: Int64, _ change: SiteRecords.Change) throws {
-        try change.connection.execute(
-            """
-            INSERT INTO sessions (id, user_id, created_at, expires_at, access_expires_at, generation, revoked_at, is_published)
-            VALUES (\(id), '', \(change.milliseconds), \(until), \(until), 0, \(change.milliseconds), 0)
-            ON CONFLICT (id) DO UPDATE SET revoked_at = COALESCE(sessions.revoked_at, excluded.revoked_at)
-            """)
+        try AuthStore.revoke(sessionID: id, until: until + clockMargin, now: change.milliseconds, on: change.connection)
     }
 }

@@ -25,7 +25,7 @@ struct GrantStoreTests {
         let clock: MovableClock
         let services: [AuthService]
         let client: OAuthClient
-        let earlier: AuthAPI.TokenResponse
+        let earlier: SessionTokens
 
         static func run(on engine: Engine, _ body: (Pair) async throws -> Void) async throws {
             let (folder, clock, store) = (try TemporaryDirectory(), MovableClock(), EmbeddedStore())
@@ -47,13 +47,13 @@ struct GrantStoreTests {
             let client = try OAuthClient.register(
                 name: "App", redirectURIs: ["a.b:/c"], scopes: ["cart"], isPublic: true
             ).client
-            try await services[0].store.add(client, now: 0)
+            try await services[0].sessions.store.add(client, now: 0)
             try await body(Pair(clock: clock, services: services, client: client, earlier: earlier))
         }
 
         /// The body that redeems a new code.
         func code() async throws -> String {
-            let server = services[0].authorizationServer(issuer: Self.issuer)
+            let server = services[0].sessions.authorizationServer(issuer: Self.issuer)
             let query =
                 "client_id=\(client.id)&response_type=code&code_challenge_method=S256&code_challenge=\(Self.challenge)"
             let location = try await server.approve(server.authorizationRequest(OAuthForm(query.utf8)), as: "ada")
@@ -69,7 +69,7 @@ struct GrantStoreTests {
             .Tokens?
         {
             do {
-                return try await services[instance].authorizationServer(issuer: issuer)
+                return try await services[instance].sessions.authorizationServer(issuer: issuer)
                     .tokens(OAuthForm("\(body)&client_id=\(client.id)".utf8), authorization: [])
             } catch let error as OAuthError where error.code == .invalidGrant {
                 return nil
@@ -78,7 +78,7 @@ struct GrantStoreTests {
 
         func caller(_ token: String, publicURL: String = issuer) async throws -> Caller {
             try await TokenVerifier(
-                keys: PublishedKeys { try await services[1].signingKeys.published() },
+                keys: PublishedKeys { try await services[1].sessions.signingKeys.published() },
                 revocations: Revocations(
                     store: EmbeddedStore(), prefix: ShopTokens.revocationPrefix, logger: Logger(label: "test")),
                 clock: clock.clock,
@@ -92,7 +92,7 @@ struct GrantStoreTests {
         try await Pair.run(on: engine) { pair in
             #expect(try await pair.caller(pair.earlier.accessToken).scopes == nil)
             #expect(try await pair.post(pair.refresh(pair.earlier.refreshToken)) == nil)
-            let next = try await pair.services[0].refresh(.init(refreshToken: pair.earlier.refreshToken))
+            let next = try await pair.services[0].sessions.refresh(pair.earlier.refreshToken)
             #expect(try await pair.caller(next.accessToken).subject == "ada")
         }
     }
@@ -134,11 +134,11 @@ struct GrantStoreTests {
             pair.clock.advance(seconds: 1)
             #expect(try await pair.post(codes[1]) == nil)
             for _ in 0..<GrantStore.maxCodes { _ = try await pair.code() }
-            let database = pair.services[0].store.database
+            let database = pair.services[0].sessions.store.database
             #expect(try await database.query("SELECT digest FROM authorization_codes").count == GrantStore.maxCodes)
             pair.clock.advance(seconds: 30 * 86_400)
             #expect(try await pair.post(refresh) == nil)
-            try await pair.services[0].purge()
+            try await pair.services[0].sessions.purge()
             #expect(try await database.query("SELECT digest FROM authorization_codes").isEmpty)
         }
     }

@@ -1,12 +1,11 @@
-import ApusSQL
-import ApusSecurity
+public import ApusSecurity
 
 extension AuthStore: SigningKeyStore {
-    func signingKeys() async throws -> [StoredSigningKey] {
+    public func signingKeys() async throws -> [StoredSigningKey] {
         try await database.read { try Self.keys($0) }
     }
 
-    func rotate(
+    public func rotate(
         to key: StoredSigningKey, unlessYoungerThan limit: Int64,
         deleting retired: @escaping @Sendable ([StoredSigningKey]) -> [String]
     ) async throws -> [StoredSigningKey] {
@@ -24,7 +23,7 @@ extension AuthStore: SigningKeyStore {
         }
     }
 
-    func deleteSigningKeys(_ ids: [String]) async throws {
+    public func deleteSigningKeys(_ ids: [String]) async throws {
         try await database.execute("DELETE FROM signing_keys WHERE id IN (\(list: ids))")
     }
 

@@ -1,8 +1,29 @@
-import ApusSQL
-
 extension AuthStore {
-    /// Ends a session; nil when there is none that could still be used.
-    func revoke(sessionID: String, now: Int64) async throws -> Session? {
+    /// Ends all sessions of a database that has lost recent writes, for `DatabaseSchema.afterDataLoss`.
+    ///
+    /// Later logins and logouts are unknown, so the signing keys are deleted too. Revoked sessions stay, because they
+    /// include those of other issuers.
+    public static func endAllSessions(_ connection: any SQLConnection) throws {
+        try connection.execute("DELETE FROM refresh_tokens")
+        try connection.execute("DELETE FROM authorization_codes")
+        try connection.execute("DELETE FROM sessions WHERE revoked_at IS NULL")
+        try connection.execute("DELETE FROM signing_keys")
+    }
+
+    /// Ends a session within a transaction. `SessionIssuer.maintenance` then publishes the revocation.
+    ///
+    /// - Parameter until: the time until which an unknown session, such as one of another issuer, stays revoked.
+    public static func revoke(sessionID id: String, until: Int64, now: Int64, on connection: any SQLConnection) throws {
+        try connection.execute(
+            """
+            INSERT INTO sessions (id, user_id, created_at, expires_at, access_expires_at, generation, revoked_at, is_published)
+            VALUES (\(id), '', \(now), \(until), \(until), 0, \(now), 0)
+            ON CONFLICT (id) DO UPDATE SET revoked_at = COALESCE(sessions.revoked_at, excluded.revoked_at)
+            """)
+    }
+
+    /// Ends a session, and returns it unless it is unknown.
+    func revoke(sessionID: String, now: Int64) async throws -> StoredSession? {
         try await database.transaction { connection in
             try connection.execute(
                 "UPDATE sessions SET revoked_at = \(now) WHERE id = \(sessionID) AND revoked_at IS NULL")
@@ -12,8 +33,8 @@ extension AuthStore {
         }
     }
 
-    /// The session that a refresh token belongs to, whether it may still be used or not.
-    func session(ofRefreshToken digest: String) async throws -> Session? {
+    /// Returns the session of a refresh token, even if the token is no longer valid.
+    func session(ofRefreshToken digest: String) async throws -> StoredSession? {
         try await database.read { connection in
             try connection.queryOne(
                 """
@@ -24,8 +45,8 @@ extension AuthStore {
         }
     }
 
-    /// Ended sessions that the services have not been told of, oldest first.
-    func unpublishedRevocations(limit: Int) async throws -> [Session] {
+    /// Returns the ended sessions that are not published yet, oldest first.
+    func unpublishedRevocations(limit: Int) async throws -> [StoredSession] {
         try await database.read { connection in
             try connection.query(
                 """
@@ -40,7 +61,7 @@ extension AuthStore {
         try await database.execute("UPDATE sessions SET is_published = 1 WHERE id = \(sessionID)")
     }
 
-    /// Publishes every revocation anew that still matters: for a coordination store that has lost what it knew.
+    /// Marks the revocations of unexpired tokens as unpublished, in case the coordination store has lost them.
     func forgetPublications(now: Int64) async throws {
         try await database.execute(
             "UPDATE sessions SET is_published = 0 WHERE revoked_at IS NOT NULL AND access_expires_at > \(now)")
@@ -65,8 +86,8 @@ extension AuthStore {
         }
     }
 
-    private static func session(_ row: SQLRow) throws -> Session {
-        Session(
+    private static func session(_ row: SQLRow) throws -> StoredSession {
+        StoredSession(
             id: try row.decode("id"), userID: try row.decode("user_id"),
             accessExpiresAt: try row.decode("access_expires_at"))
     }

@@ -1,17 +1,16 @@
-import ApusSQL
 import ApusSecurity
 
 /// Keeps each OAuth grant as a session, so that it ends at every service as a login does.
 struct GrantStore: AuthorizationStore {
-    /// The most codes of one user; another one deletes the oldest.
-    static let maxCodes = 50
-    /// How long a code is kept after it has expired, so that a replay is noticed.
+    /// The maximum number of codes of one user; another one deletes the oldest.
+    static let maxCodes: Int = 50
+    /// The time for which an expired code is kept, to detect a replay.
     static let codeMemorySeconds: Int64 = 3600
 
-    let service: AuthService
+    let sessions: SessionIssuer
 
-    private var database: any SQLDatabase { service.store.database }
-    private var now: Int64 { service.clock.milliseconds }
+    private var database: any SQLDatabase { sessions.store.database }
+    private var now: Int64 { sessions.clock.milliseconds }
 
     func client(_ id: String) async throws -> OAuthClient? {
         guard let row = try await database.query("SELECT document FROM oauth_clients WHERE id = \(id)").first else {
@@ -82,7 +81,7 @@ struct GrantStore: AuthorizationStore {
     }
 
     func rotate(refreshToken key: String, to next: String, expiry: TokenLifetimes.Expiry) async throws -> Bool {
-        if case .rotated = try await service.store.rotate(key, to: next, expiry: expiry, now: now) {
+        if case .rotated = try await sessions.store.rotate(key, to: next, expiry: expiry, now: now) {
             true
         } else {
             false
@@ -98,7 +97,7 @@ struct GrantStore: AuthorizationStore {
                 (id, user_id, created_at, expires_at, access_expires_at, generation, revoked_at, is_published)
             VALUES (\(id), '', \(now), \(end), \(end), 0, \(now), 0) ON CONFLICT (id) DO NOTHING
             """)
-        try await service.end(sessionID: id)
+        try await sessions.end(sessionID: id)
     }
 
     func hasEnded(grant id: String) async throws -> Bool {

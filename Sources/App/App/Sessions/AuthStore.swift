@@ -1,16 +1,22 @@
-import ApusSQL
 import ApusSecurity
 
-/// The rows of the auth service: sessions, the digests of refresh tokens, and signing keys.
-struct AuthStore: Sendable {
-    /// The most sessions of one user; another login ends the oldest.
-    static let maxSessions = 50
-    /// The used refresh tokens of a session that are remembered, so that using one again is noticed.
-    static let maxUsedTokens = 100
+/// The tables of a token issuer: sessions, digests of refresh tokens, signing keys, and OAuth clients and codes.
+///
+/// Times are in milliseconds since 1970. Methods throw the errors of the database.
+public struct AuthStore: Sendable {
+    /// The maximum number of sessions of one user; another login ends the oldest.
+    static let maxSessions: Int = 50
+    /// The number of used refresh tokens that a session keeps, to detect their reuse.
+    static let maxUsedTokens: Int = 100
 
     let database: any SQLDatabase
 
-    static let migrations = [
+    /// Creates a store on a database that has `migrations`.
+    public init(database: any SQLDatabase) { self.database = database }
+
+    /// The migrations of the group `auth`. They create the tables `sessions`, `refresh_tokens`, `signing_keys`,
+    /// `oauth_clients` and `authorization_codes`.
+    public static let migrations: [SQLMigration] = [
         SQLMigration(
             "sessions", group: "auth",
             statements: [
@@ -82,12 +88,12 @@ struct AuthStore: Sendable {
     }
 
     enum Rotation: Hashable, Sendable {
-        case rotated(Session)
+        case rotated(StoredSession)
         case unknown
         case expired
         case revoked
-        /// The token had been used before: somebody else has it, so the whole session is ended.
-        case reused(Session)
+        /// The token was used before and may be stolen, so its session has been ended.
+        case reused(StoredSession)
     }
 
     /// Exchanges a refresh token for the next one of its session.
@@ -100,7 +106,7 @@ struct AuthStore: Sendable {
                 FROM refresh_tokens JOIN sessions ON sessions.id = session_id WHERE digest = \(digest)
                 """)
             guard let row else { return .unknown }
-            let session = Session(
+            let session = StoredSession(
                 id: try row.decode("id"), userID: try row.decode("user_id"),
                 accessExpiresAt: max(expiry.access, try row.decode("access_expires_at")))
             guard try row.decode("revoked_at", as: Int64?.self) == nil else { return .revoked }

@@ -1,9 +1,8 @@
-import ApusSQL
-import ApusSecurity
+public import ApusSecurity
 import Foundation
 
 extension AuthStore {
-    static let oauthMigration = SQLMigration(
+    static let oauthMigration: SQLMigration = SQLMigration(
         "oauth", group: "auth",
         statements: [
             "CREATE TABLE oauth_clients (id TEXT PRIMARY KEY, document TEXT NOT NULL, created_at BIGINT NOT NULL)",
@@ -18,27 +17,28 @@ extension AuthStore {
             """,
             "CREATE INDEX authorization_codes_by_user ON authorization_codes (user_id, expires_at)",
             "CREATE INDEX authorization_codes_by_expiry ON authorization_codes (expires_at)",
-            // Both are null for a session from `/auth/login`.
+            // Both are null for a session that is not an OAuth grant.
             "ALTER TABLE sessions ADD COLUMN client_id TEXT",
             "ALTER TABLE sessions ADD COLUMN scope TEXT",
             "CREATE INDEX sessions_by_client ON sessions (client_id) WHERE client_id IS NOT NULL",
         ])
 
-    func add(_ client: OAuthClient, now: Int64) async throws {
+    /// Stores a client from `OAuthClient.register`.
+    public func add(_ client: OAuthClient, now: Int64) async throws {
         let document = try Self.document(client)
         try await database.execute(
             "INSERT INTO oauth_clients (id, document, created_at) VALUES (\(client.id), \(document), \(now))")
     }
 
-    /// Oldest first.
-    func clients() async throws -> [OAuthClient] {
+    /// Returns all clients, oldest first.
+    public func clients() async throws -> [OAuthClient] {
         try await database.query("SELECT document FROM oauth_clients ORDER BY created_at, id").map {
             try Self.value($0)
         }
     }
 
-    /// Also ends its sessions; false when there is no such client.
-    func removeClient(_ id: String, now: Int64) async throws -> Bool {
+    /// Removes a client and ends its grants. Returns false if there is no such client.
+    public func removeClient(_ id: String, now: Int64) async throws -> Bool {
         try await database.transaction { connection in
             try connection.execute(
                 "UPDATE sessions SET revoked_at = \(now) WHERE client_id = \(id) AND revoked_at IS NULL")

@@ -1,3 +1,4 @@
+import ApusApp
 import ApusConsole
 import ApusRPC
 import ApusSecurity
@@ -6,9 +7,11 @@ import Hummingbird
 import NIOCore
 
 /// The page on which a user logs in and lets a client act for them. It has no script, and cannot be framed.
-struct LoginPage: Sendable {
-    func form(_ request: AuthorizationRequest, email: String = "", after problem: Problem? = nil) -> Response {
-        let form = Self.form(request, email: email)
+struct LoginPage: OAuthLoginPage {
+    let accountField: String = "email"
+
+    func form(_ request: AuthorizationRequest, account: String, after problem: Problem?) -> Response {
+        let form = Self.form(request, email: account)
         guard let problem else { return response(200, form) }
         let error = problem.status < 500 ? problem.detail : "Logging in is not possible right now. Try again shortly."
         // A 401 would have to offer HTTP authentication.
@@ -17,7 +20,7 @@ struct LoginPage: Sendable {
         return response
     }
 
-    func refusal(_ error: OAuthError) -> Response {
+    func rejection(_ error: OAuthError) -> Response {
         response(400, "<p>The application that sent you here made an invalid request.</p>\(Self.alert(error.message))")
     }
 

@@ -1,25 +1,21 @@
-import ApusApp
 import ApusPrimitives
-import ApusResilience
 import ApusSecurity
-import Logging
-import ServiceLifecycle
+public import ServiceLifecycle
 
-extension AuthService {
-    /// Sessions that one turn deletes in one transaction.
-    static let purgeBatch = 200
+extension SessionIssuer {
+    /// The maximum number of sessions that one transaction deletes.
+    private static let purgeBatch: Int = 200
 
-    /// What an instance does beside answering: telling the services of ended sessions, rotating the signing keys, and
-    /// deleting what has expired.
-    func upkeep(time: TimeSource, logger: Logger) -> [any Service] {
-        let isFirstTurn = Locked(true)
+    /// Returns the services that publish revocations, rotate the signing keys and delete expired rows.
+    public func maintenance(time: TimeSource = .continuous, logger: Logger) -> [any Service] {
+        let isFirstRun = Locked(true)
         return [
             PeriodicWork(
                 name: "publishing revocations", pause: { .seconds(1) }, time: time, logger: logger,
                 work: {
-                    // The coordination store may have lost what the process before has published.
-                    if isFirstTurn.withLock({ $0 }) { try await store.forgetPublications(now: clock.milliseconds) }
-                    isFirstTurn.withLock { $0 = false }
+                    // The coordination store may have lost what the previous process published.
+                    if isFirstRun.withLock({ $0 }) { try await store.forgetPublications(now: clock.milliseconds) }
+                    isFirstRun.withLock { $0 = false }
                     try await publishRevocations()
                 }),
             PeriodicWork(
@@ -33,7 +29,7 @@ extension AuthService {
 
     /// Deletes the sessions that no token can use any more, and old authorization codes.
     func purge() async throws {
-        try await GrantStore(service: self).purgeCodes()
+        try await GrantStore(sessions: self).purgeCodes()
         while try await store.purge(now: clock.milliseconds, limit: Self.purgeBatch) == Self.purgeBatch {
             try Task.checkCancellation()
         }

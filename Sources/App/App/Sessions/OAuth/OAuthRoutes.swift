@@ -1,35 +1,49 @@
-import ApusApp
-import ApusHosting
 import ApusPrimitives
-import ApusRPC
 import ApusSecurity
 import ApusText
 import HTTPTypes
-import Hummingbird
 import NIOCore
 
-/// The authorization server over HTTP.
-struct OAuthRoutes: Sendable {
+/// The HTTP endpoints of an OAuth 2.1 authorization server, whose grants are sessions of a `SessionIssuer`.
+public struct OAuthRoutes: Sendable {
     private typealias Path = AuthorizationServer.Path
 
-    private static let formType = "application/x-www-form-urlencoded"
-    private static let fetchSite = HTTPField.Name("Sec-Fetch-Site")!
+    private static let formType: String = "application/x-www-form-urlencoded"
+    private static let fetchSite: HTTPField.Name = HTTPField.Name("Sec-Fetch-Site")!
 
-    let service: AuthService
-    let page: LoginPage
-    let publicURL: PublicURL
-    private let made = Locked<AuthorizationServer?>(nil)
+    private let sessions: SessionIssuer
+    private let publicURL: PublicURL
+    private let scopes: [String]
+    private let page: any OAuthLoginPage
+    private let authenticate: @Sendable (String, String) async throws -> String
+    private let cachedServer: Locked<AuthorizationServer?> = Locked(nil)
 
-    func add(to router: Router<ServiceContext>) {
+    /// - Parameters:
+    ///   - publicURL: the issuer of the tokens.
+    ///   - scopes: the scopes that the metadata lists.
+    ///   - authenticate: returns the user's ID, or throws a `Problem` for the page. Limit its attempts with `LoginGuard`.
+    public init(
+        _ sessions: SessionIssuer, publicURL: PublicURL, scopes: [String], page: any OAuthLoginPage,
+        authenticate: @escaping @Sendable (_ account: String, _ password: String) async throws -> String
+    ) {
+        self.sessions = sessions
+        self.publicURL = publicURL
+        self.scopes = scopes
+        self.page = page
+        self.authenticate = authenticate
+    }
+
+    /// Adds the routes for metadata, authorization, tokens, introspection and revocation. `SessionIssuer.addRoutes` serves the keys.
+    public func add(to router: some RouterMethods<ServiceContext>) {
         router.get(RouterPath(Path.metadata)) { _, _ in
-            let document = try await server().metadata(scopes: ShopScope.allCases.map(\.rawValue))
+            let document = try await server().metadata(scopes: scopes)
             return Response(
                 status: .ok, headers: [.contentType: "application/json"],
                 body: ResponseBody(byteBuffer: ByteBuffer(bytes: document)))
         }
         router.get(RouterPath(Path.authorization)) { request, _ in
             try await forBrowser {
-                page.form(try await $0.authorizationRequest(OAuthForm((request.uri.query ?? "").utf8)))
+                emptyForm(try await $0.authorizationRequest(OAuthForm((request.uri.query ?? "").utf8)))
             }
         }
         router.post(RouterPath(Path.authorization)) { request, _ in
@@ -50,33 +64,35 @@ struct OAuthRoutes: Sendable {
     }
 
     private func server() async throws -> AuthorizationServer {
-        if let server = made.withLock({ $0 }) { return server }
-        let server = service.authorizationServer(issuer: try await publicURL.text)
-        made.withLock { $0 = server }
+        if let server = cachedServer.withLock({ $0 }) { return server }
+        let server = sessions.authorizationServer(issuer: try await publicURL.text)
+        cachedServer.withLock { $0 = server }
         return server
     }
 
-    /// The page sets no cookie: every consent takes the password, so a forged post has no authority to borrow.
+    /// Handles the posted form. Every consent needs the password and there is no cookie, so a forged post gains nothing.
     private func decide(_ request: Request, _ server: AuthorizationServer) async throws -> Response {
         let form = try await Self.form(of: request)
         let asked = try await server.authorizationRequest(form)
-        // Another site may post a request, but not the answer to it.
-        guard request.headers[Self.fetchSite] ?? "same-origin" == "same-origin" else { return page.form(asked) }
+        // Another site may post a request, but not the user's decision.
+        guard request.headers[Self.fetchSite] ?? "same-origin" == "same-origin" else { return emptyForm(asked) }
         if try form.value("decision") == "deny" { return Self.redirect(to: asked.denial) }
-        guard let email = try form.value("email") else { return page.form(asked) }
+        guard let account = try form.value(page.accountField) else { return emptyForm(asked) }
         do {
-            let user = try await service.authenticate(.init(email: email, password: try form.value("password") ?? ""))
+            let user = try await authenticate(account, form.value("password") ?? "")
             return Self.redirect(to: try await server.approve(asked, as: user))
         } catch let problem as Problem {
-            return page.form(asked, email: email, after: problem)
+            return page.form(asked, account: account, after: problem)
         }
     }
+
+    private func emptyForm(_ request: AuthorizationRequest) -> Response { page.form(request, account: "", after: nil) }
 
     private func forBrowser(_ body: (AuthorizationServer) async throws -> Response) async throws -> Response {
         do {
             return try await body(server())
         } catch let error as OAuthError {
-            return error.location.map(Self.redirect) ?? page.refusal(error)
+            return error.location.map(Self.redirect) ?? page.rejection(error)
         }
     }
 
@@ -87,7 +103,9 @@ struct OAuthRoutes: Sendable {
             return try await body(Self.form(of: request), request.headers[values: .authorization])
         } catch let error as OAuthError {
             var response = try Response.json(error, status: .init(code: error.status))
-            if error.status == 401 { response.headers[.wwwAuthenticate] = #"Basic realm="shop""# }
+            if error.status == 401 {
+                response.headers[.wwwAuthenticate] = #"Basic realm="\#(sessions.settings.audience)""#
+            }
             return response
         }
     }

@@ -1,13 +1,10 @@
-import ApusApp
-import ApusCoordination
+public import ApusCoordination
 import ApusPrimitives
-import ApusResilience
-import ApusSecurity
-import Logging
-import ServiceLifecycle
+public import ApusSecurity
+public import ServiceLifecycle
 
-/// Fetches the signing keys ahead of time, so that an idle process can take a partition over while the auth service is down.
-final class StandbyKeys: Sendable {
+/// Fetches the signing keys ahead of time, so that an idle process can take a partition over while their issuer is down.
+public final class StandbyKeys: Sendable {
     /// Shorter than the time for which `PublishedKeys` waits.
     private static let timeout: Duration = .seconds(2)
     private static let refreshInterval: Duration = .seconds(JSONWebKeySet.maxAgeSeconds) / 2
@@ -17,12 +14,15 @@ final class StandbyKeys: Sendable {
     private let unused: Locked<JSONWebKeySet?> = Locked(nil)
     private let interval: Locked<Duration> = Locked(.seconds(1))
 
-    init(fetch: @escaping @Sendable () async throws -> JSONWebKeySet) {
+    /// - Parameter fetch: requests the keys from their issuer; it is cancelled after two seconds.
+    public init(fetch: @escaping @Sendable () async throws -> JSONWebKeySet) {
         self.fetch = fetch
     }
 
     /// Returns the current keys, or else the prefetched ones. Those are returned once, so that the verifier notices the outage.
-    func load() async throws -> JSONWebKeySet {
+    ///
+    /// - Throws: the error of `fetch` or its timeout, if there are no prefetched keys.
+    public func load() async throws -> JSONWebKeySet {
         let prefetched: JSONWebKeySet? = unused.withLock { $0.take() }
         do {
             return try await Deadline.within(Self.timeout) { try await self.fetch() }
@@ -32,7 +32,7 @@ final class StandbyKeys: Sendable {
         }
     }
 
-    /// Ignores a failure, because the auth service may start later than this process.
+    /// Ignores a failure, because the issuer may start later than this process.
     func prefetch() async {
         guard let keys = try? await Deadline.within(Self.timeout, { try await self.fetch() }), !keys.keys.isEmpty else {
             return
@@ -41,10 +41,11 @@ final class StandbyKeys: Sendable {
         interval.withLock { $0 = Self.refreshInterval }
     }
 
-    func service(directory: ServiceDirectory, logger: Logger) -> any Service {
+    /// Returns the service that prefetches the keys while `directory` has an instance of the service `issuer`.
+    public func service(issuer: String, directory: ServiceDirectory, logger: Logger) -> any Service {
         PeriodicWork(name: "prefetching signing keys", pause: { self.interval.withLock { $0 } }, logger: logger) {
             // Calls to an absent service would open its circuit breaker.
-            if !directory.instances(of: ShopPart.auth.rawValue).isEmpty { await self.prefetch() }
+            if !directory.instances(of: issuer).isEmpty { await self.prefetch() }
         }
     }
 }

@@ -1,0 +1,39 @@
+import ApusSecurity
+
+extension SessionIssuer {
+    private struct RefreshRequest: Decodable, Sendable {
+        let refreshToken: String
+
+        enum CodingKeys: String, CodingKey {
+            case refreshToken = "refresh_token"
+        }
+    }
+
+    private struct LogoutRequest: Decodable, Sendable {
+        /// Ends the session of this token too, when it is another one of the same user.
+        let refreshToken: String?
+
+        enum CodingKeys: String, CodingKey {
+            case refreshToken = "refresh_token"
+        }
+    }
+
+    /// Adds `POST /auth/refresh`, `POST /auth/logout` and `GET /.well-known/jwks.json`.
+    ///
+    /// - Parameter verifier: identifies the caller of a logout.
+    public func addRoutes(to router: some RouterMethods<ServiceContext>, verifier: TokenVerifier) {
+        router.post("/auth/refresh") { request, context -> Response in
+            let body: RefreshRequest = try await request.decodeStrictly(context: context)
+            return try .json(try await refresh(body.refreshToken))
+        }
+        router.post("/auth/logout") { request, context -> Response in
+            let caller: Caller = try await verifier.caller(of: request, needing: nil)
+            let body: LogoutRequest? = try await request.decodeIfPresent(as: LogoutRequest.self, context: context)
+            try await logout(caller, refreshToken: body?.refreshToken)
+            return .noContent
+        }
+        router.get("/.well-known/jwks.json") { _, _ in
+            try Response.json(try await acceptedKeys(), cacheControl: "public, max-age=\(JSONWebKeySet.maxAgeSeconds)")
+        }
+    }
+}

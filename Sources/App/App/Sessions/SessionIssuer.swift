@@ -1,0 +1,153 @@
+public import ApusCoordination
+import ApusPrimitives
+public import ApusSecurity
+import ApusText
+
+/// Issues the tokens of sessions. A login begins a session, a refresh extends it, and a logout or a reused refresh token ends it.
+///
+/// Instances that share a database and a coordination store are interchangeable. Each must run `maintenance`. All methods
+/// can throw the errors of the database.
+public struct SessionIssuer: Sendable {
+    private static let maxRefreshTokenLength: Int = 128
+
+    /// The keys that sign the access tokens.
+    public let signingKeys: SigningKeys
+    let store: AuthStore
+    let settings: SessionSettings
+    let clock: WallClock
+    private let revocationStore: any CoordinationStore
+
+    /// - Parameters:
+    ///   - database: has `AuthStore.migrations`.
+    ///   - revocations: the store in which ended sessions are published.
+    public init(
+        database: any SQLDatabase, revocations: any CoordinationStore, settings: SessionSettings,
+        clock: WallClock = .system
+    ) {
+        store = AuthStore(database: database)
+        signingKeys = SigningKeys(store: store, clock: clock, rotationSeconds: settings.keyRotationSeconds)
+        revocationStore = revocations
+        self.settings = settings
+        self.clock = clock
+    }
+
+    /// Returns the issuer's public keys, followed by `SessionSettings.furtherKeys`.
+    public func acceptedKeys() async throws -> JSONWebKeySet {
+        JSONWebKeySet(keys: try await signingKeys.published().keys + settings.furtherKeys())
+    }
+
+    func authorizationServer(issuer: String) -> AuthorizationServer {
+        AuthorizationServer(
+            issuer: issuer, audience: settings.audience, store: GrantStore(sessions: self), keys: signingKeys,
+            clock: clock, lifetimes: settings.lifetimes)
+    }
+
+    /// Begins a session for a user whom the application has authenticated. A user's 51st session ends the oldest.
+    public func begin(for userID: String) async throws -> SessionTokens {
+        let now: Int64 = clock.milliseconds
+        var random: SecureRandom = SecureRandom()
+        let sessionID: String = ULID(unixMilliseconds: UInt64(max(0, now)), using: &random).description
+        let refreshToken = Secrets.newToken()
+        let lifetimes: TokenLifetimes = settings.lifetimes()
+        let expiry = lifetimes.expiry(from: now)
+        try await store.begin(
+            sessionID, userID: userID, digest: Secrets.digest(refreshToken), expiry: expiry, now: now)
+        let session = StoredSession(id: sessionID, userID: userID, accessExpiresAt: expiry.access)
+        return try await tokens(for: session, refreshToken: refreshToken, lifetimes, at: now)
+    }
+
+    /// Exchanges a refresh token for new tokens.
+    ///
+    /// - Throws: `Problem` 401 `invalid-refresh-token`.
+    public func refresh(_ refreshToken: String) async throws -> SessionTokens {
+        guard let token = Self.refreshToken(refreshToken) else {
+            throw invalidRefreshToken("unknown")
+        }
+        let next = Secrets.newToken()
+        let now: Int64 = clock.milliseconds
+        let lifetimes: TokenLifetimes = settings.lifetimes()
+        let rotation = try await store.rotate(
+            Secrets.digest(token), to: Secrets.digest(next), expiry: lifetimes.expiry(from: now),
+            now: now)
+        switch rotation {
+        case .rotated(let session):
+            return try await tokens(for: session, refreshToken: next, lifetimes, at: now)
+        case .unknown: throw invalidRefreshToken("unknown")
+        case .expired: throw invalidRefreshToken("expired")
+        case .revoked: throw invalidRefreshToken("its session has ended")
+        case .reused(let session):
+            // The database already has the revocation, so `publishRevocations` retries after a failure.
+            try? await publish(session)
+            throw invalidRefreshToken("it was already used, so its session has been ended")
+        }
+    }
+
+    /// Ends the caller's session, and that of the refresh token if it is another one of the same user.
+    ///
+    /// - Throws: `Problem` 503 when the revocation cannot be published now. It is published as soon as possible.
+    public func logout(_ caller: Caller, refreshToken: String?) async throws {
+        var sessions = caller.sessionID.map { [$0] } ?? []
+        if let token = refreshToken.flatMap(Self.refreshToken) {
+            let other = try await store.session(ofRefreshToken: Secrets.digest(token))
+            if let other, other.userID == caller.subject, other.id != caller.sessionID { sessions.append(other.id) }
+        }
+        for id in sessions { try await end(sessionID: id) }
+    }
+
+    /// Ends a session or an OAuth grant. An unknown ID is not an error.
+    ///
+    /// - Throws: the errors of `logout`.
+    public func end(sessionID: String) async throws {
+        try await settings.beforeRevocation(
+            sessionID, clock.milliseconds + settings.lifetimes().accessSeconds * 1000)
+        guard let session = try await store.revoke(sessionID: sessionID, now: clock.milliseconds) else { return }
+        do {
+            try await publish(session)
+        } catch is CoordinationError {
+            throw Problem.unavailable(
+                "The session has ended, but the other services cannot be notified at the moment.",
+                policy: "revocation", retryAfter: .seconds(1))
+        }
+    }
+
+    /// Returns a pasted token without stray characters, or nil if it is too long.
+    private static func refreshToken(_ typed: String) -> String? {
+        typed.utf8.count <= maxRefreshTokenLength ? typed.plainCode : nil
+    }
+
+    /// Publishes revocations that could not be published before.
+    func publishRevocations() async throws {
+        for session in try await store.unpublishedRevocations(limit: 100) { try await publish(session) }
+    }
+
+    private func publish(_ session: StoredSession) async throws {
+        try await settings.beforeRevocation(session.id, session.accessExpiresAt)
+        // The extra minute allows for clock skew.
+        let seconds = (session.accessExpiresAt - clock.milliseconds) / 1000 + 60
+        if seconds > 0 {
+            try await Revocations.publish(
+                sessionID: session.id, seconds: seconds, to: revocationStore, prefix: settings.revocationPrefix)
+        }
+        await settings.afterRevocation(session.id)
+        try await store.markPublished(session.id)
+    }
+
+    private func tokens(
+        for session: StoredSession, refreshToken: String, _ lifetimes: TokenLifetimes, at now: Int64
+    ) async throws -> SessionTokens {
+        let token = AccessToken(
+            issuer: settings.issuer, audience: settings.audience, subject: session.userID,
+            clientID: settings.clientID, sessionID: session.id, issuedAt: now / 1000,
+            expiresAt: lifetimes.expiry(from: now).access / 1000)
+        return SessionTokens(
+            accessToken: try await signingKeys.sign(token), refreshToken: refreshToken,
+            tokenType: "Bearer", expiresIn: lifetimes.accessSeconds)
+    }
+
+    private func invalidRefreshToken(_ reason: String) -> Problem {
+        Problem(
+            "invalid-refresh-token", status: 401, title: "Invalid Refresh Token",
+            detail: "Invalid refresh token: \(reason).", extensions: ["field": "refresh_token"],
+            headers: ["WWW-Authenticate": #"Bearer realm="\#(settings.audience)", error="invalid_token""#])
+    }
+}

@@ -1,0 +1,34 @@
+public import ApusPrimitives
+public import ApusSecurity
+
+/// The claims, lifetimes and hooks of a `SessionIssuer`.
+public struct SessionSettings: Sendable {
+    let issuer: String
+    let audience: String
+    let revocationPrefix: Bytes
+    /// The claim `client_id` of a login's tokens. The default is the audience.
+    public var clientID: String
+    /// Returns the lifetimes of tokens. It is called for each response, so that a setting can change them.
+    public var lifetimes: @Sendable () -> TokenLifetimes = { TokenLifetimes() }
+    /// Returns the age at which a signing key is replaced: at least 600 seconds, and 30 days by default.
+    public var keyRotationSeconds: @Sendable () -> Int64 = { 30 * 86_400 }
+    /// Returns public keys that are published with the issuer's own, such as those of other sites.
+    public var furtherKeys: @Sendable () async throws -> [JSONWebKeySet.Key] = { [] }
+    /// Runs at least once before a revocation is published, and fails the attempt if it throws.
+    ///
+    /// `until` is the expiry of the session's access tokens, in milliseconds since 1970.
+    public var beforeRevocation: @Sendable (_ sessionID: String, _ until: Int64) async throws -> Void = { _, _ in }
+    /// Runs after a revocation is published, for example to invalidate a cache.
+    public var afterRevocation: @Sendable (_ sessionID: String) async -> Void = { _ in }
+
+    /// - Parameters:
+    ///   - issuer: the claim `iss` of a login's tokens.
+    ///   - audience: the claim `aud` of all tokens, and the realm in `WWW-Authenticate`; without quotes or backslashes.
+    ///   - revocationPrefix: the prefix of the verifiers' `Revocations`.
+    public init(issuer: String, audience: String, revocationPrefix: Bytes) {
+        self.issuer = issuer
+        self.audience = audience
+        self.revocationPrefix = revocationPrefix
+        clientID = audience
+    }
+}

@@ -1,0 +1,136 @@
+import ApusPrimitives
+import ApusSecurity
+import ApusTesting
+import ArgumentParser
+import HTTPTypes
+import TestSupport
+import Testing
+
+@testable import ApusApp
+
+struct SessionIssuerTests {
+    struct Club: App {
+        static let components: [any Component.Type] = [Accounts.self]
+    }
+
+    struct Accounts: Component {
+        static let migrations: [SQLMigration] = AuthStore.migrations
+
+        static func build(_ app: ComponentContext) {
+            let url = "https://club.example"
+            let sessions = SessionIssuer(
+                database: app.database, revocations: app.store,
+                settings: SessionSettings(issuer: url, audience: "club", revocationPrefix: "revoked/"), clock: app.clock
+            )
+            var rules = TokenSettings()
+            rules.revocations = Revocations(store: app.store, prefix: "revoked/", logger: app.logger)
+            let keys = PublishedKeys { try await sessions.acceptedKeys() }
+            let verifier = TokenVerifier(
+                JWTVerifier(issuer: url, audiences: ["club"], keys: keys, clock: app.clock), settings: rules)
+            app.run(sessions.maintenance(time: app.time, logger: app.logger) + verifier.services)
+            app.router.post("/guest") { _, _ in try Response.json(await sessions.begin(for: "guest")) }
+            app.router.get("/me") { request, _ in try await verifier.caller(of: request, needing: nil).user }
+            sessions.addRoutes(to: app.router, verifier: verifier)
+            OAuthRoutes(sessions, publicURL: PublicURL(url), scopes: ["read"], page: Page()) { account, password in
+                guard password == "right" else { throw Problem.forbidden("The password is wrong.") }
+                return account
+            }.add(to: app.router)
+        }
+    }
+
+    struct Page: OAuthLoginPage {
+        let accountField: String = "member"
+
+        func form(_ request: AuthorizationRequest, account: String, after problem: Problem?) -> Response {
+            Response(status: .init(code: problem?.status ?? 200))
+        }
+
+        func rejection(_ error: OAuthError) -> Response { Response(status: .badRequest) }
+    }
+
+    struct Source: OAuthClientSource {
+        static let programName: String = "club"
+        static let applicationTitle: String = "the club"
+        static let scopeExamples: String = "read"
+        static let clientExamples: [String] = []
+
+        @Option var data: String
+
+        func withClientDatabase(_ body: (StoredDatabase) async throws -> Void) async throws {
+            try await body(StoredDatabase(Accounts.schema, of: Club.layout, at: DataLocation(data, from: "--data")))
+        }
+    }
+
+    @Test func `a session is refreshed, and a logout ends it`() async throws {
+        try await Club.test { app in
+            let first: SessionTokens = try await app.request(.post, "/guest").decode()
+            let body = #"{"refresh_token":"\#(first.refreshToken)"}"#
+            let second: SessionTokens = try await app.request(.post, "/auth/refresh", body: body).decode()
+            let bearer: HTTPFields = [.authorization: "Bearer \(second.accessToken)"]
+            #expect(try await app.request(.get, "/me", headers: bearer).text == "guest")
+            #expect(try await app.request(.post, "/auth/logout", headers: bearer).status == 204)
+            #expect(try await app.request(.get, "/me", headers: bearer).status == 401)
+        }
+    }
+
+    @Test func `a client gets a user's token with the right password`() async throws {
+        try await Club.test { app in
+            let client = try OAuthClient.register(
+                name: "App", redirectURIs: ["a.b:/c"], scopes: ["read"], isPublic: true
+            ).client
+            try await AuthStore(database: app.database(of: Accounts.self)).add(client, now: 0)
+            func post(_ path: String, _ form: String) async throws -> TestResponse {
+                try await app.request(
+                    .post, path, headers: [.contentType: "application/x-www-form-urlencoded"],
+                    body: "client_id=\(client.id)&\(form)")
+            }
+            // The pair is from RFC 7636, appendix B.
+            let verifier = "dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk"
+            let challenge = "E9Melhoa2OwvFrEMTJguCHaoeK1t8URWbuGJSstw-cM"
+            let login = "response_type=code&code_challenge_method=S256&code_challenge=\(challenge)&member=ada&password="
+            #expect(try await post(AuthorizationServer.Path.authorization, login + "wrong").status == 403)
+            let redirect = try await post(AuthorizationServer.Path.authorization, login + "right")
+            let query = try #require(redirect.headers[.location]?.split(separator: "?").last)
+            let tokens: SessionTokens = try await post(
+                AuthorizationServer.Path.token, "grant_type=authorization_code&code_verifier=\(verifier)&\(query)"
+            ).decode()
+            let user = try await app.request(.get, "/me", headers: [.authorization: "Bearer \(tokens.accessToken)"])
+            #expect(user.text == "ada")
+        }
+    }
+
+    @Test func `the command adds and removes a client`() async throws {
+        #expect(try RootCommand<Club>.parseAsRoot(["clients", "list"]) is ClientsCommand<AppClientSource<Club>>.List)
+        let directory = try TemporaryDirectory()
+        let stored = try await StoredDatabase(
+            Accounts.schema, of: Club.layout, at: DataLocation(directory.path, from: "test"), for: .maintenance,
+            creates: true)
+        defer { withExtendedLifetime(directory) { stored.close() } }
+        try await stored.migrate()
+        func run(_ arguments: String...) async throws {
+            let parsed = try ClientsCommand<Source>.parseAsRoot(arguments + ["--data", directory.path])
+            var command = try #require(parsed as? any AsyncParsableCommand)
+            try await command.run()
+        }
+        try await run("add", "Report", "--client-credentials", "--scope", "read")
+        let client = try #require(try await AuthStore(database: stored.database).clients().first)
+        try await run("remove", client.id)
+        await #expect(throws: AppError.self) { try await run("remove", client.id) }
+    }
+
+    @Test func `prefetched keys are returned once during an outage`() async throws {
+        let database = try SQLiteDatabase.inMemory()
+        defer { database.close() }
+        try await database.migrate(AuthStore.migrations)
+        let published = try await SigningKeys(store: AuthStore(database: database)) { 600 }.published()
+        let isDown = Locked(false)
+        let standby = StandbyKeys {
+            if isDown.withLock({ $0 }) { throw AppError("the issuer is down") }
+            return published
+        }
+        await standby.prefetch()
+        isDown.withLock { $0 = true }
+        #expect(try await standby.load().keys == published.keys)
+        await #expect(throws: AppError.self) { try await standby.load() }
+    }
+}
