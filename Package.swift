@@ -314,7 +314,7 @@ house.platform(
     "Sites",
     on: [
         "Primitives", "Channels", "Resilience", "KV", "SiteHealth", "Text", "Coordination", "RPC", "Consistency", "PSK",
-        "Documents", "Net", "Runtime", "Storage", "Observability",
+        "Documents", "Net", "Runtime", "Storage", "Observability", "CRDT",
     ], using: [.asyncHTTPClient, .crypto, .lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .nioTLS])
 house.system("CDatagrams")
 house.platform(
@@ -378,7 +378,7 @@ house.platform(
     "Healer",
     on: [
         "Primitives", "KV", "PromQL", "Healing", "Observability", "Coordination", "Deployment", "Alerting",
-        "TelemetryStore", "Console", "Storage", "Documents", "JSON", "Runtime",
+        "TelemetryStore", "Console", "Storage", "Documents", "JSON", "Runtime", "Config", "Hosting", "OTLP",
     ], using: [.lifecycle, .logging])
 house.adapter(
     "Kubernetes", on: ["Primitives", "Deployment", "Documents", "JSON", "Net", "Text"],
@@ -411,7 +411,7 @@ house.platform(
     on: [
         "Primitives", "Resilience", "KV", "Patterns", "Authorization", "Security", "Coordination", "HTTP", "RPC",
         "Hosting", "Identity", "Documents", "Runtime", "Observability",
-    ], using: [.lifecycle, .logging, .metrics, .nioCore, .nioPosix])
+    ], using: [.httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore, .nioPosix])
 house.platform(
     "Sidecar",
     on: [
@@ -451,13 +451,13 @@ house.app(
     "Shop", product: "shop", packageAccess: false,
     on: [
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
-        "Gateway", "Transactions", "Etcd", "Postgres", "Messaging", "Security", "HTTP", "Cache", "Redis", "OTLP",
-        "Config", "Alerting", "TelemetryStore", "Console", "Deployment", "Healing", "Healer", "Authorization",
-        "Identity", "Mesh", "Sharding", "CRDT", "Consistency", "SiteHealth", "Sites", "Runtime", "App", "Placement",
+        "Gateway", "Transactions", "Etcd", "Postgres", "Messaging", "Security", "HTTP", "Cache", "Redis", "Console",
+        "Deployment", "Healing", "Healer", "Identity", "Mesh", "Sharding", "CRDT", "Consistency", "SiteHealth", "Sites",
+        "Runtime", "App", "Placement",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore,
-        .nioHTTP1, .nioPosix, .nioSSL,
+        .nioHTTP1, .nioPosix,
     ])
 house.app(
     "apus", product: "apus",
@@ -673,9 +673,8 @@ house.tests(
     "Healer",
     on: [
         "Primitives", "KV", "Healing", "Observability", "Coordination", "Hosting", "Config", "TelemetryStore",
-        "Console",
-        "Healer",
-    ], support: ["TestSupport"], using: [.logging])
+        "Console", "Healer",
+    ], support: ["TestSupport"], using: [.lifecycle, .logging])
 house.tests(
     "Alerting", on: ["Primitives", "Resilience", "PromQL", "Alerting", "Documents"], support: ["TestSupport"],
     using: [.logging], except: ["Files"])
