@@ -90,7 +90,10 @@ extension ShardedDatabase {
                 name = try await searches.run(origin) {
                     // The deadline of the first caller must not fail the others.
                     try await Deadline.$current.withValue(nil) {
-                        try await self.follow(record, from: origin, since: since)
+                        // Otherwise each step would wait for a connection behind the calls of all other slots.
+                        try await RequestPriority.$current.withValue(.critical) {
+                            try await self.follow(record, from: origin, since: since)
+                        }
                     }
                 }
             }

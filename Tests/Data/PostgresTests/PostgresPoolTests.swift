@@ -102,6 +102,26 @@ import Testing
         #expect(try await failure { try await database.query("SELECT 1") }?.code == .closed)
     }
 
+    @Test func `a critical call gets the next connection`() async throws {
+        let database = try await PostgresServer.shared.open {
+            $0.maxConnections = 1
+            $0.maxWait = .seconds(3_600)
+        }
+        defer { database.close() }
+        let gate = DispatchSemaphore(value: 0)
+        let started = Locked<[RequestPriority]>([])
+        // An immediate task is in the queue when it first suspends.
+        let holder = Task.immediate { try await database.transaction { _ in gate.wait() } }
+        let calls = [RequestPriority.normal, .background, .critical].map { priority in
+            RequestPriority.$current.withValue(priority) {
+                Task.immediate { try await database.transaction { _ in started.withLock { $0.append(priority) } } }
+            }
+        }
+        gate.signal()
+        for call in [holder] + calls { try await call.value }
+        #expect(started.withLock { $0 } == [.critical, .normal, .background])
+    }
+
     @Test func `it makes do with the connections that the server grants, and gives them back`() async throws {
         let server = try await PostgresServer(["max_connections = 3", "superuser_reserved_connections = 0"])
         let database = try await server.open { $0.maxIdle = .seconds(1) }

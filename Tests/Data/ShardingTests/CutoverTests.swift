@@ -1,4 +1,6 @@
 import ApusChannels
+import ApusPrimitives
+import ApusResilience
 import ApusSQL
 import TestSupport
 import Testing
@@ -26,6 +28,17 @@ struct CutoverTests {
             #expect(try await session.swap(0, from: frozen, to: owned) == frozen)
         }
         #expect(try await bank.balances(on: ["a"]).count == 16)
+    }
+
+    @Test func `the search for a slot's owner has critical priority, and the call itself has not`() async throws {
+        let bank = try await Bank(.sqlite, on: ["a"], .hash(slots: 1))
+        let hook = Locked(Bank.Hook())
+        let shards = try await bank.open(hook: hook)
+        try await bank.database("a").execute("UPDATE apus_shard_slots SET state = 'frozen', grace_ms = 0")
+        let priorities = Locked<[RequestPriority]>([])
+        hook.withLock { $0.run = { _ in priorities.withLock { $0.append(.current) } } }
+        try await shards.deposit(1, to: 1)
+        #expect(priorities.withLock { $0 } == [.normal, .critical, .normal])
     }
 
     @Test func `each aborted cutover is followed by a catch-up round without a freeze`() {

@@ -60,11 +60,16 @@ struct PostgresJob: Sendable {
     var route: Route
     let caller: Caller
     let submitted = ContinuousClock.now
+    /// It overtakes the jobs that were submitted up to this long before it.
+    var headStart: Duration = .zero
     var hasBegun = false
     /// Set once a job has failed in a transaction that this one shared.
     var needsSavepoint = false
     var losses = 0
     var conflicts = 0
+
+    /// Jobs start in ascending order of this.
+    var rank: ContinuousClock.Instant { submitted - headStart }
 
     var isCancelled: Bool { caller.isCancelled.withLock { $0 } }
 

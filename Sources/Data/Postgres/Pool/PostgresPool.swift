@@ -62,6 +62,9 @@ final class PostgresPool: Sendable {
     ) async throws -> T {
         let (value, isCancelled) = (Locked<T?>(nil), Locked(false))
         let work = work { result in value.withLock { $0 = result } }
+        // The bound keeps other calls from starving. Narrow lanes keep their order, since they start many jobs together.
+        let isUrgent: Bool = route.lane == .open && RequestPriority.current == .critical
+        let headStart: Duration = isUrgent ? target.settings.maxWait / 10 : .zero
         return try await withTaskCancellationHandler {
             try await Waiter<T>.wait { waiter in
                 let caller = PostgresJob.Caller(
@@ -70,7 +73,7 @@ final class PostgresPool: Sendable {
                         if let error { return waiter.answer(.failure(error)) }
                         if let result = value.withLock({ $0 }) { waiter.answer(.success(result)) }
                     }, isCancelled: isCancelled)
-                enqueue(PostgresJob(work: work, route: route, caller: caller))
+                enqueue(PostgresJob(work: work, route: route, caller: caller, headStart: headStart))
             }
         } onCancel: {
             isCancelled.withLock { $0 = true }

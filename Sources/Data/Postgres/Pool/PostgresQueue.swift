@@ -7,21 +7,24 @@ struct PostgresQueue {
 
     var count: Int { jobs.reduce(0) { $0 + $1.count } }
 
-    mutating func append(_ job: PostgresJob) { jobs[job.route.lane.rawValue].append(job) }
+    mutating func append(_ job: PostgresJob) {
+        let lane: Int = job.route.lane.rawValue
+        jobs[lane].insert(job, at: jobs[lane].lastIndex { $0.rank <= job.rank }.map { $0 + 1 } ?? 0)
+    }
 
-    /// Keeps each lane in the order of submission. Retries that went to the front would starve the older retries.
+    /// Keeps each lane in the order of rank. Retries that went to the front would starve the older retries.
     mutating func putBack(_ returned: [PostgresJob]) {
         for job in returned.reversed() {
             let lane: Int = job.route.lane.rawValue
-            let index: Int = jobs[lane].firstIndex { $0.submitted >= job.submitted } ?? jobs[lane].endIndex
+            let index: Int = jobs[lane].firstIndex { $0.rank >= job.rank } ?? jobs[lane].endIndex
             jobs[lane].insert(job, at: index)
         }
     }
 
-    /// The oldest job of the lanes that have room. It takes a place in its lane, until `leave`.
+    /// The first job of the lanes that have room. It takes a place in its lane, until `leave`.
     mutating func enter() -> PostgresJob? {
         let ready = jobs.indices.filter { room[$0] > 0 && !jobs[$0].isEmpty }
-        guard let lane = ready.min(by: { jobs[$0][0].submitted < jobs[$1][0].submitted }) else { return nil }
+        guard let lane = ready.min(by: { jobs[$0][0].rank < jobs[$1][0].rank }) else { return nil }
         room[lane] -= 1
         return jobs[lane].removeFirst()
     }

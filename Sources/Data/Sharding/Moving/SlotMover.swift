@@ -1,3 +1,4 @@
+import ApusResilience
 import ApusSQL
 
 /// Carries out the steps of a `SlotMove`.
@@ -21,6 +22,11 @@ struct SlotMover: Sendable {
     private var slot: Int { rows.slot }
 
     func run(_ start: SlotMove, into progress: inout ShardMoveProgress) async throws {
+        // A cutover must not wait for a connection behind the writers of its own process.
+        try await RequestPriority.$current.withValue(.critical) { try await takeSteps(start, into: &progress) }
+    }
+
+    private func takeSteps(_ start: SlotMove, into progress: inout ShardMoveProgress) async throws {
         var (move, notes) = (start, RowNotes?.none)
         for _ in 0..<Self.maxSteps {
             try Task.checkCancellation()
