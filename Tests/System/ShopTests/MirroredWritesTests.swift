@@ -1,3 +1,4 @@
+import ApusApp
 import ApusRPC
 import Testing
 
