@@ -1,7 +1,7 @@
 /// Pulls the slots of one source. After an error or a restart, it continues from the stored states and cursors.
 struct MoveTarget {
     /// With no more log entries than this in a round, the copy is close enough for a switch.
-    private static let closeLag: Int = 100
+    private static let closeLag: Int = 20
 
     private let partition: Partition
     private let transfer: SlotTransfer

@@ -7,7 +7,7 @@ struct ReleasePace: Sendable {
     private static let delays: [Int] = [0, 10, 20, 40, 40, 40, 40, 80, 160, 320, 640, 1_280]
     private static let attemptsPerLevel: Int = 8
     /// Fewer slots have fewer last changes, and so a shorter switch.
-    private static let maxSlots: Int = 16
+    private static let maxSlots: Int = 8
     private static let maxDelayedSlots: Int = 4
 
     private var failures: Int = 0
