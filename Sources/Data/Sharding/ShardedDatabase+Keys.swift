@@ -76,7 +76,16 @@ extension ShardedDatabase {
         for _ in 0..<Self.maxSteps {
             let shard = shard(name)
             let waited = firstRefusal?.duration(to: .now) ?? .zero
-            switch try await shard.use({ try await attempt($0, route.epoch) }) {
+            let answer: Answer<T>
+            if firstRefusal == nil {
+                answer = try await shard.use { try await attempt($0, route.epoch) }
+            } else {
+                // At the end of the queue again, it could meet the next freeze.
+                answer = try await RequestPriority.$current.withValue(.critical) {
+                    try await shard.use { try await attempt($0, route.epoch) }
+                }
+            }
+            switch answer {
             case .served(let value):
                 if waited > .zero { state.withLock { $0.longestWait = max($0.longestWait, waited) } }
                 return value

@@ -30,7 +30,7 @@ struct CutoverTests {
         #expect(try await bank.balances(on: ["a"]).count == 16)
     }
 
-    @Test func `the search for a slot's owner has critical priority, and the call itself has not`() async throws {
+    @Test func `a call has critical priority once a cutover has rejected it`() async throws {
         let bank = try await Bank(.sqlite, on: ["a"], .hash(slots: 1))
         let hook = Locked(Bank.Hook())
         let shards = try await bank.open(hook: hook)
@@ -38,7 +38,7 @@ struct CutoverTests {
         let priorities = Locked<[RequestPriority]>([])
         hook.withLock { $0.run = { _ in priorities.withLock { $0.append(.current) } } }
         try await shards.deposit(1, to: 1)
-        #expect(priorities.withLock { $0 } == [.normal, .critical, .normal])
+        #expect(priorities.withLock { $0 } == [.normal, .critical, .critical])
     }
 
     @Test func `each aborted cutover is followed by a catch-up round without a freeze`() {
