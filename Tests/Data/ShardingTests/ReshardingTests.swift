@@ -6,7 +6,9 @@ import TestSupport
 import Testing
 
 struct ReshardingTests {
-    private static let clients = Search.count(16, of: 64)
+    /// `APUS_RESHARD_CLIENTS` (1 to 64) lowers the load of the long run.
+    private static let clients: Int = Search.count(
+        16, of: ProcessInfo.processInfo.environment["APUS_RESHARD_CLIENTS"].flatMap { Int($0) } ?? 64)
     /// `APUS_RESHARD_SLOTS` (40 to 256) shortens the long run, with the same clients and the same rows in each slot.
     private static let slots: Int = Search.count(
         48, of: ProcessInfo.processInfo.environment["APUS_RESHARD_SLOTS"].flatMap { Int($0) } ?? 256)
@@ -37,6 +39,7 @@ struct ReshardingTests {
 
     private func run(_ engine: Engine) async throws {
         try #require((40...256).contains(Self.slots), "APUS_RESHARD_SLOTS must be 40 to 256")
+        try #require((1...64).contains(Self.clients), "APUS_RESHARD_CLIENTS must be 1 to 64")
         let accounts: Int = Search.count(640, of: 100_000 * Self.slots / 256)
         let (names, start) = (["a", "b", "c", "d", "e"], ContinuousClock.now)
         let bank = try await Bank(engine, on: ["a", "b"], .hash(slots: Self.slots))
