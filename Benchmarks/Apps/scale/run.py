@@ -33,6 +33,8 @@ BUYERS = 64
 CAP_CORES = 0.25
 # Under a cap, opening connections and preparing statements takes longer than the usual ramp.
 CAPPED_RAMP_SECONDS = 5
+# Orders per second that leave part of the two cores idle.
+STEADY_RATE = 40
 SERVICES = "user,auth,cart,inventory,payment,order"
 FRONT = "gateway,dashboard"
 SLOW_DISK = "-c commit_delay=5000 -c commit_siblings=0"
@@ -161,7 +163,7 @@ class Benchmark:
                                             "ratio to unpartitioned", "to one partition"], rows)
         return targets
 
-    def run_reshard(self) -> Figures:
+    def run_reshard(self, pace: list[str]) -> Figures:
         figures = {}
         waits = []
         with scaled_shop(self.programs, 4) as shop:
@@ -169,7 +171,8 @@ class Benchmark:
             steps: dict[str, Callable[[], None]] = {"grow": lambda: shop.add_partitions(shop.servers[2:]),
                                                     "shrink": lambda: shop.command("reshard", "--remove", "4")}
             seconds = 4 * self.seconds
-            with orders.load(shop.program, shop, "--buyers", BUYERS, "--seconds", seconds, "--dashboard", shop.dashboard) as generator:
+            with orders.load(shop.program, shop, "--buyers", BUYERS, "--seconds", seconds, "--dashboard", shop.dashboard,
+                             *pace) as generator:
                 time.sleep(orders.RAMP_SECONDS)
                 end = time.monotonic() + seconds
                 for name, step in steps.items():
@@ -183,16 +186,22 @@ class Benchmark:
             totals = generator.report["totals"]
             shop.wait_for_mails(MAILS_PER_ORDER * totals["accepted"])
         confirmed = generator.report["measured"]["confirmed"]
-        return figures | {"rate": confirmed["per_second"], "slowest": confirmed["max_ms"], "requests": totals["requests"],
-                          "failed": failures(totals), "wait": 1000 * max(waits, default=math.nan)}
+        return figures | {"rate": confirmed["per_second"], "median": confirmed["p50_ms"], "slowest": confirmed["max_ms"],
+                          "requests": totals["requests"], "failed": failures(totals), "wait": 1000 * max(waits, default=math.nan)}
 
     def reshard(self) -> list[Target]:
-        [row] = alternate([self.run_reshard], self.rounds)
-        print_table("Resharding", ["2 to 4, s", "4 to 3, s", "orders /s", "requests", "failed", "slowest order, ms", "longest switch wait, ms"],
-                    [[f"{row[name]:.1f}" for name in ("grow", "shrink")]
-                     + [f"{row[name]:,.0f}" for name in ("rate", "requests", "failed", "slowest", "wait")]])
-        return [Target("Resharding: it ends before the load (otherwise raise --seconds)", f"{row['spare']:.0f} s before", row["spare"] > 0),
-                Target("Resharding: a moving key waits under 100 ms", f"{row['wait']:.0f} ms", row["wait"] < 100)]
+        loads = {"steady": ["--rate", str(STEADY_RATE)], "saturated": []}
+        results = alternate([functools.partial(self.run_reshard, pace) for pace in loads.values()], self.rounds)
+        rows = dict(zip(loads, results, strict=True))
+        print_table("Resharding", ["load", "2 to 4, s", "4 to 3, s", "orders /s", "requests", "failed", "median order, ms",
+                                   "slowest order, ms", "longest switch wait, ms"],
+                    [[load, *(f"{row[name]:.1f}" for name in ("grow", "shrink")),
+                      *(f"{row[name]:,.0f}" for name in ("rate", "requests", "failed", "median", "slowest", "wait"))]
+                     for load, row in rows.items()])
+        spare = min(row["spare"] for row in results)
+        return [Target("Resharding: it ends before the load (otherwise raise --seconds)", f"{spare:.0f} s before", spare > 0),
+                *(Target(f"Resharding, {load}: a moving key waits under 100 ms", f"{row['wait']:.0f} ms", row["wait"] < 100)
+                  for load, row in rows.items())]
 
 
 def main() -> int:
@@ -205,7 +214,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", nargs="+", choices=scenarios, default=list(scenarios))
     parser.add_argument("--seconds", type=int, default=12, help="the length of a measurement; the resharding's is four times that")
-    parser.add_argument("--rounds", type=int, default=1)
+    parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--programs", type=Path, metavar="DIR", help="a directory with shop and apus, which are otherwise built")
     parser.add_argument("--signals", action="store_true", help="cap by SIGSTOP and SIGCONT even if cgroups are available")
     arguments = parser.parse_args()
