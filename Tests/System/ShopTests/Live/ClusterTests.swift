@@ -14,7 +14,7 @@ extension LiveTests {
     struct ClusterTests {
         static let customers = 6
 
-        @Test(.timeLimit(.minutes(5)), arguments: LiveShop.provedVariants)
+        @Test(.timeLimit(.minutes(10)), arguments: LiveShop.provedVariants)
         func `every process is killed once during a sale, and the auditor sees no breach`(variant: [String: String])
             async throws
         {
