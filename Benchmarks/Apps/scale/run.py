@@ -15,9 +15,11 @@ import functools
 import math
 import os
 import signal
+import statistics
 import sys
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -33,11 +35,25 @@ BUYERS = 64
 CAP_CORES = 0.25
 # Under a cap, opening connections and preparing statements takes longer than the usual ramp.
 CAPPED_RAMP_SECONDS = 5
+# In units of --seconds. Under a cap an order takes over a second, and orders end in bursts.
+CAPPED_LENGTH = 3
 # Orders per second that leave part of the two cores idle.
 STEADY_RATE = 40
 SERVICES = "user,auth,cart,inventory,payment,order"
 FRONT = "gateway,dashboard"
 SLOW_DISK = "-c commit_delay=5000 -c commit_siblings=0"
+
+
+@dataclass(frozen=True)
+class Side:
+    name: str
+    partitions: int
+    buyers: int
+
+
+ONE = Side("1", 1, BUYERS)
+# The sides of a group run together with ONE. All of them together would need more than two cores.
+GROUPS = [[Side("4", 4, 4 * BUYERS)], [Side("2", 2, 2 * BUYERS), Side("1 (control)", 1, 4 * BUYERS)]]
 
 
 @dataclass(frozen=True)
@@ -87,22 +103,32 @@ class Benchmark:
     rounds: int
     uses_signals: bool
 
-    def run_capped(self, partitions: int, buyers: int, options: str) -> Figures:
+    def run_beside_one(self, sides: list[Side], options: str) -> list[Figures]:
+        """Loads the sides and a shop of one partition at the same time, so that a change of the machine's speed affects all alike."""
+        sides = [ONE, *sides]
+        with contextlib.ExitStack() as stack:
+            shops = [stack.enter_context(scaled_shop(self.programs, side.partitions, options)) for side in sides]
+            gateways = [start_partitions(shop, side.partitions) for shop, side in zip(shops, sides, strict=True)]
+            with ThreadPoolExecutor(len(sides)) as pool:
+                rows = list(pool.map(self.run_capped, shops, gateways, sides))
+        return [row | {"ratio": row["rate"] / rows[0]["rate"], "change": row["cpu"] / rows[0]["cpu"] - 1} for row in rows]
+
+    def run_capped(self, shop: ScaledShop, gateway: int, side: Side) -> Figures:
+        seconds = CAPPED_LENGTH * self.seconds
         cap = cpucaps.by_signals if self.uses_signals else cpucaps.by_cgroup
-        with scaled_shop(self.programs, partitions, options) as shop, contextlib.ExitStack() as caps:
-            gateway = start_partitions(shop, partitions)
+        with contextlib.ExitStack() as caps:
             owners = shop.owners()
             processes = [shop.processes[owners[number]].pid for number in sorted(owners)]
             servers = [postmaster(url) for url in shop.servers]
             before = calls(shop)
-            with orders.load(shop.program, shop, "--no-browsing", "--buyers", buyers, "--ramp", CAPPED_RAMP_SECONDS,
-                             "--seconds", self.seconds) as generator:
+            with orders.load(shop.program, shop, "--no-browsing", "--buyers", side.buyers, "--ramp", CAPPED_RAMP_SECONDS,
+                             "--seconds", seconds) as generator:
                 start = time.time()
                 for process, server in zip(processes, servers, strict=True):
                     caps.enter_context(cap([process, server], CAP_CORES))
                 time.sleep(max(0, start + CAPPED_RAMP_SECONDS - time.time()))
                 cores = cores_used({"shop": processes, "postgres": servers, "gateway": [gateway], "generator": [generator.pid],
-                                    "control plane": [shop.control_plane]}, self.seconds)
+                                    "control plane": [shop.control_plane]}, seconds)
             end = time.time()
             totals = generator.report["totals"]
             last_mail = max(end, shop.wait_for_mails(MAILS_PER_ORDER * totals["accepted"]))
@@ -116,25 +142,27 @@ class Benchmark:
             spread = [shop.buyers(number) for number in owners]
         capped = cores["shop"] + cores["postgres"]
         return {name: 1e6 * used / rate for name, used in cores.items()} | {
-            "rate": rate, "cpu": 1e6 * capped / rate, "cores": capped / partitions, "fewest": min(spread), "most": max(spread),
+            "rate": rate, "cpu": 1e6 * capped / rate, "cores": capped / side.partitions, "fewest": min(spread), "most": max(spread),
             "remote": (after["remote"] - before["remote"]) / (after["all"] - before["all"]), "failed": failures(totals), "lag": last_mail - end,
         }
 
     def capped(self, title: str, options: str = "") -> list[Target]:
-        sides = {"1": (1, BUYERS), "2": (2, 2 * BUYERS), "4": (4, 4 * BUYERS), "1 (control)": (1, 4 * BUYERS)}
-        results = alternate([functools.partial(self.run_capped, *side, options) for side in sides.values()], self.rounds)
-        rows = dict(zip(sides, results, strict=True))
+        rows: list[tuple[str, Figures]] = []
+        for group in GROUPS:
+            rounds = [self.run_beside_one(group, options) for _ in range(self.rounds)]
+            for side, runs in zip([ONE, *group], zip(*rounds, strict=True), strict=True):
+                rows.append((side.name, {name: statistics.median(run[name] for run in runs) for name in runs[0]}))
         print_table(
             f"{title}: {CAP_CORES} core for each partition, by {'signals' if self.uses_signals else 'cgroups'}",
             ["partitions", "buyers of each", "orders /s", "ratio", "cores of each", "remote calls", "mail lag, s", "failed"],
-            [[name, f"{row['fewest']:.0f} to {row['most']:.0f}", f"{row['rate']:,.0f}", f"{row['rate'] / rows['1']['rate']:.2f}",
-              f"{row['cores']:.3f}", f"{row['remote']:.2%}", f"{row['lag']:.1f}", f"{row['failed']:.0f}"] for name, row in rows.items()])
+            [[name, f"{row['fewest']:.0f} to {row['most']:.0f}", f"{row['rate']:,.0f}", f"{row['ratio']:.2f}",
+              f"{row['cores']:.3f}", f"{row['remote']:.2%}", f"{row['lag']:.1f}", f"{row['failed']:.0f}"] for name, row in rows])
         parts = ["shop", "postgres", "gateway", "generator", "control plane"]
         print_table(f"{title}: CPU µs per order", ["partitions", "under the caps", *parts],
-                    [[name, *(f"{row[part]:,.0f}" for part in ["cpu", *parts])] for name, row in rows.items()])
-        ratio = rows["4"]["rate"] / rows["1"]["rate"]
-        change = max((rows[name]["cpu"] / rows["1"]["cpu"] - 1 for name in ("2", "4")), key=abs)
-        remote = max(row["remote"] for row in results)
+                    [[name, *(f"{row[part]:,.0f}" for part in ["cpu", *parts])] for name, row in rows])
+        ratio = dict(rows)["4"]["ratio"]
+        change = max((row["change"] for name, row in rows if name in ("2", "4")), key=abs)
+        remote = max(row["remote"] for _, row in rows)
         return [Target(f"{title}: four partitions reach 3.4 times the rate of one", f"{ratio:.2f}", ratio >= 3.4),
                 Target(f"{title}: CPU per order stays within 15%", f"{change:+.1%}", abs(change) <= 0.15),
                 Target(f"{title}: under 1% of calls cross partitions", f"{remote:.2%}", remote < 0.01)]
@@ -213,7 +241,7 @@ def main() -> int:
     }
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", nargs="+", choices=scenarios, default=list(scenarios))
-    parser.add_argument("--seconds", type=int, default=12, help="the length of a measurement; the resharding's is four times that")
+    parser.add_argument("--seconds", type=int, default=12, help="the length of a measurement; a capped one is 3 times that, a resharding 4 times")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--programs", type=Path, metavar="DIR", help="a directory with shop and apus, which are otherwise built")
     parser.add_argument("--signals", action="store_true", help="cap by SIGSTOP and SIGCONT even if cgroups are available")
