@@ -6,6 +6,7 @@ DIRECTORY/responses.json maps a recipient, or MAIL or DATA, to the response that
 
 import asyncio
 import email
+import email.message
 import email.policy
 import itertools
 import json
@@ -25,6 +26,11 @@ NUMBERS: Iterator[int] = itertools.count()
 
 def response(key: str) -> str | None:
     return json.loads((DIRECTORY / "responses.json").read_bytes()).get(key)
+
+
+def body(mail: email.message.EmailMessage, subtype: str) -> str | None:
+    part = mail.get_body((subtype,))
+    return None if part is None else part.get_content().replace("\r\n", "\n")
 
 
 class Handler:
@@ -52,7 +58,7 @@ class Handler:
         draft: pathlib.Path = DIRECTORY / "draft"
         draft.write_text(json.dumps({
             "to": envelope.rcpt_tos, "headers": dict(mail.items()), "subject": mail["Subject"],
-            "text": mail.get_content().replace("\r\n", "\n"), "connection": self.connection,
+            "text": body(mail, "plain") or "", "html": body(mail, "html"), "connection": self.connection,
             "isEncrypted": server.transport.get_extra_info("ssl_object") is not None}))
         draft.rename(DIRECTORY / f"mail-{next(NUMBERS):06}.json")
         return "250 OK"

@@ -19,9 +19,14 @@ public struct MailAddress: Hashable, Sendable {
         if rest.last == ">", let start = rest.firstIndex(of: "<") {
             name = String(rest[..<start]).trimmingCharacters(in: .whitespaces)
             if name.first == "\"", name.last == "\"" { name = String(name.dropFirst().dropLast()) }
-            rest =
-                String(rest[start...].dropFirst().dropLast()).trimmingCharacters(in: .whitespaces)[...].unicodeScalars
+            rest = rest[start...].dropFirst().dropLast()
         }
+        self.init(name: name, address: String(rest))
+    }
+
+    init?(name: String, address text: String) {
+        let name: String = name.trimmingCharacters(in: .whitespaces)
+        let rest: String.UnicodeScalarView = text.trimmingCharacters(in: .whitespaces).unicodeScalars
         let parts: [String] = rest.split(separator: "@", omittingEmptySubsequences: false).map { String($0) }
         guard parts.count == 2, !parts.contains(""), rest.allSatisfy(Self.isAllowed),
             !name.unicodeScalars.contains(where: \.breaksLine),

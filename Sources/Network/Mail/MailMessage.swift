@@ -1,8 +1,12 @@
 import ApusPrimitives
 
-/// An automatic plain-text mail (RFC 5322; RFC 6532 for non-ASCII addresses). No text in it can become a header.
+/// An automatic mail in plain text, HTML or both (RFC 5322; RFC 6532 for non-ASCII addresses). No text in it can
+/// become a header.
 public struct MailMessage: Sendable {
     private static let usualHeaderBytes: Int = 512
+    /// Quoted-printable never produces `=_`, so no body contains this.
+    private static let boundary: String = "=_alternative"
+    private static let addressHeaders: [String] = ["cc", "reply-to"]
 
     private let id: String
     private let sender: MailAddress
@@ -12,6 +16,8 @@ public struct MailMessage: Sendable {
     private let unixSeconds: Int64
     /// Further headers, whose values are treated like the subject. One with an invalid name is left out.
     public var headers: [(name: String, value: String)] = []
+    /// An HTML body, which is sent as an alternative to the text, or alone if the text is empty. The caller escapes it.
+    public var html: String?
 
     /// Creates a message. The same arguments always give the same bytes.
     ///
@@ -64,13 +70,28 @@ public struct MailMessage: Sendable {
         for (name, value) in headers where Self.isHeaderName(name) {
             add(name)
             add(": ")
-            add(MIME.headerValue(value))
+            let list: [MailAddress]? = Self.addressHeaders.contains(name.lowercased()) ? MailAddress.list(value) : nil
+            add(list?.map(\.header).joined(separator: ",\r\n ") ?? MIME.headerValue(value))
             add("\r\n")
         }
         add("Auto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n")
-        add("Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: quoted-printable\r\n\r\n")
-        var body: String = text
-        body.withUTF8 { MIME.appendQuotedPrintable($0, to: &output) }
+        func addBody(_ body: String, subtype: String) {
+            add("Content-Type: text/")
+            add(subtype)
+            add("; charset=utf-8\r\nContent-Transfer-Encoding: quoted-printable\r\n\r\n")
+            var body: String = body
+            body.withUTF8 { MIME.appendQuotedPrintable($0, to: &output) }
+        }
+        guard let html, !text.isEmpty else {
+            addBody(html ?? text, subtype: html == nil ? "plain" : "html")
+            return output
+        }
+        add("Content-Type: multipart/alternative; boundary=\"\(Self.boundary)\"\r\n")
+        for (body, subtype) in [(text, "plain"), (html, "html")] {
+            add("\r\n--\(Self.boundary)\r\n")
+            addBody(body, subtype: subtype)
+        }
+        add("\r\n--\(Self.boundary)--\r\n")
         return output
     }
 

@@ -48,7 +48,7 @@ final class SMTPConnection {
         channel = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).channelInitializer { channel in
             channel.eventLoop.makeCompletedFuture {
                 try channel.pipeline.syncOperations.addHandler(Reader(continuation))
-                if let context { try SMTPConnection.encrypt(channel, with: context, host: settings.address.host) }
+                if let context { try SMTPConnection.encrypt(channel, with: context, host: settings.serverName ?? settings.address.host) }
             }
         }.connect(host: settings.address.host, port: settings.address.port)
         channel.whenFailure {
@@ -73,7 +73,7 @@ final class SMTPConnection {
             // Bytes from before the handshake are not authenticated.
             guard unread.isEmpty else { throw SMTPError("the mail server sent data before the TLS handshake") }
             let context: NIOSSLContext = try NIOSSLContext(configuration: settings.tls)
-            try await channel.flatMapThrowing { [host = settings.address.host] in
+            try await channel.flatMapThrowing { [host = settings.serverName ?? settings.address.host] in
                 try SMTPConnection.encrypt($0, with: context, host: host)
             }.get()
             try await greet()

@@ -18,12 +18,14 @@ public struct SMTPSettings: Sendable, CustomStringConvertible {
     public var timeout: Duration = .seconds(60)
     package var startTLS: StartTLS = .auto
     package var login: (user: String, password: String)?
+    /// The name that the server's certificate must have, if it differs from the host.
+    package var serverName: String?
     let address: HostPort
     /// The setting that errors about missing encryption point to.
     let tlsSetting: String
     private(set) var tls: TLSConfiguration
-    private(set) var usesImplicitTLS: Bool
-    private(set) var allowsPlaintextLogin: Bool
+    package var usesImplicitTLS: Bool
+    package private(set) var allowsPlaintextLogin: Bool
 
     /// The host and port.
     public var description: String { address.description }

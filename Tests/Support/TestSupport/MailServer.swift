@@ -18,6 +18,7 @@ public struct MailServer: Sendable {
         public let headers: [String: String]
         public let subject: String
         public let text: String
+        public let html: String?
         /// Identifies the connection.
         public let connection: Int
         public let isEncrypted: Bool
