@@ -371,8 +371,8 @@ house.platform(
     "Alerting",
     on: [
         "Primitives", "Resilience", "Patterns", "PromQL", "Storage", "Documents", "Net", "Runtime", "Text",
-        "Observability", "Mail",
-    ], using: [.asyncHTTPClient, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL])
+        "Observability", "Mail", "JSON",
+    ], using: [.asyncHTTPClient, .crypto, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL])
 house.platform(
     "TelemetryStore", on: ["Primitives", "PromQL", "Observability", "Storage", "Runtime"],
     using: [.lifecycle, .logging])
@@ -693,7 +693,7 @@ house.tests(
         "Console", "Healer",
     ], support: ["TestSupport"], using: [.lifecycle, .logging])
 house.tests(
-    "Alerting", on: ["Primitives", "Resilience", "PromQL", "Alerting", "Documents"], support: ["TestSupport"],
+    "Alerting", on: ["Primitives", "Resilience", "PromQL", "Alerting", "Documents", "JSON"], support: ["TestSupport"],
     using: [.logging], except: ["Files"])
 house.tests("PromQL", on: ["Primitives", "PromQL"], support: ["TestSupport"])
 

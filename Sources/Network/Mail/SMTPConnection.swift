@@ -48,7 +48,10 @@ final class SMTPConnection {
         channel = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).channelInitializer { channel in
             channel.eventLoop.makeCompletedFuture {
                 try channel.pipeline.syncOperations.addHandler(Reader(continuation))
-                if let context { try SMTPConnection.encrypt(channel, with: context, host: settings.serverName ?? settings.address.host) }
+                if let context {
+                    try SMTPConnection.encrypt(
+                        channel, with: context, host: settings.serverName ?? settings.address.host)
+                }
             }
         }.connect(host: settings.address.host, port: settings.address.port)
         channel.whenFailure {

@@ -41,6 +41,7 @@ public final class AlertService: Sendable {
         changes: @escaping Changes = { _, _ in [] }
     ) throws(AlertingError) {
         let logger: Logger = logger.lateBound
+        routing.logWarnings(to: logger)
         let folder = try AlertFolder(path: folder)
         let silences = try folder.read(Self.silencesFile, logger: logger) ?? SilenceList()
         let saved: AlertState.Saved? = try folder.read(Self.stateFile, logger: logger)

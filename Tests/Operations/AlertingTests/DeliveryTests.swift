@@ -45,15 +45,15 @@ import Testing
                 try await deliver("webhook", "url: '\(peers.webhook)/503/429/200', \(login)", in: peers.bench) == nil)
             #expect(
                 try await deliver("webhook", "url: '\(peers.webhook)/500'", in: peers.bench)
-                    == "the webhook answered 500")
+                    == "the server responded with status 500")
             #expect(
                 try await deliver("webhook", "url: '\(peers.webhook)/400'", in: peers.bench)
-                    == "the webhook answered 400")
+                    == "the server responded with status 400")
             let requests = try peers.received("webhook")
             #expect(requests.count == 7 && requests[0]["authorization"] == "Basic YTpi")
             #expect(requests[0]["body"]?.contains(#""truncatedAlerts":1"#) == true)
             let late = try await deliver("webhook", "url: '\(peers.webhook)/hang'", in: peers.bench, timeout: "50ms")
-            #expect(late?.hasPrefix("no answer within") == true)
+            #expect(late?.hasPrefix("no response within") == true)
             let away = try await deliver(
                 "webhook", "url: 'http://127.0.0.1:\(freePorts(1)[0])/secret'", in: peers.bench)
             #expect(away?.contains("secret") == false)
@@ -73,7 +73,7 @@ import Testing
             let mail = try #require(try server.mails().first)
             #expect(
                 mail.to == ["ann@example.com"] && mail.isEncrypted && mail.headers["Bcc"] == nil)
-            #expect(mail.subject == "[FIRING:2] A, B Zoë  Bcc: x@example.com  .  $(touch pwned) {{ 1 }}  [2J")
+            #expect(mail.subject == "[FIRING:2]  (Zoë  Bcc: x@example.com  .  $(touch pwned) {{ 1 }}  [2J)")
             #expect(mail.text.hasPrefix("FIRING A, since 1970-01-01T00:00:01.5Z\n") == true)
             #expect(mail.text.contains("\u{1B}") == false && mail.text.contains("FIRING B") == true)
 
@@ -125,7 +125,7 @@ import Testing
         let lock = bench.folder.file("lock")
         let late = try await deliver(
             "command", "command: [flock, '\(lock)', sleep, '600']", in: bench, timeout: "200ms")
-        #expect(late?.hasPrefix("no answer within") == true)
+        #expect(late?.hasPrefix("no response within") == true)
         try await ForeignProgram(["flock", "-w", "60", lock, "true"]).run()
     }
 }

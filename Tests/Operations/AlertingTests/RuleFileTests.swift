@@ -34,10 +34,15 @@ import Testing
     private static let routingMistakes: [(String, Int, String)] = [
         ("route: {receiver: taem}\nreceivers: [{name: team}]", 1, "did you mean 'team'?"),
         ("route:\n  receiver: a\n  routes:\n  - matchers: [a == b]\nreceivers: [{name: a}]", 4, "expected a matcher"),
-        (route + "slack_configs: []", 4, "unknown or unsupported field"),
+        (route + "slak_configs: []", 4, "did you mean 'slack_configs'?"),
+        (route + "slack_configs: [{channel: a}]", 4, "'api_url' is missing, and 'global' has no 'slack_api_url'"),
+        (route + "slack_configs: [{api_url: '${URL}'}]", 4, "environment variables are not expanded"),
+        (route + "wechat_configs: [{to_user: a}]", 1, "nobody would be notified, because a/wechat[0] is not supported"),
+        ("route: {receiver: a, routes: [{mute_time_intervals: [b]}]}\nreceivers: [{name: a}]", 1, "no time interval"),
+        ("route: {receiver: a, matchers: [a=b]}\nreceivers: [{name: a}]", 1, "the root route cannot have"),
         (route + "webhook_configs: [{url: localhost}]", 4, "http://"),
         (route + "email_configs: [{to: a@b, from: a@b}]", 4, "'smarthost' is missing"),
-        (route + "email_configs: [{to: '{{ .A }}@b', from: a@b, smarthost: 'localhost:25'}]", 4, "mail addresses"),
+        (route + "email_configs: [{to: a@b, subject: c}]", 4, "use headers: {Subject: …}"),
         (route + "command_configs: [{command: echo hello}]", 4, "a list of a program"),
         (route + "command_configs: [{command: ./none}]", 4, "there is no program"),
     ]

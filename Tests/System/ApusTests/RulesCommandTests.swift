@@ -16,7 +16,10 @@ import Testing
     }
 
     @Test func `the files of the manual are valid, and its mistakes are reported as it says`() async throws {
-        let files = try PageSamples.blocks(of: "docs/guides/operations/alerts.md", from: "```yaml", to: "```")
+        let files: [String] = try ["docs/guides/operations/alerts.md", "docs/guides/operations/notifications.md"]
+            .flatMap {
+                try PageSamples.blocks(of: $0, from: "```yaml", to: "```")
+            }
         for (name, text) in zip(["rules.yml", "levels.yml", "routing.yml"], files) { try write(name, text) }
         let valid = try await rules("check", "rules.yml", "levels.yml", "--routing", "routing.yml")
         #expect(valid == (0, "rules.yml: 2 rule(s)\nlevels.yml: 9 rule(s)\nrouting.yml: valid routing\n"))
@@ -24,6 +27,14 @@ import Testing
         let shown = try PageSamples.blocks(
             of: "docs/guides/operations/alerts.md", from: "$ apus rules check rules.yml", to: "```")
         #expect(try await rules("check", "rules.yml") == (1, shown[0] + "\n"))
+    }
+
+    @Test func `a warning about the routing fails only a strict check`() async throws {
+        try write("routing.yml", "templates: [none.tmpl]\nroute: {receiver: a}\nreceivers: [{name: a}]")
+        let warning: String = "warning: routing.yml:1: templates[0]: no file matches none.tmpl\n"
+        let lenient = try await rules("check", "--routing", "routing.yml")
+        #expect(lenient.status == 0 && lenient.output.contains(warning))
+        #expect(try await rules("check", "--strict", "--routing", "routing.yml") == (1, warning))
     }
 
     @Test func `the rules that are shown pass their tests, and no others`() async throws {

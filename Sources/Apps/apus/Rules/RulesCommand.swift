@@ -17,8 +17,9 @@ struct RulesCommand: ParsableCommand {
 
     struct Check: ParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Read files, and report each mistake with its line.")
-        @Argument(help: "Files of rules or service levels, or folders of them.") var files: [String] = []
-        @Option(help: ArgumentHelp("A file with route and receivers.", valueName: "file")) var routing: String?
+        @Argument(help: "Files of rules or service levels, or directories of them.") var files: [String] = []
+        @Option(help: ArgumentHelp("An Alertmanager file.", valueName: "file")) var routing: String?
+        @Flag(help: "Treat warnings about the Alertmanager file as errors.") var strict: Bool = false
 
         func validate() throws {
             guard !files.isEmpty || routing != nil else { throw ValidationError("Name a file of rules, or --routing.") }
@@ -30,13 +31,17 @@ struct RulesCommand: ParsableCommand {
                     print("\(file): \(try RuleSet(files: [file], builtIn: false).ruleCount) rule(s)")
                 }
             }
+            var fails: Bool = false
             if let routing {
                 problems += RulesCommand.problems {
-                    _ = try AlertRouting(file: routing)
-                    print("\(routing): valid routing")
+                    let warnings: [String] = try AlertRouting(file: routing).warnings
+                    for warning in warnings { StandardStream.error.print("warning: \(warning)") }
+                    fails = strict && !warnings.isEmpty
+                    if !fails { print("\(routing): valid routing") }
                 }
             }
             try RulesCommand.finish(problems)
+            if fails { throw ExitCode.failure }
         }
     }
 

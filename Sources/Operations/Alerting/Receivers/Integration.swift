@@ -1,17 +1,15 @@
 import ApusDocuments
-import ApusMail
-import ApusNet
 import ApusResilience
 import AsyncHTTPClient
-import Foundation
-import NIOSSL
 
-/// One webhook, mailbox or command of a receiver.
+/// One entry of a receiver's `…_configs`.
 struct Integration: Sendable {
     enum Target {
-        case webhook(WebhookReceiver)
+        case http(any HTTPReceiver, HTTPSender)
         case mail(MailReceiver)
         case command(CommandReceiver)
+        /// A kind that Alertmanager has and Apus does not. Each notification fails, so that it is logged and shown.
+        case unsupported
     }
 
     /// Why an attempt failed. It names no URL and no password, so that it can be logged and shown.
@@ -21,7 +19,16 @@ struct Integration: Sendable {
         var isFinal = false
     }
 
-    static let fields = ["webhook_configs", "email_configs", "command_configs"]
+    private static let defaultTimeout: Duration = .seconds(10)
+    private static let httpKinds: [(name: String, type: any HTTPReceiver.Type)] = [
+        ("webhook", WebhookReceiver.self), ("slack", SlackReceiver.self), ("pagerduty", PagerDutyReceiver.self),
+        ("opsgenie", OpsgenieReceiver.self), ("telegram", TelegramReceiver.self), ("discord", DiscordReceiver.self),
+        ("msteams", TeamsConnectorReceiver.self), ("msteamsv2", TeamsWorkflowReceiver.self),
+    ]
+    static let supportedKinds: [String] = httpKinds.map { $0.name } + ["email", "command"]
+    static let unsupportedKinds: [String] = [
+        "incidentio", "jira", "mattermost", "pushover", "rocketchat", "sns", "victorops", "webex", "wechat",
+    ]
     /// The fields that every kind has.
     static let commonFields = ["send_resolved", "timeout"]
 
@@ -32,10 +39,13 @@ struct Integration: Sendable {
     let timeout: Duration
     let target: Target
 
-    /// The addresses of a mail, each of which is tracked separately. A webhook or a command has one unnamed recipient.
+    var isSupported: Bool { if case .unsupported = target { false } else { true } }
+
+    /// The addresses of a mail, each of which is tracked separately. Other integrations, and a mail whose addresses come
+    /// from a template, have one unnamed recipient.
     var recipients: [String] {
         guard case .mail(let mail) = target else { return [""] }
-        return mail.to.map(\.address)
+        return mail.fixedRecipients ?? [""]
     }
 
     /// The keys of all its recipients in the notification log.
@@ -43,22 +53,35 @@ struct Integration: Sendable {
 
     func logKey(of recipient: String) -> String { recipient.isEmpty ? name : "\(name) \(recipient)" }
 
-    static func all(of receiver: PolicyFields, global: PolicyFields?) throws -> [Integration] {
-        try ["webhook", "email", "command"].flatMap { kind in
+    static func all(of receiver: PolicyFields, in file: RoutingFile) throws -> [Integration] {
+        try (supportedKinds + unsupportedKinds).flatMap { kind in
             try receiver.list("\(kind)_configs").enumerated().map { index, node in
-                let target: Target =
-                    switch kind {
-                    case "webhook": .webhook(try WebhookReceiver(node))
-                    case "email": .mail(try MailReceiver(node, global: global))
-                    default: .command(try CommandReceiver(node))
-                    }
                 let fields = try PolicyFields(node)
+                let given: Duration? = try fields["timeout"].flatMap { node in
+                    // Alertmanager's timeouts are Go's durations, which lack days and weeks.
+                    try (try? node.milliseconds(minimum: 1)).map { Duration.milliseconds($0) } ?? node.timeout()
+                }
+                let timeout: Duration = given ?? defaultTimeout
                 return Integration(
                     name: "\(try receiver.require("name").string())/\(kind)[\(index)]",
-                    sendsResolved: try fields["send_resolved"]?.bool() ?? (kind != "email"),
-                    timeout: .milliseconds(try fields["timeout"]?.milliseconds(minimum: 1) ?? 10_000), target: target)
+                    sendsResolved: try fields["send_resolved"]?.bool() ?? !["email", "slack"].contains(kind),
+                    timeout: timeout, target: try target(kind, node, timeout: timeout, in: file))
             }
         }
+    }
+
+    private static func target(_ kind: String, _ node: PolicyNode, timeout: Duration, in file: RoutingFile) throws
+        -> Target
+    {
+        if kind == "email" { return .mail(try MailReceiver(node, timeout: timeout, in: file)) }
+        if kind == "command" { return .command(try CommandReceiver(node)) }
+        guard let type = httpKinds.first(where: { $0.name == kind })?.type else {
+            file.warn(node, "this kind of receiver is not supported; its notifications will fail")
+            return .unsupported
+        }
+        let fields = try ReceiverFields(node, allowing: commonFields + ["http_config"] + type.fields, in: file)
+        let sender = try HTTPSender(fields.own["http_config"] ?? file.global?["http_config"], in: file)
+        return .http(try type.init(fields), sender)
     }
 
     /// - Throws: the `Failure` of the last attempt.
@@ -70,7 +93,7 @@ struct Integration: Sendable {
                     let isLate = (error as? ResilienceError)?.code == .deadlineExceeded
                     // The long description quotes an invalid header, which may be a token.
                     let why = (error as? HTTPClientError)?.shortDescription ?? "\(error)"
-                    last = error as? Failure ?? Failure(description: isLate ? "no answer within \(timeout)" : why)
+                    last = error as? Failure ?? Failure(description: isLate ? "no response within \(timeout)" : why)
                     throw last ?? error
                 }
             }
@@ -82,41 +105,14 @@ struct Integration: Sendable {
     private func attempt(_ message: NoticeMessage, progress: MailProgress) async throws {
         try await Deadline.within(timeout) {
             switch target {
-            case .webhook(let webhook): try await webhook.send(message)
-            case .mail(let mail): try await mail.send(message, progress: progress)
+            case .http(let receiver, let sender):
+                for request in try receiver.requests(for: Rendering(message, logger: progress.logger)) {
+                    try receiver.check(try await sender.send(request))
+                }
+            case .mail(let mail): try await mail.send(Rendering(message, logger: progress.logger), progress: progress)
+            case .unsupported: throw Failure(description: "this kind of receiver is not supported", isFinal: true)
             case .command(let command): try await command.send(message)
             }
-        }
-    }
-}
-
-extension PolicyFields {
-    /// The value of `name`, or the text of the file in `name_file`.
-    func secret(_ name: String) throws -> String? {
-        try allowOne(of: name, "\(name)_file")
-        guard let file = self["\(name)_file"] else { return try self[name]?.string() }
-        let path = try file.path()
-        do { return String(try DocumentFile.text(at: path).unicodeScalars[...].trimmed) } catch {
-            throw file.error("\(path) \(error)")
-        }
-    }
-}
-
-extension TLSConfiguration {
-    /// From a `tls_config`.
-    static func client(_ node: PolicyNode?) throws -> TLSConfiguration {
-        guard let node else { return ClientTLS.standard() }
-        let fields = try PolicyFields(node, allowing: ["ca_file", "cert_file", "key_file", "insecure_skip_verify"])
-        if fields["key_file"] != nil { _ = try fields.require("cert_file") }
-        let files = try ClientTLS(
-            authorityFile: fields["ca_file"]?.path(), certificateFile: fields["cert_file"]?.path(),
-            keyFile: fields["key_file"]?.path())
-        let verifies = try fields["insecure_skip_verify"]?.bool() != true
-        do {
-            return try files.load(verifies: verifies)
-        } catch {
-            let name = error.file == .authority ? "ca_file" : error.file == .certificate ? "cert_file" : "key_file"
-            throw try fields.require(name).error(error.description)
         }
     }
 }

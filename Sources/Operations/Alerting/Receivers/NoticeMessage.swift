@@ -1,14 +1,17 @@
+import ApusJSON
+import ApusPrimitives
 import ApusPromQL
+import Crypto
 import Foundation
 
-/// A notice as receivers get it: version 4 of Alertmanager's webhook message.
+/// A notification as receivers get it: version 4 of Alertmanager's webhook message.
 struct NoticeMessage: Encodable, Sendable {
     struct Entry: Encodable {
         let status: String
         let labels: Labels
         let annotations: [String: String]
-        let startsAt: String
-        let endsAt: String
+        let startsAt: GoTime
+        let endsAt: GoTime
         let generatorURL: String
         let fingerprint: String
     }
@@ -38,8 +41,8 @@ struct NoticeMessage: Encodable, Sendable {
             }
             return Entry(
                 status: alert.state.rawValue, labels: alert.labels, annotations: annotations,
-                startsAt: GoFormat.timestamp(alert.firedAt ?? alert.activeAt),
-                endsAt: alert.resolvedAt.map(GoFormat.timestamp) ?? "0001-01-01T00:00:00Z",
+                startsAt: GoTime(milliseconds: alert.firedAt ?? alert.activeAt),
+                endsAt: alert.resolvedAt.map(GoTime.init(milliseconds:)) ?? .zero,
                 generatorURL: externalURL.isEmpty ? "" : "\(externalURL)/alerts", fingerprint: alert.id)
         }
         alerts = entries
@@ -51,28 +54,26 @@ struct NoticeMessage: Encodable, Sendable {
             ?? [:]
     }
 
+    var isFiring: Bool { status == "firing" }
+
+    /// Identifies the group's incident in PagerDuty and Opsgenie, with the same hash as Alertmanager.
+    var groupHash: String { SHA256.hash(data: Array(groupKey.utf8)).hexDigits }
+
     /// - Parameter maxAlerts: zero for all.
-    func json(maxAlerts: Int = 0) throws -> Data {
+    func truncated(to maxAlerts: Int) -> NoticeMessage {
         var message = self
         message.truncatedAlerts = maxAlerts > 0 ? max(0, alerts.count - maxAlerts) : 0
         message.alerts.removeLast(message.truncatedAlerts)
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        return try encoder.encode(message)
+        return message
     }
 
-    /// `[FIRING:2] HighErrorRate critical`
-    var subject: String {
-        let firing = alerts.count { $0.status == "firing" }
-        let names = Set(alerts.map { $0.labels["alertname"] }).sorted().prefix(3).joined(separator: ", ")
-        let values = commonLabels.pairs.filter { $0.name != "alertname" }.map(\.value)
-        return ([firing > 0 ? "[FIRING:\(firing)]" : "[RESOLVED]", names] + values).joined(separator: " ")
-    }
+    func json() throws -> [UInt8] { try JSONCoding.encode(self) }
 
+    /// The default plain text of a mail.
     var text: String {
         var paragraphs = alerts.prefix(Self.maxListedAlerts).map { alert in
-            let times =
-                alert.status == "firing" ? "since \(alert.startsAt)" : "from \(alert.startsAt) to \(alert.endsAt)"
+            let start: String = alert.startsAt.rfc3339
+            let times = alert.status == "firing" ? "since \(start)" : "from \(start) to \(alert.endsAt.rfc3339)"
             let notes = alert.annotations.sorted { $0.key < $1.key }.map { name, text in
                 "  \(name): "
                     + text.split(whereSeparator: \.isNewline).map { String($0).singleLine }.joined(separator: "\n    ")
@@ -88,16 +89,17 @@ struct NoticeMessage: Encodable, Sendable {
     var templateData: TemplateValue {
         let entries: [TemplateValue] = alerts.map {
             .record([
-                "Status": .string($0.status), "Labels": .map($0.labels.dictionary), "Annotations": .map($0.annotations),
-                "StartsAt": .string($0.startsAt), "EndsAt": .string($0.endsAt),
+                "Status": .string($0.status), "Labels": .labels($0.labels.dictionary),
+                "Annotations": .labels($0.annotations),
+                "StartsAt": .time($0.startsAt), "EndsAt": .time($0.endsAt),
                 "GeneratorURL": .string($0.generatorURL),
                 "Fingerprint": .string($0.fingerprint),
             ])
         }
         return .record([
             "Receiver": .string(receiver), "Status": .string(status), "Alerts": .list(entries),
-            "GroupLabels": .map(groupLabels.dictionary), "CommonLabels": .map(commonLabels.dictionary),
-            "CommonAnnotations": .map(commonAnnotations), "ExternalURL": .string(externalURL),
+            "GroupLabels": .labels(groupLabels.dictionary), "CommonLabels": .labels(commonLabels.dictionary),
+            "CommonAnnotations": .labels(commonAnnotations), "ExternalURL": .string(externalURL),
         ])
     }
 }
@@ -115,5 +117,12 @@ extension String {
         let breaking: [Unicode.GeneralCategory] = [.control, .lineSeparator, .paragraphSeparator]
         return String(
             UnicodeScalarView(unicodeScalars.map { breaking.contains($0.properties.generalCategory) ? " " : $0 }))
+    }
+
+    var base64: String { Data(utf8).base64EncodedString() }
+
+    /// Returns at most `count` Unicode scalars, the last of which is an ellipsis if some were removed.
+    func truncated(toScalars count: Int) -> String {
+        unicodeScalars.count <= count ? self : String(UnicodeScalarView(unicodeScalars.prefix(count - 1))) + "…"
     }
 }

@@ -3,52 +3,64 @@ import ApusPatterns
 import ApusPromQL
 
 extension AlertRouting {
-    /// Reads an Alertmanager file. What it cannot do, such as another kind of receiver, is refused.
+    /// Reads an Alertmanager file and its template files. Problems that do not prevent its use are in `warnings`.
     ///
-    /// - Throws: `AlertingError` with file and line.
+    /// - Throws: `AlertingError` with file and line, also if a route leads only to unsupported kinds of receivers.
     public init(file: String) throws(AlertingError) {
         self = try AlertingError.reading { try Self(PolicyNode.document(at: file)) }
     }
 
     init(_ node: PolicyNode) throws {
-        let fields = try PolicyFields(node, allowing: ["global", "route", "receivers", "inhibit_rules"])
-        // `resolve_timeout` is for alerts without an end, which rules do not make.
-        let global = try fields["global"].map {
-            try PolicyFields($0, allowing: MailReceiver.globalFields + ["resolve_timeout"])
-        }
+        let ignored: [String] = ["tracing", "event_recorder"]
+        let sections: [String] = ["global", "templates", "route", "receivers", "inhibit_rules"]
+        let fields = try PolicyFields(node, allowing: sections + CalendarInterval.sections + ignored)
+        let file: RoutingFile = try RoutingFile(fields)
+        for node in ignored.compactMap({ fields[$0] }) { file.warn(node, "is not supported, and is ignored") }
+        let kinds: [String] = (Integration.supportedKinds + Integration.unsupportedKinds).map { "\($0)_configs" }
         var receivers: [String: [Integration]] = [:]
         for node in try fields.list("receivers") {
-            let receiver = try PolicyFields(node, allowing: ["name"] + Integration.fields)
+            let receiver = try PolicyFields(node, allowing: ["name", "labels"] + kinds)
             let name = try receiver.require("name")
-            guard
-                receivers.updateValue(try Integration.all(of: receiver, global: global), forKey: try name.string())
-                    == nil
-            else {
+            let integrations: [Integration] = try Integration.all(of: receiver, in: file)
+            guard receivers.updateValue(integrations, forKey: try name.string()) == nil else {
                 throw name.error("another receiver has this name")
             }
         }
         self.init(
-            root: try Route(fields.require("route"), parent: nil, receivers: receivers.keys.sorted()),
-            receivers: receivers,
-            inhibitions: try fields.list("inhibit_rules").map(Inhibition.init))
+            root: try Route(
+                fields.require("route"), parent: nil, receivers: receivers, intervals: CalendarInterval.all(in: fields)),
+            receivers: receivers, inhibitions: try fields.list("inhibit_rules").map(Inhibition.init),
+            warnings: file.warnings)
     }
 }
 
 extension AlertRouting.Route {
-    fileprivate init(_ node: PolicyNode, parent: Self?, receivers: [String]) throws {
-        let own = parent == nil ? [] : AlertMatchers.fields(prefix: "") + ["continue"]
-        let fields = try PolicyFields(
-            node, allowing: own + ["receiver", "group_by", "group_wait", "group_interval", "repeat_interval", "routes"])
+    fileprivate init(
+        _ node: PolicyNode, parent: Self?, receivers: [String: [Integration]], intervals: [String: [CalendarInterval]]
+    ) throws {
+        let conditions: [String] = AlertMatchers.fields(prefix: "") + ["mute_time_intervals", "active_time_intervals"]
+        let settings: [String] = ["receiver", "group_by", "group_wait", "group_interval", "repeat_interval"]
+        let fields = try PolicyFields(node, allowing: conditions + settings + ["continue", "routes"])
         self = parent ?? Self()
+        matchers = try AlertMatchers(fields, prefix: "")
+        continues = try fields["continue"]?.bool() ?? false
+        let mute: [PolicyNode] = try fields.list("mute_time_intervals")
+        let active: [PolicyNode] = try fields.list("active_time_intervals")
+        muteIntervals = try mute.flatMap { try $0.entry(in: intervals, kind: "time interval") }
+        activeIntervals =
+            active.isEmpty ? nil : try active.flatMap { try $0.entry(in: intervals, kind: "time interval") }
         if let parent {
-            matchers = try AlertMatchers(fields, prefix: "")
-            (key, continues) = ("\(parent.key)/\(matchers)", try fields["continue"]?.bool() ?? false)
+            key = "\(parent.key)/\(matchers)"
+        } else if !matchers.all.isEmpty || continues || !mute.isEmpty || !active.isEmpty {
+            throw node.error("the root route cannot have matchers, time intervals or continue; move them to 'routes'")
         }
-        if let name = try parent == nil ? fields.require("receiver") : fields["receiver"] {
+        if let name = try parent == nil ? fields.require("receiver") : fields.nonEmpty("receiver") {
             receiver = try name.string()
-            guard receivers.contains(receiver) else {
+            let integrations: [Integration] = try name.entry(in: receivers, kind: "receiver")
+            if let first = integrations.first, !integrations.contains(where: \.isSupported) {
                 throw name.error(
-                    "there is no receiver \(receiver.quoted)" + EditDistance.hint(for: receiver, among: receivers))
+                    "nobody would be notified, because \(first.name) is not supported; "
+                        + "add one of these kinds: \(Integration.supportedKinds.joined(separator: ", "))")
             }
         }
         if let names = fields["group_by"] { groupBy = try names.strings() == ["..."] ? nil : names.labelNames() }
@@ -56,13 +68,27 @@ extension AlertRouting.Route {
         groupInterval = try fields["group_interval"]?.milliseconds(minimum: 1) ?? groupInterval
         repeatInterval = try fields["repeat_interval"]?.milliseconds(minimum: 1) ?? repeatInterval
         let inherited = self
-        children = try fields.list("routes").map { try Self($0, parent: inherited, receivers: receivers) }
+        children = try fields.list("routes").map {
+            try Self($0, parent: inherited, receivers: receivers, intervals: intervals)
+        }
+    }
+}
+
+extension PolicyNode {
+    /// Returns the entry that this node names.
+    fileprivate func entry<Value>(in table: [String: Value], kind: String) throws -> Value {
+        let name: String = try string()
+        guard let value = table[name] else {
+            throw error("there is no \(kind) \(name.quoted)" + EditDistance.hint(for: name, among: table.keys.sorted()))
+        }
+        return value
     }
 }
 
 extension AlertRouting.Inhibition {
     fileprivate init(_ node: PolicyNode) throws {
-        let fields = try PolicyFields(node, allowing: ["source_", "target_"].flatMap(AlertMatchers.fields) + ["equal"])
+        let fields = try PolicyFields(
+            node, allowing: ["source_", "target_"].flatMap(AlertMatchers.fields) + ["equal", "name"])
         self.init(
             source: try AlertMatchers(fields, prefix: "source_"), target: try AlertMatchers(fields, prefix: "target_"),
             equal: try fields["equal"]?.labelNames() ?? [])

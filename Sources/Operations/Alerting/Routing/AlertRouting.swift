@@ -1,6 +1,7 @@
 import ApusPromQL
+import Logging
 
-/// Who is told of which alerts, and when: `route`, `receivers` and `inhibit_rules` of an Alertmanager file.
+/// The contents of an Alertmanager file, which decide who is notified of which alerts, when and how.
 public struct AlertRouting: Sendable {
     struct Route {
         /// Alertmanager's key: the matchers from the root to here.
@@ -14,6 +15,14 @@ public struct AlertRouting: Sendable {
         var repeatInterval: Int64 = 14_400_000
         var continues = false
         var children: [Route] = []
+        /// Children inherit neither these nor the active intervals.
+        var muteIntervals: [CalendarInterval] = []
+        /// Nil for always.
+        var activeIntervals: [CalendarInterval]?
+
+        func isMuted(at time: Int64) -> Bool {
+            muteIntervals.contains { $0.contains(time) } || activeIntervals?.contains { $0.contains(time) } == false
+        }
 
         /// The deepest routes that match: of siblings the first, and those after one that continues.
         func destinations(of labels: Labels) -> [Route] {
@@ -36,10 +45,26 @@ public struct AlertRouting: Sendable {
         let equal: [String]
     }
 
-    /// Tells nobody: alerts are only shown and logged.
+    /// Notifies nobody: alerts are only shown and logged.
     public static let none = AlertRouting(root: nil, receivers: [:], inhibitions: [])
 
     let root: Route?
     let receivers: [String: [Integration]]
     let inhibitions: [Inhibition]
+    /// The parts of the file that are ignored or will fail, each as `file:line: message`.
+    public internal(set) var warnings: [String] = []
+
+    func logWarnings(to logger: Logger) {
+        for warning in warnings {
+            logger.warning("the routing file has a problem", metadata: ["problem": "\(warning)"])
+        }
+    }
+
+    /// Returns whether time intervals mute a group. Routes with the same matchers and receiver share their groups.
+    func mutes(groupKey: String, receiver: String, of labels: Labels, at time: Int64) -> Bool {
+        let routes: [Route] = (root?.destinations(of: labels) ?? []).filter {
+            $0.receiver == receiver && "\($0.key):\($0.groupLabels(of: labels))" == groupKey
+        }
+        return !routes.isEmpty && routes.allSatisfy { $0.isMuted(at: time) }
+    }
 }

@@ -1,6 +1,6 @@
 import ApusPromQL
 
-/// The alerts of one group, for one webhook, mailbox or command.
+/// The alerts of one group, for one integration.
 struct Notice: Sendable {
     let groupID: String
     let groupKey: String
@@ -94,7 +94,12 @@ struct NoticeMachine: Codable {
         let muting = muting()
         var (notices, room) = ([Notice](), AlertSettings.maxDeliveringGroups - groups.values.count { $0.waiting > 0 })
         for (id, var group) in due where room > 0 {
-            let audible = group.alerts.values.filter { !muting.mutes($0.labels) }.sorted { $0.labels < $1.labels }
+            let isMuted: Bool = group.alerts.keys.allSatisfy {
+                routing.mutes(groupKey: group.key, receiver: group.receiver, of: $0, at: now)
+            }
+            let audible: [Alert] = group.alerts.values.filter { !isMuted && !muting.mutes($0.labels) }.sorted {
+                $0.labels < $1.labels
+            }
             let firing = Set(audible.filter { $0.state == .firing }.map(\.labels))
             for integration in routing.receivers[group.receiver] ?? [] {
                 // Earlier releases stored one entry for all recipients of a mail.

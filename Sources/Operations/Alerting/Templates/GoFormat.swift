@@ -1,4 +1,3 @@
-import ApusPrimitives
 import ApusPromQL
 import Foundation
 
@@ -86,17 +85,26 @@ enum GoFormat {
 
     static func humanizeTimestamp(_ seconds: Double) -> String {
         guard let nanoseconds = Int64(exactly: (seconds * 1e9).rounded(.towardZero)) else { return short(seconds) }
-        return timestamp(nanoseconds / 1_000_000).dropLast().replacing("T", with: " ") + " +0000 UTC"
+        return GoTime(milliseconds: nanoseconds / 1_000_000).description
     }
 
     /// RFC 3339 in UTC, with as many digits of the second as it needs.
-    static func timestamp(_ milliseconds: Int64) -> String {
-        let ofDay = (milliseconds % 86_400_000 + 86_400_000) % 86_400_000
-        let date = CivilDate(daysSince1970: (milliseconds - ofDay) / 86_400_000)
-        let text = String(
-            format: "%04ld-%02ld-%02ldT%02ld:%02ld:%02ld", date.year, date.month, date.day, ofDay / 3_600_000,
-            ofDay / 60_000 % 60, ofDay / 1000 % 60)
-        return text + (Double(ofDay % 1000) / 1000).goText().dropFirst() + "Z"
+    static func timestamp(_ milliseconds: Int64) -> String { GoTime(milliseconds: milliseconds).rfc3339 }
+
+    /// Formats a duration as Go prints it, such as `1h2m0.5s` or `250ms`.
+    static func duration(_ nanoseconds: Int) -> String {
+        let total: UInt = nanoseconds.magnitude
+        let second: UInt = 1_000_000_000
+        let units: [(size: UInt, name: String)] = [(second, "s"), (1_000_000, "ms"), (1_000, "µs"), (1, "ns")]
+        guard let unit = units.first(where: { total >= $0.size }) else { return "0s" }
+        let minutes: UInt = total / (60 * second)
+        let rest: UInt = total % (60 * second)
+        var fraction: Substring = String(unit.size + rest % unit.size).dropFirst()
+        while fraction.last == "0" { fraction.removeLast() }
+        var text: String = nanoseconds < 0 ? "-" : ""
+        if minutes >= 60 { text += "\(minutes / 60)h" }
+        if minutes > 0 { text += "\(minutes % 60)m" }
+        return text + "\(rest / unit.size)\(fraction.isEmpty ? "" : ".")\(fraction)\(unit.name)"
     }
 
     private static func scaled(_ value: Double, by factor: Double, _ prefixes: [String]) -> String {
@@ -118,7 +126,9 @@ enum GoFormat {
             return String(text.unicodeScalars.prefix(precision ?? .max))
         case (.string(let text), "q"): return text.quoted
         case (.int(let number), "x"): return String(number, radix: 16)
-        case (.int, "d"), (.bool, "t"), (.map, "s"), (.list, "s"), (_, "v"): return value.text
+        case (.int(let number), "d"), (.duration(let number), "d"), (.named(let number, _), "d"): return "\(number)"
+        case (.int, "s"), (.float, "s"), (.bool, "s"), (.nothing, "s"): return nil
+        case (.bool, "t"), (_, "s"), (_, "v"): return value.text
         default: return nil
         }
     }

@@ -18,13 +18,22 @@ struct GoTemplate: Sendable {
                     "$externalURL": "ExternalURL",
                 ] : [:]
         }
+
+        var functions: [String: TemplateFunction] {
+            self == .rule ? TemplateFunction.forRules : TemplateFunction.forNotices
+        }
+
+        /// The limit of the output, and of every string on the way to it. A notification can list many alerts.
+        var maxBytes: Int { self == .rule ? 1 << 18 : 1 << 21 }
+        var maxSteps: Int { self == .rule ? 100_000 : 1_000_000 }
     }
 
     indirect enum Term: Sendable {
         case constant(TemplateValue)
         /// The dot is the variable ".".
         case variable(String)
-        case field(Term, String)
+        /// A field, or a method with its arguments.
+        case field(Term, String, [Term])
         /// In a pipeline, what comes before is the last argument.
         case call(String, [Term])
     }
@@ -46,25 +55,36 @@ struct GoTemplate: Sendable {
         case `break`, `continue`
     }
 
-    /// Of the output, and of every text on the way to it.
-    static let maxBytes = 1 << 18
-    static let maxSteps = 100_000
     static let maxDepth = 32
 
     let purpose: Purpose
     let nodes: [Node]
     let definitions: [String: [Node]]
+    /// Mistakes in a notification template that Go reports only when it executes them.
+    let warnings: [String]
 
-    /// - Throws: `TemplateValue.Failure` for wrong syntax, and for a function, variable or field that does not exist.
-    init(_ text: String, for purpose: Purpose) throws {
-        var parser = TemplateParser(text, purpose: purpose)
-        (self.purpose, nodes) = (purpose, try parser.template())
+    /// - Parameter library: the named templates that it can call.
+    /// - Throws: `TemplateValue.Failure` for invalid syntax, and for a function or variable that does not exist. In a
+    ///   rule, an unknown field or template is an error too.
+    init(_ text: String, for purpose: Purpose, library: [String: [Node]] = [:]) throws {
+        var parser = TemplateParser(text, purpose: purpose, definitions: library)
+        self.purpose = purpose
+        nodes = try parser.template()
+        try parser.checkReferences()
         definitions = parser.definitions
+        warnings = parser.warnings.map(\.message)
     }
 
     /// As in Prometheus, a failure becomes the text: an alert is not lost over its wording.
     func text(for data: TemplateValue, in scope: TemplateScope) -> String {
-        var run = TemplateRun(self, scope: scope)
-        do { return try run.expand(data) } catch { return "<error expanding template: \(error)>" }
+        do { return try expand(data, in: scope) } catch { return Self.text(of: error) }
     }
+
+    /// - Parameter asHTML: escapes each value for the place in the markup where it appears.
+    func expand(_ data: TemplateValue, in scope: TemplateScope, asHTML: Bool = false) throws -> String {
+        var run = TemplateRun(self, scope: scope, asHTML: asHTML)
+        return try run.expand(data)
+    }
+
+    static func text(of error: any Error) -> String { "<error expanding template: \(error)>" }
 }

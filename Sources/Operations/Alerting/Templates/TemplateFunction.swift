@@ -10,8 +10,16 @@ struct TemplateFunction: Sendable {
     let counts: ClosedRange<Int>
     let body: @Sendable ([TemplateValue], TemplateScope) throws -> TemplateValue
 
-    static let all = [ofGo, ofTexts, ofNumbers, ofQueries].reduce([String: Self]()) {
+    static let forRules: [String: Self] = [ofGo, ofTexts, ofNumbers, ofQueries].reduce([:]) {
         $0.merging($1) { first, _ in first }
+    }
+    static let forNotices: [String: Self] = forRules.merging(ofAlertmanager) { _, own in own }
+
+    static func named(_ name: String, for purpose: GoTemplate.Purpose, argumentCount: Int) throws -> Self {
+        guard let function = purpose.functions[name], function.counts.contains(argumentCount) else {
+            throw Failure("'\(name)' does not take \(argumentCount) argument(s)")
+        }
+        return function
     }
 
     private static let ofGo: [String: Self] = [
@@ -33,14 +41,17 @@ struct TemplateFunction: Sendable {
         "print": plain(0...64) { .string(GoFormat.print($0)) },
         "println": plain(0...64) { .string($0.map(\.text).joined(separator: " ") + "\n") },
         "printf": plain(1...64) { .string(GoFormat.printf($0[0].text, $0.dropFirst())) },
-        "urlquery": text(queryEscaped),
+        "urlquery": plain(1...64) { .trusted(queryEscaped(GoFormat.print($0)), .url) },
+        "html": plain(1...64) { .trusted(HTMLEscaper.entities(in: GoFormat.print($0), for: "\"&'<>"), .html) },
+        "js": plain(1...64) { .string(scriptEscaped(GoFormat.print($0))) },
     ]
 
     private static let ofTexts: [String: Self] = [
         "toUpper": text { $0.uppercased() },
         "toLower": text { $0.lowercased() },
         "trimSpace": text { String($0.unicodeScalars[...].trimmed) },
-        "safeHtml": text { $0 },
+        "safeHtml": plain(1...1) { .trusted($0[0].text, .html) },
+        "urlQueryEscape": text(queryEscaped),
         "title": text { text in
             zip(" " + text, text).map { $0.isLetter || $0.isNumber || $0 == "_" ? String($1) : $1.uppercased() }
                 .joined()
@@ -55,12 +66,7 @@ struct TemplateFunction: Sendable {
         "tableLink": text { "/graph?g0.expr=\(queryEscaped($0))&g0.tab=1" },
         "join": plain(2...2) { .string(try $0[1].elements().map(\.value.text).joined(separator: $0[0].text)) },
         "match": plain(2...2) { .bool(try LinearRegex($0[0].text).isFound(in: $0[1].text)) },
-        "reReplaceAll": plain(3...3) {
-            guard let text = try LinearRegex($0[0].text).replacing(in: $0[2].text, expanding: $0[1].text) else {
-                throw Failure("reReplaceAll finds too many matches")
-            }
-            return .string(text)
-        },
+        "reReplaceAll": plain(3...3) { .string(try replacing($0[0].text, with: $0[1].text, in: $0[2].text)) },
         "args": plain(0...64) { .record(Dictionary(uniqueKeysWithValues: $0.enumerated().map { ("arg\($0)", $1) })) },
         "externalURL": Self(counts: 0...0) { .string($1.externalURL) },
         "pathPrefix": Self(counts: 0...0) { .string(URL(string: $1.externalURL)?.path() ?? "") },
@@ -72,6 +78,9 @@ struct TemplateFunction: Sendable {
         "humanizeDuration": number(GoFormat.humanizeDuration),
         "humanizePercentage": number { GoFormat.short($0 * 100) + "%" },
         "humanizeTimestamp": number(GoFormat.humanizeTimestamp),
+        "now": Self(counts: 0...0) { .float(Double($1.time) / 1000) },
+        "toTime": plain(1...1) { .time(GoTime(milliseconds: Int64(try nanoseconds($0[0]) / 1_000_000))) },
+        "toDuration": plain(1...1) { .duration(try nanoseconds($0[0])) },
         "parseDuration": plain(1...1) {
             guard let value = PrometheusDuration.milliseconds($0[0].text) else {
                 throw Failure("\($0[0].text.quoted) is no duration")
@@ -103,13 +112,13 @@ struct TemplateFunction: Sendable {
         },
     ]
 
-    private static func plain(
+    static func plain(
         _ counts: ClosedRange<Int>, _ body: @escaping @Sendable ([TemplateValue]) throws -> TemplateValue
     ) -> Self {
         Self(counts: counts) { arguments, _ in try body(arguments) }
     }
 
-    private static func text(_ change: @escaping @Sendable (String) -> String) -> Self {
+    static func text(_ change: @escaping @Sendable (String) -> String) -> Self {
         plain(1...1) { .string(change($0[0].text)) }
     }
 
@@ -125,13 +134,55 @@ struct TemplateFunction: Sendable {
     private static func order(_ left: TemplateValue, _ right: TemplateValue) throws -> Double {
         switch (left, right) {
         case (.string, .string), (.bool, .bool): left.text == right.text ? 0 : left.text < right.text ? -1 : 1
-        case (.int, .int), (.int, .float), (.float, .int), (.float, .float):
+        case (.int, .float), (.float, .int), (.float, .float):
             try left.number() == right.number() ? 0 : left.number() - right.number()
-        default: throw Failure("cannot compare \(left.text.quoted) with \(right.text.quoted): their types differ")
+        case (.nothing, .nothing): 0
+        case (.nothing, _), (_, .nothing): .nan
+        default:
+            if let first = left.integer, let second = right.integer {
+                first == second ? 0 : first < second ? -1 : 1
+            } else {
+                throw Failure("cannot compare \(left.text.quoted) with \(right.text.quoted): their types differ")
+            }
         }
     }
 
+    private static func replacing(_ pattern: String, with replacement: String, in text: String) throws -> String {
+        // A literal takes linear time, so it needs no limit on the number of matches.
+        let isLiteral: Bool = !pattern.isEmpty && !pattern.contains(where: "\\.+*?()|[]{}^$".contains)
+        if isLiteral, !replacement.contains("$") {
+            let parts: [ArraySlice<UInt8>] = Array(text.utf8).split(
+                separator: Array(pattern.utf8), omittingEmptySubsequences: false)
+            if parts.count * replacement.utf8.count <= GoTemplate.Purpose.notice.maxBytes {
+                return parts.map { String(decoding: $0, as: UTF8.self) }.joined(separator: replacement)
+            }
+        }
+        guard let result = try LinearRegex(pattern).replacing(in: text, expanding: replacement) else {
+            throw Failure("reReplaceAll finds too many matches")
+        }
+        return result
+    }
+
+    private static func nanoseconds(_ seconds: TemplateValue) throws -> Int {
+        guard let value = Int(exactly: try (seconds.number() * 1e9).rounded(.towardZero)) else {
+            throw Failure("\(seconds.text) seconds are out of range")
+        }
+        return value
+    }
+
+    private static func scriptEscaped(_ text: String) -> String {
+        let parts: [String] = text.unicodeScalars.map { scalar in
+            switch scalar {
+            case "\\", "'", "\"": "\\\(scalar)"
+            case "<", ">", "&", "=", "\0"..."\u{1F}", "\u{2028}", "\u{2029}": String(format: "\\u%04X", scalar.value)
+            default: String(scalar)
+            }
+        }
+        return parts.joined()
+    }
+
     private static func element(of owner: TemplateValue, at key: TemplateValue) throws -> TemplateValue {
+        if case .pairs = owner { return try element(of: .list(owner.elements().map(\.value)), at: key) }
         guard case .list(let values) = owner else { return try owner.field(key.text) }
         guard case .int(let index) = key, values.indices.contains(index) else {
             throw Failure("index \(key.text) is out of range")
@@ -149,6 +200,7 @@ struct TemplateFunction: Sendable {
             return Array(all[low..<high])
         }
         if case .list(let values) = arguments[0] { return .list(try part(of: values)) }
+        if case .pairs(let pairs) = arguments[0] { return .pairs(try part(of: pairs)) }
         return .string(String(decoding: try part(of: Array(arguments[0].text.utf8)), as: UTF8.self))
     }
 
@@ -160,5 +212,5 @@ struct TemplateFunction: Sendable {
         return host.contains(":") ? (text, "") : (String(host), port)
     }
 
-    private static func queryEscaped(_ text: String) -> String { URLCoding.escape(text).replacing("%20", with: "+") }
+    static func queryEscaped(_ text: String) -> String { URLCoding.escape(text).replacing("%20", with: "+") }
 }

@@ -7,27 +7,58 @@ struct TemplateParser {
     private typealias Node = GoTemplate.Node
     private typealias Term = GoTemplate.Term
 
-    private(set) var definitions: [String: [GoTemplate.Node]] = [:]
+    private static let maxWarnings: Int = 10
+
+    private(set) var definitions: [String: [GoTemplate.Node]]
+    private(set) var warnings: [(line: Int, message: String)] = []
+    private let source: String
     private var rest: Substring.UnicodeScalarView
     private let purpose: GoTemplate.Purpose
     private var variables: [String]
     private var used: [String] = []
     /// Whether the dot is the template's data, whose fields are known.
-    private var isAtRoot = true
+    private var isAtRoot: Bool
     private var isInRange = false
     private var depth = 0
 
-    init(_ text: String, purpose: GoTemplate.Purpose) {
-        (rest, self.purpose, variables) = (text.unicodeScalars[...], purpose, ["$"] + purpose.variables.keys.sorted())
+    /// - Parameter isFile: whether the text is a template file, which can be called with any data.
+    init(_ text: String, purpose: GoTemplate.Purpose, definitions: [String: [GoTemplate.Node]], isFile: Bool = false) {
+        source = text
+        rest = text.unicodeScalars[...]
+        self.purpose = purpose
+        self.definitions = definitions
+        variables = ["$"] + purpose.variables.keys.sorted()
+        isAtRoot = !isFile
     }
+
+    /// The line that the parser has reached, from 1.
+    var line: Int { source.unicodeScalars[..<rest.startIndex].count { $0 == "\n" } + 1 }
 
     mutating func template() throws -> [GoTemplate.Node] {
         let (nodes, end) = try list()
-        if let end { throw Failure("{{ \(end) }} belongs to nothing") }
-        if let name = used.first(where: { definitions[$0] == nil }) {
-            throw Failure("there is no template \(name.quoted)")
-        }
+        if let end { throw Failure("unexpected {{ \(end) }}") }
         return nodes
+    }
+
+    mutating func checkReferences() throws {
+        guard let name = used.first(where: { definitions[$0] == nil }) else { return }
+        try warn("there is no template \(name.quoted)" + EditDistance.hint(for: name, among: definitions.keys.sorted()))
+    }
+
+    /// As in Go, a body of only white space does not replace an earlier definition.
+    mutating func define(_ name: String, as body: [GoTemplate.Node]) {
+        let isBlank: Bool = body.allSatisfy {
+            if case .text(let text) = $0 { text.unicodeScalars[...].trimmed.isEmpty } else { false }
+        }
+        if !isBlank || definitions[name] == nil { definitions[name] = body }
+    }
+
+    /// Reports a mistake that only matters if its branch is executed. In a rule it is an error nevertheless.
+    private mutating func warn(_ message: String) throws {
+        guard purpose == .notice else { throw Failure(message) }
+        if warnings.count < Self.maxWarnings, !warnings.contains(where: { $0.message == message }) {
+            warnings.append((line, message))
+        }
     }
 
     /// Up to the end of the text, or after the word `end` or `else`.
@@ -57,13 +88,12 @@ struct TemplateParser {
             _ = take(until: "*/")
             _ = skip("*/")
         } else if skip(keyword: "define") {
-            let (name, outer) = (try string(), (variables, isAtRoot, isInRange))
-            (variables, isAtRoot, isInRange) = (["$"], false, false)
-            try close()
-            let (body, end) = try nested { try $0.list() }
-            guard end == "end" else { throw Failure("{{ define }} has no {{ end }}") }
-            definitions[name] = body
-            (variables, isAtRoot, isInRange) = outer
+            let name: String = try string()
+            try definition(of: name)
+        } else if skip(keyword: "block") {
+            let name: String = try string()
+            node = .template(name, try pipeline())
+            try definition(of: name)
         } else if skip(keyword: "template") {
             let name = try string()
             used.append(name)
@@ -77,6 +107,17 @@ struct TemplateParser {
         }
         try close()
         return node
+    }
+
+    /// Parses the body of `define` or `block`, up to the word `end`.
+    private mutating func definition(of name: String) throws {
+        let outer = (variables, isAtRoot, isInRange)
+        defer { (variables, isAtRoot, isInRange) = outer }
+        (variables, isAtRoot, isInRange) = (["$"], false, false)
+        try close()
+        let (body, end) = try nested { try $0.list() }
+        guard end == "end" else { throw Failure("the definition of \(name.quoted) has no {{ end }}") }
+        define(name, as: body)
     }
 
     private mutating func block(_ control: Node.Control) throws -> Node {
@@ -128,17 +169,22 @@ struct TemplateParser {
     private mutating func command(after previous: Term?) throws -> Term {
         let first = try operand()
         var arguments: [Term] = []
-        while !isAtEnd { arguments.append(try checked(operand())) }
+        while !isAtEnd {
+            let argument: Term = try operand()
+            arguments.append(try checked(argument))
+        }
         arguments += previous.map { [$0] } ?? []
         if case .call(let name, let own) = first, own.isEmpty { return try checked(.call(name, arguments)) }
+        if case .field(let owner, let name, let own) = first, own.isEmpty { return .field(owner, name, arguments) }
         guard arguments.isEmpty else { throw Failure("only a function takes arguments; is a | or a }} missing?") }
         return first
     }
 
-    private func checked(_ term: Term) throws -> Term {
+    private mutating func checked(_ term: Term) throws -> Term {
         guard case .call(let name, let arguments) = term else { return term }
-        guard TemplateFunction.all[name]?.counts.contains(arguments.count) == true else {
-            throw Failure("'\(name)' does not take \(arguments.count) argument(s)")
+        do { _ = try TemplateFunction.named(name, for: purpose, argumentCount: arguments.count) } catch {
+            try warn("\(error)")
+            return term
         }
         if name == "query", case .constant(.string(let text)) = arguments[0] {
             do { _ = try Query(text) } catch { throw Failure("query \(text.quoted): \(error)") }
@@ -155,11 +201,11 @@ struct TemplateParser {
             if case .variable(".") = term {
                 if name.isEmpty { break }
                 if isAtRoot, !purpose.fields.contains(name) {
-                    throw Failure("unknown field '.\(name)'" + EditDistance.hint(for: name, among: purpose.fields))
+                    try warn("unknown field '.\(name)'" + EditDistance.hint(for: name, among: purpose.fields))
                 }
             }
             guard !name.isEmpty else { throw unexpected("a name") }
-            (term, length) = (.field(term, name), length + 1)
+            (term, length) = (.field(term, name, []), length + 1)
         }
         return term
     }
@@ -187,10 +233,10 @@ struct TemplateParser {
             return .constant(value)
         }
         guard !name.isEmpty else { throw unexpected("a value") }
-        guard TemplateFunction.all[name] != nil else {
+        guard purpose.functions[name] != nil else {
             let hint = EditDistance.hint(
                 for: name,
-                among: variables + TemplateFunction.all.keys.sorted() + ["if", "else", "end", "range", "with"])
+                among: variables + purpose.functions.keys.sorted() + ["if", "else", "end", "range", "with"])
             throw Failure("unknown or unsupported function '\(name)'\(hint)")
         }
         return .call(name, [])

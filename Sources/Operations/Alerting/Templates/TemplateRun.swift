@@ -1,8 +1,12 @@
+import ApusPromQL
+
 /// One expansion of a `GoTemplate`.
 struct TemplateRun {
     private typealias Failure = TemplateValue.Failure
 
     private enum Flow { case next, `break`, `continue` }
+
+    private static let querySteps: Int = 1_000
 
     private let template: GoTemplate
     private let scope: TemplateScope
@@ -11,8 +15,13 @@ struct TemplateRun {
     private var output = ""
     private var steps = 0
     private var depth = 0
+    private var html: HTMLEscaper?
 
-    init(_ template: GoTemplate, scope: TemplateScope) { (self.template, self.scope) = (template, scope) }
+    init(_ template: GoTemplate, scope: TemplateScope, asHTML: Bool) {
+        self.template = template
+        self.scope = scope
+        html = asHTML ? HTMLEscaper() : nil
+    }
 
     mutating func expand(_ data: TemplateValue) throws -> String {
         variables = try template.purpose.variables.map { ($0, try data.field($1)) }
@@ -34,8 +43,8 @@ struct TemplateRun {
         try spend(1)
         for node in nodes {
             let flow = try run(node)
-            guard output.utf8.count <= GoTemplate.maxBytes else {
-                throw Failure("more than \(GoTemplate.maxBytes) bytes")
+            guard output.utf8.count <= template.purpose.maxBytes else {
+                throw Failure("more than \(template.purpose.maxBytes) bytes")
             }
             if flow != .next { return flow }
         }
@@ -44,15 +53,16 @@ struct TemplateRun {
 
     private mutating func run(_ node: GoTemplate.Node) throws -> Flow {
         switch node {
-        case .text(let text): output += text
+        case .text(let text): output += html?.markup(text) ?? text
         case .break: return .break
         case .continue: return .continue
         case .template(let name, let term):
             let data = try value(term)
-            _ = try run(template.definitions[name] ?? [], with: [("$", data), (".", data)])
+            guard let nodes = template.definitions[name] else { throw Failure("there is no template \(name.quoted)") }
+            _ = try run(nodes, with: [("$", data), (".", data)])
         case .action(let action):
             let value = try value(action.term)
-            if action.variables.isEmpty { output += value.text }
+            if action.variables.isEmpty { output += html?.escape(value) ?? value.text }
             for name in action.variables {
                 if !action.declares, let index = variables.lastIndex(where: { $0.name == name }) {
                     variables[index].value = value
@@ -67,7 +77,12 @@ struct TemplateRun {
                 return try value.isTrue
                     ? run(body, with: own + (control == .with ? [(".", value)] : [])) : run(otherwise, with: own)
             }
-            let elements = try value.elements()
+            var sequence: TemplateValue = value
+            if case .int(let count) = value {
+                try spend(min(max(0, count), template.purpose.maxSteps))
+                sequence = .list((0..<max(0, count)).map(TemplateValue.int))
+            }
+            let elements = try sequence.elements()
             if elements.isEmpty { return try run(otherwise, with: own) }
             for (key, element) in elements {
                 let own = zip(action.variables.reversed(), [element, key]).map { (name: $0, value: $1) }
@@ -82,27 +97,35 @@ struct TemplateRun {
         switch term {
         case .constant(let value): return value
         case .variable(let name): return variables.last { $0.name == name }?.value ?? .nothing
-        case .field(let owner, let name): return try value(owner).field(name, hasMethods: template.purpose == .notice)
+        case .field(let owner, let name, let terms):
+            let receiver: TemplateValue = try value(owner)
+            return try bounded(receiver.member(name, arguments: terms.map { try value($0).untrusted }))
         case .call(let name, let terms):
+            let function = try TemplateFunction.named(name, for: template.purpose, argumentCount: terms.count)
             var arguments: [TemplateValue] = []
             for term in terms {
                 let argument = try value(term)
                 if name == "and" && !argument.isTrue || name == "or" && argument.isTrue { return argument }
-                arguments.append(argument)
+                arguments.append(argument.untrusted)
             }
-            if name == "query" { try spend(GoTemplate.maxSteps / 100) }
-            let result = try TemplateFunction.all[name]?.body(arguments, scope) ?? .nothing
-            if case .string(let text) = result, text.utf8.count > GoTemplate.maxBytes {
-                throw Failure("more than \(GoTemplate.maxBytes) bytes")
-            }
+            if name == "query" { try spend(Self.querySteps) }
             // Lists can be put into each other, so that their size doubles with each step.
-            if name == "args" { try spend(result.text.utf8.count / 2) }
-            return result
+            if ["args", "list", "dict", "append"].contains(name) {
+                for argument in arguments.dropFirst(name == "append" ? 1 : 0) { try spend(argument.weight()) }
+            }
+            return try bounded(function.body(arguments, scope))
         }
+    }
+
+    private func bounded(_ value: TemplateValue) throws -> TemplateValue {
+        if case .string(let text) = value.untrusted, text.utf8.count > template.purpose.maxBytes {
+            throw Failure("more than \(template.purpose.maxBytes) bytes")
+        }
+        return value
     }
 
     private mutating func spend(_ count: Int) throws {
         steps += count
-        guard steps <= GoTemplate.maxSteps else { throw Failure("more than \(GoTemplate.maxSteps) steps") }
+        guard steps <= template.purpose.maxSteps else { throw Failure("more than \(template.purpose.maxSteps) steps") }
     }
 }

@@ -1,0 +1,59 @@
+import ApusJSON
+import Logging
+
+/// A field of a receiver that is a template.
+struct FieldTemplate: Sendable {
+    /// Nil for a field that is neither set nor has a default.
+    let template: Result<GoTemplate, TemplateValue.Failure>?
+    /// The default template, which is used if the user's fails.
+    let fallback: GoTemplate?
+}
+
+/// Fields of a receiver that are templates, by name.
+typealias FieldTemplates = [(name: String, template: FieldTemplate)]
+
+/// Expands the templates of a receiver for one notification.
+struct Rendering {
+    let message: NoticeMessage
+    let logger: Logger
+    private let data: TemplateValue
+    private let scope: TemplateScope
+
+    init(_ message: NoticeMessage, logger: Logger) {
+        self.message = message
+        self.logger = logger
+        data = message.templateData
+        scope = TemplateScope(time: AlertService.now, externalURL: message.externalURL)
+    }
+
+    /// Expands a field that decides where the notification goes.
+    ///
+    /// - Throws: `Integration.Failure` if the template fails.
+    func destination(_ field: FieldTemplate) throws -> String {
+        do { return try field.template?.get().expand(data, in: scope) ?? "" } catch {
+            throw Integration.Failure(description: "a template failed: \(error)", isFinal: true)
+        }
+    }
+
+    /// Expands a field. If that fails, returns the default text and the error, so that the alert still arrives.
+    func text(_ field: FieldTemplate, asHTML: Bool = false) -> String {
+        do { return try field.template?.get().expand(data, in: scope, asHTML: asHTML) ?? "" } catch {
+            logger.error("a notification template failed", metadata: ["error": "\(error)"])
+            let standard: String = (try? field.fallback?.expand(data, in: scope, asHTML: asHTML)) ?? ""
+            let reason: String = GoTemplate.text(of: error)
+            return standard + (standard.isEmpty ? "" : "\n") + (asHTML ? HTMLEscaper.entities(in: reason) : reason)
+        }
+    }
+
+    /// Returns the fields that are not empty, as the members of a JSON object.
+    ///
+    /// - Parameter limits: the maximum number of Unicode scalars, by name.
+    func members(_ fields: FieldTemplates, limits: [String: Int] = [:]) -> [String: JSONValue] {
+        var members: [String: JSONValue] = [:]
+        for (name, field) in fields {
+            let value: String = text(field).truncated(toScalars: limits[name] ?? .max)
+            if !value.isEmpty { members[name] = .string(value) }
+        }
+        return members
+    }
+}
