@@ -18,8 +18,23 @@ package enum Gzip {
     /// - Parameter limit: of the message that comes out, in bytes; nothing much beyond it is ever made.
     /// - Throws: `.resourceExhausted` for a larger one, `.internalError` for what is not gzip.
     package static func decompress(_ compressed: ByteBuffer, limit: Int) throws(GRPCError) -> ByteBuffer {
+        try decompress(compressed, limit: limit, windowBits: GzipEncoder.windowBits, format: "gzip")
+    }
+
+    /// Decompresses the encoding `deflate`: zlib's format (RFC 1950), or the bare stream that some senders use instead.
+    ///
+    /// - Throws: as `decompress`.
+    package static func decompress(deflated: ByteBuffer, limit: Int) throws(GRPCError) -> ByteBuffer {
+        let head: UInt16 = deflated.getInteger(at: deflated.readerIndex) ?? 0
+        let hasHeader: Bool = head & 0x8F00 == 0x0800 && head.isMultiple(of: 31)
+        return try decompress(deflated, limit: limit, windowBits: hasHeader ? 15 : -15, format: "deflate")
+    }
+
+    private static func decompress(_ compressed: ByteBuffer, limit: Int, windowBits: Int32, format: String)
+        throws(GRPCError) -> ByteBuffer
+    {
         var stream = z_stream()
-        guard inflateInit2_(&stream, GzipEncoder.windowBits, ZLIB_VERSION, Int32(MemoryLayout<z_stream>.size)) == Z_OK
+        guard inflateInit2_(&stream, windowBits, ZLIB_VERSION, Int32(MemoryLayout<z_stream>.size)) == Z_OK
         else {
             throw GRPCError(.internalError, "zlib cannot decompress", reach: .answered)
         }
@@ -42,7 +57,7 @@ package enum Gzip {
         }
         guard output.readableBytes <= limit else { throw MessageLimit.tooLarge("a decompressed message", limit: limit) }
         guard status == Z_STREAM_END, stream.avail_in == 0 else {
-            throw GRPCError(.internalError, "a compressed message is not valid gzip", reach: .answered)
+            throw GRPCError(.internalError, "a compressed message is not valid \(format)", reach: .answered)
         }
         return output
     }

@@ -7,6 +7,8 @@ struct MessageDecoder {
     let limit: Int
     /// What `grpc-encoding` said.
     var encoding = MessageEncoding.identity
+    /// Whether `grpc-encoding` said `deflate`, which a server reads but never writes.
+    var isDeflated: Bool = false
     private var pending = ByteBuffer()
 
     static let prefixBytes = 5
@@ -52,6 +54,7 @@ struct MessageDecoder {
         let message = pending.readSlice(length: length)!
         if pending.readableBytes == 0 { pending = ByteBuffer() }
         guard flag == 1 else { return message }
+        if isDeflated { return try Gzip.decompress(deflated: message, limit: limit) }
         switch encoding {
         case .gzip: return try Gzip.decompress(message, limit: limit)
         case .identity:

@@ -46,10 +46,11 @@ extension ServerConnection {
             call.head.deadline = Deadline(after: timeout, from: now)
         }
         if headers.contains(.grpcEncoding), !headers.has(.grpcEncoding, "identity") {
-            guard headers.has(.grpcEncoding, "gzip") else {
+            call.decoder.isDeflated = headers.has(.grpcEncoding, "deflate")
+            guard headers.has(.grpcEncoding, "gzip") || call.decoder.isDeflated else {
                 throw GRPCError(
                     .unimplemented,
-                    "unsupported grpc-encoding '\(headers.string(.grpcEncoding) ?? "")'; supported are identity and gzip"
+                    "unsupported grpc-encoding '\(headers.string(.grpcEncoding) ?? "")'; supported are identity, gzip and deflate"
                 )
             }
             call.decoder.encoding = .gzip

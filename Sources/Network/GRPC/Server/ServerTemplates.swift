@@ -9,7 +9,7 @@ final class ServerTemplates {
     static let headerFields: HTTP2Headers = {
         var fields = HTTP2Headers()
         fields.append(.status, "200")
-        fields.append(.grpcAcceptEncoding, MessageEncoding.accepted)
+        fields.append(.grpcAcceptEncoding, MessageEncoding.accepted + ",deflate")
         fields.append(.contentType, "application/grpc")
         return fields
     }()
