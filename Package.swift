@@ -684,7 +684,7 @@ house.tests(
     "Console",
     on: [
         "Primitives", "Channels", "Observability", "GRPC", "Coordination", "RPC", "OTLP", "Hosting", "Config",
-        "TelemetryStore", "Alerting", "Console", "KV",
+        "TelemetryStore", "Alerting", "Console", "KV", "PromQL",
     ], support: ["TestSupport"], using: [.hummingbird, .logging, .nioCore])
 house.tests(
     "Healer",

@@ -50,7 +50,7 @@ public struct ConsoleServer: Service {
                 + settings.scrapeTargets.map { Scraper(target: $0, interval: interval, store: store, logger: logger) }
         }
         if let alerts = sources.alerts { services.append(alerts) }
-        if let grpc { services.append(grpc) }
+        if let grpc { services.append(settings.requiresGRPC ? grpc : OptionalGRPCServer(server: grpc, logger: logger)) }
         // Without the store: the console is no instance for others to call. With metrics of its own, it is not among
         // the services of a process that it watches.
         host = ServiceHost(

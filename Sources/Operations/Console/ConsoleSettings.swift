@@ -5,6 +5,8 @@ import NIOCore
 public struct ConsoleSettings: Sendable {
     /// That of OTLP over HTTP, so that programs with OpenTelemetry find the console as they are.
     public static let usualPort = 4318
+    /// The port of OTLP over gRPC, which is the default protocol of the SDKs for Python and some other languages.
+    public static let usualGRPCPort: Int = 4317
 
     /// The address to listen on.
     public var host: String
@@ -20,6 +22,8 @@ public struct ConsoleSettings: Sendable {
     public var ingestToken: String?
     /// For OTLP over gRPC; 0 takes any free port. This and the next two need a console with telemetry.
     public var grpcPort: Int?
+    /// Whether the console fails if it cannot listen on `grpcPort`. Otherwise it logs a warning, and runs without gRPC.
+    public var requiresGRPC: Bool = true
     public var scrapeTargets: [ScrapeTarget] = []
     /// A second to a minute.
     public var scrapeInterval = Duration.seconds(5)

@@ -2,9 +2,10 @@
 public struct TelemetryStatistics: Hashable, Sendable, Codable {
     /// Records that were not kept. The store's metric `apus_console_dropped_total` has the same labels.
     public struct Drop: Hashable, Sendable, Codable {
-        /// `spans`, `logs` or `samples`.
+        /// `spans`, `logs` or `samples`, or `requests` for OTLP requests that could not be decoded.
         public var signal: String
-        /// `behind`, `disk`, `too_old`, `future`, `out_of_order`, `too_many_series` or `malformed`.
+        /// `behind`, `disk`, `too_old`, `future`, `out_of_order`, `duplicate`, `too_many_series`, `malformed` or
+        /// `too_large`; or `truncated` for records that were kept without a part that was too long.
         public var reason: String
         public var count: Int
     }
@@ -28,7 +29,8 @@ public struct TelemetryStatistics: Hashable, Sendable, Codable {
 }
 
 enum DropReason: String, Error {
-    case behind, disk, future, malformed
+    case behind, disk, duplicate, future, malformed, truncated
+    case tooLarge = "too_large"
     case tooOld = "too_old"
     case outOfOrder = "out_of_order"
     case tooManySeries = "too_many_series"

@@ -17,6 +17,13 @@ extension TelemetryStore {
     ///
     /// - Throws: `TelemetryStoreError.Code.behind` and `closed`.
     public func ingest(_ batch: TelemetryBatch) async throws(TelemetryStoreError) {
+        _ = try await accept(batch, of: nil)
+    }
+
+    /// Ingests a batch, and returns what was not kept.
+    ///
+    /// - Parameter signal: `spans`, `logs` or `samples`, under which the losses of decoding the batch are counted.
+    package func accept(_ batch: TelemetryBatch, of signal: String?) async throws(TelemetryStoreError) -> IngestReport {
         let isTaken = contents.withLock {
             guard $0.waitingRecords == 0 || $0.waitingRecords + batch.count <= settings.maximumWaitingRecords else {
                 return false
@@ -26,10 +33,19 @@ extension TelemetryStore {
         }
         guard isTaken else { throw TelemetryStoreError(.behind, "the store is behind with writing") }
         defer { contents.withLock { $0.waitingRecords -= batch.count } }
-        guard await writing.perform({ self.write(batch) }) else {
+        guard var report = await writing.perform({ self.write(batch) }) else {
             throw TelemetryStoreError(.closed, "the store has stopped")
         }
+        if let signal {
+            report.add(batch.unsupported, of: signal, .malformed)
+            report.add(batch.truncated, of: signal, .truncated)
+        }
+        record(report)
+        return report
     }
+
+    /// Counts a request that was rejected as a whole, because it could not be decoded.
+    package func countRejectedRequest(isTooLarge: Bool) { count([isTooLarge ? .tooLarge : .malformed], of: "requests") }
 
     /// As `ingest`, for a sender that cannot try again: a batch that the store is too busy for is counted as dropped.
     package func ingestOrDrop(_ batch: TelemetryBatch) async {
@@ -86,43 +102,55 @@ extension TelemetryStore {
             return files.map { $0.spans.services.union($0.logs.services) } ?? []
         }
         contents.withLock { $0.services = services }
-        _ = write(TelemetryBatch())
+        if let report = write(TelemetryBatch()) { record(report) }
     }
 
-    /// - Returns: whether the store is open.
-    private func write(_ batch: TelemetryBatch) -> Bool {
+    /// - Returns: what was not kept, which the caller counts; nil if the store is closed.
+    private func write(_ batch: TelemetryBatch) -> IngestReport? {
         let now = nowUnixNanoseconds
-        let (spans, logs) = (entries(batch.spans, "spans", now: now), entries(batch.logs, "logs", now: now))
-        add(batch.metrics, now: now)
+        var report = IngestReport()
+        let spans = entries(batch.spans, "spans", now: now, report: &report)
+        let logs = entries(batch.logs, "logs", now: now, report: &report)
+        add(batch.metrics, now: now, report: &report)
+        addCalls(of: batch.spans, now: now)
         let changes = metrics.withLock { $0.table.takeChanges() }
-        return files.withLock { files in
-            guard var open = files.take() else { return false }
-            if !spans.isEmpty { note(open.spans.append(spans, now: now), of: "spans") }
-            if !logs.isEmpty { note(open.logs.append(logs, now: now), of: "logs") }
-            if !changes.isEmpty { note(open.samples.append(changes, now: now), of: "samples") }
+        return files.withLock { files -> IngestReport? in
+            guard var open = files.take() else { return nil }
+            if !spans.isEmpty { report.add(lost(open.spans.append(spans, now: now)), of: "spans", .disk) }
+            if !logs.isEmpty { report.add(lost(open.logs.append(logs, now: now)), of: "logs", .disk) }
+            if !changes.isEmpty {
+                // Queries still find them in memory.
+                report.add(lost(open.samples.append(changes, now: now)), of: "samples", .disk, rejects: false)
+            }
             let bytes = open.bytes
             contents.withLock { $0.statistics.bytesOnDisk = bytes }
             files = open
-            return true
+            return report
         }
     }
 
-    private func entries(_ records: [some StoredRecord], _ signal: String, now: Int64) -> [RecordLog.Entry] {
-        var (entries, drops) = ([RecordLog.Entry](), [DropReason]())
+    private func entries(_ records: [some StoredRecord], _ signal: String, now: Int64, report: inout IngestReport)
+        -> [RecordLog.Entry]
+    {
+        var entries: [RecordLog.Entry] = []
+        var known: (context: RecordContext, bytes: [UInt8]) = (RecordContext(), [])
         for record in records {
             do {
                 try check(record.unixNanoseconds, now: now)
-                entries.append(record.bounded.entry)
+                let (bounded, context) = (record.bounded, RecordContext(resource: record.resource, scope: record.scope))
+                if bounded != record { report.add(of: signal, .truncated) }
+                if context != known.context { known = (context, context.bytes) }
+                var entry: RecordLog.Entry = bounded.entry
+                entry.context = known.bytes
+                entries.append(entry)
             } catch {
-                drops.append(error)
+                report.add(of: signal, error)
             }
         }
-        count(drops, of: signal)
         return entries
     }
 
-    private func add(_ records: [MetricRecord], now: Int64) {
-        var drops: [DropReason] = []
+    private func add(_ records: [MetricRecord], now: Int64, report: inout IngestReport) {
         for start in stride(from: 0, to: records.count, by: Self.recordsUnderLock) {
             metrics.withLock { keeper in
                 for record in records[start...].prefix(Self.recordsUnderLock) {
@@ -130,12 +158,30 @@ extension TelemetryStore {
                         try check(record.unixNanoseconds, now: now)
                         try keeper.add(record, now: now / 1_000_000)
                     } catch {
-                        drops.append(error)
+                        // The data point that an auxiliary series came with answers for its time.
+                        guard !record.isAuxiliary || error == .tooManySeries else { continue }
+                        report.add(of: "samples", error, rejects: !record.isAuxiliary)
                     }
                 }
             }
         }
-        count(drops, of: "samples")
+    }
+
+    private func addCalls(of spans: [SpanRecord], now: Int64) {
+        for start in stride(from: 0, to: spans.count, by: Self.recordsUnderLock) {
+            let calls: [(SpanRecord, SpanCall?)] = spans[start...].prefix(Self.recordsUnderLock).compactMap { span in
+                // Calls are counted when they arrive, so a backlog would look like a burst.
+                let end: Int64 = span.startUnixNanoseconds &+ span.durationNanoseconds
+                let isRecent: Bool = (now - Self.futureNanoseconds...now + Self.futureNanoseconds).contains(end)
+                return isRecent && span.kind != .internal ? (span, SpanCall(span)) : nil
+            }
+            metrics.withLock { for (span, call) in calls { $0.spans.add(span, as: call, now: now / 1_000_000) } }
+        }
+    }
+
+    private func record(_ report: IngestReport) {
+        guard !report.counts.isEmpty else { return }
+        contents.withLock { for one in report.counts { $0.statistics.drop(one.count, of: one.signal, one.reason) } }
     }
 
     private func check(_ time: Int64, now: Int64) throws(DropReason) {
@@ -150,16 +196,18 @@ extension TelemetryStore {
     }
 
     /// Logs at most once a minute: in the process that it watches, each line comes back as a batch that fails too.
-    private func note(_ failure: (count: Int, cause: DiskError)?, of signal: String) {
-        guard let failure else { return }
+    ///
+    /// - Returns: the number of records that were not written.
+    private func lost(_ failure: (count: Int, cause: DiskError)?) -> Int {
+        guard let failure else { return 0 }
         let now = nowUnixNanoseconds
         let isNews = contents.withLock { contents in
-            contents.statistics.drop(failure.count, of: signal, .disk)
             contents.lastDiskFailure = now
             guard now - contents.lastComplaint > 60_000_000_000 else { return false }
             contents.lastComplaint = now
             return true
         }
-        if isNews { logger.error("dropping telemetry that the disk refuses", metadata: ["error": "\(failure.cause)"]) }
+        if isNews { logger.error("dropping telemetry that the disk rejects", metadata: ["error": "\(failure.cause)"]) }
+        return failure.count
     }
 }

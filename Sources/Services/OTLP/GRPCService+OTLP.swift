@@ -1,53 +1,72 @@
 public import ApusGRPC
 public import ApusObservability
-import NIOCore
+package import NIOCore
 
 extension GRPCService {
     /// The three services of a collector.
     ///
-    /// - Parameter take: throws a `GRPCError` to refuse a batch: `.unavailable` makes the sender try again.
+    /// - Parameter take: throws a `GRPCError` to reject a batch: `.unavailable` makes the sender try again.
     public static func otlpCollector(_ take: @escaping @Sendable (TelemetryBatch) async throws -> Void) -> [GRPCService]
     {
         otlpCollector(admit: { _ in }, take)
     }
 
-    /// - Parameter admit: sees a call before its body is decoded, and throws to refuse it.
+    /// - Parameter admit: sees a call before its body is decoded, and throws to reject it.
     public static func otlpCollector(
         admit: @escaping @Sendable (GRPCServerCall) throws -> Void,
         _ take: @escaping @Sendable (TelemetryBatch) async throws -> Void
     ) -> [GRPCService] {
+        otlpCollector(export: { signal, body, call in
+            try admit(call)
+            let batch: TelemetryBatch
+            do {
+                batch = try TelemetryBatch(otlp: Array(buffer: body), signal: signal)
+            } catch {
+                throw GRPCError(.invalidArgument, "\(error)")
+            }
+            try await take(batch)
+            return batch.otlpResponse(signal)
+        })
+    }
+
+    /// - Parameter export: decodes a request itself, and returns the body of the response.
+    package static func otlpCollector(
+        export: @escaping @Sendable (OTLPSignal, ByteBuffer, GRPCServerCall) async throws -> [UInt8]
+    ) -> [GRPCService] {
         OTLPSignal.allCases.map { signal in
             GRPCService(signal.grpcService) { service in
-                service.unary(raw: "Export") { body, call in
-                    try admit(call)
-                    let batch: TelemetryBatch
-                    do {
-                        batch = try TelemetryBatch(otlp: Array(buffer: body), signal: signal)
-                    } catch {
-                        throw GRPCError(.invalidArgument, "\(error)")
-                    }
-                    try await take(batch)
-                    return ByteBuffer(bytes: batch.otlpResponse(signal))
-                }
+                service.unary(raw: "Export") { body, call in ByteBuffer(bytes: try await export(signal, body, call)) }
             }
         }
     }
 }
 
 extension TelemetryBatch {
-    /// What a collector answers once it has taken the batch: how many records were `unsupported`.
+    /// Returns the body of a collector's response, which is a partial success if records were `unsupported`.
     public func otlpResponse(_ signal: OTLPSignal, encoding: OTLPEncoding = .protobuf) -> [UInt8] {
-        let why = "spans need ids, and metrics must be gauges, or cumulative sums or histograms with explicit buckets"
+        let message = "spans need IDs, and data points need a name, a temporality and a valid value"
+        return signal.response(rejected: unsupported, message: unsupported > 0 ? message : "", encoding: encoding)
+    }
+}
+
+extension OTLPSignal {
+    /// Returns the body of a response. With a message it is a partial success, or a warning if nothing was rejected.
+    package func response(rejected: Int, message: String, encoding: OTLPEncoding) -> [UInt8] {
+        guard !message.isEmpty else { return encoding == .json ? Array("{}".utf8) : [] }
         guard encoding == .protobuf else {
-            let name = signal == .metrics ? "rejectedDataPoints" : "rejectedSpans"
-            let partial = #""partialSuccess":{"\#(name)":"\#(unsupported)","errorMessage":"\#(why)"}"#
-            return Array("{\(unsupported > 0 ? partial : "")}".utf8)
+            let name: String =
+                switch self {
+                case .traces: "rejectedSpans"
+                case .metrics: "rejectedDataPoints"
+                case .logs: "rejectedLogRecords"
+                }
+            return Array(
+                #"{"partialSuccess":{"\#(name)":"\#(rejected)","errorMessage":\#(JSONText.quoted(message))}}"#.utf8)
         }
         var out = OTLPWriter()
-        guard unsupported > 0 else { return [] }
         out.message(1) { partial in
-            partial.varint(1, UInt64(unsupported))
-            partial.string(2, why)
+            partial.varint(1, UInt64(rejected))
+            partial.string(2, message)
         }
         return out.bytes
     }

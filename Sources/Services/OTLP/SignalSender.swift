@@ -35,8 +35,12 @@ struct SignalSender: Sendable {
     }
 
     /// One attempt for each batch that is left, until one fails.
-    func flush() async {
+    func flush(reportsStop: Bool) async {
         var batches = signal == .metrics ? source.take() : held.withLock { $0 } + source.take()
+        if signal == .metrics, reportsStop {
+            if batches.isEmpty { batches = [TelemetryBatch()] }
+            batches[batches.count - 1].metrics.append(SignalSource.stopRecord)
+        }
         while !batches.isEmpty {
             let batch = batches.removeFirst()
             let answer = await send(batch)
@@ -82,12 +86,12 @@ struct SignalSender: Sendable {
             count(dropped: rejected, because: "rejected")
             if rejected > 0 { return report("the collector rejects some records", why) }
             if trouble.withLock({ exchange(&$0, with: nil) }) != nil {
-                logger.notice("the collector takes telemetry again", metadata: ["signal": "\(signal)"])
+                logger.notice("the collector has recovered", metadata: ["signal": "\(signal)"])
             }
         case .tryAgain: count(dropped: batch.count, because: "unavailable")
         case .refused(let why):
             count(dropped: batch.count, because: "rejected")
-            report("the collector refuses telemetry", why)
+            report("the collector rejects telemetry", why)
         }
     }
 

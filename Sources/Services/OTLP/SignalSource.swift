@@ -32,6 +32,15 @@ struct SignalSource: Sendable {
         }
     }
 
+    /// Returns the record by which a collector tells a graceful shutdown from a crash.
+    static var stopRecord: MetricRecord {
+        let now: Int64 = Timestamp.unixNanoseconds
+        return MetricRecord(
+            origin: TelemetryRecorder.origin, name: MetricRecord.stopTimeName,
+            help: "Time of the graceful shutdown of the process since the Unix epoch in seconds.",
+            value: .gauge(Double(now) / 1e9), unixNanoseconds: now)
+    }
+
     /// How many found the queue full since the last call.
     func takeDropped() -> Int {
         switch signal {

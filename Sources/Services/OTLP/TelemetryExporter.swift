@@ -27,8 +27,11 @@ public struct TelemetryExporter: Service {
     }
 
     /// The exporter that the process's `OTEL_…` variables ask for, or none. Call it after `ApusObservability.bootstrap`.
-    public static func fromEnvironment() -> [any Service] {
-        let settings = TelemetrySettings(environment: ProcessInfo.processInfo.environment)
+    public static func fromEnvironment() -> [any Service] { fromEnvironment(reportsStop: true) }
+
+    package static func fromEnvironment(reportsStop: Bool) -> [any Service] {
+        var settings = TelemetrySettings(environment: ProcessInfo.processInfo.environment)
+        settings.reportsStop = reportsStop
         return settings.destinations.isEmpty && settings.complaints.isEmpty
             ? [] : [TelemetryExporter(settings: settings)]
     }
@@ -94,8 +97,11 @@ public struct TelemetryExporter: Service {
             }
         }
         // Also after a cancellation: when a service fails, its last words are those that matter.
+        let reportsStop: Bool = settings.reportsStop && !Task.isCancelled
         await Task {
-            try? await Deadline(after: settings.flushTimeout, from: time.now()).run { await sender.flush() }
+            try? await Deadline(after: settings.flushTimeout, from: time.now()).run {
+                await sender.flush(reportsStop: reportsStop)
+            }
         }.value
     }
 }

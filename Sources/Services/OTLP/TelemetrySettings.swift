@@ -32,6 +32,9 @@ public struct TelemetrySettings: Sendable {
     public var retryFor = Duration.seconds(60)
     /// How long a stop waits for the collector.
     public var flushTimeout = Duration.seconds(2)
+    /// Whether a graceful shutdown sends `apus_process_stop_time_seconds`, after which the console raises no
+    /// `InstanceDown`. Turn it off in a `ServiceGroup` that also shuts down gracefully when a service fails.
+    public var reportsStop: Bool = true
     /// Replace what `ApusObservability.bootstrap` was told.
     public var service, instance: String?
     /// Said of the process, besides its service and instance.

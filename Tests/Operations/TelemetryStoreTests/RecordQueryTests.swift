@@ -122,7 +122,7 @@ struct RecordQueryTests {
         try await bench.store.ingest(TelemetryBatch(spans: [span] + absurd, logs: [bench.line(huge)]))
         let trace = try #require(try await bench.store.trace(.number(1)))
         #expect(trace.rows.count == 1 && trace.durationNanoseconds == 30 * 86_400 * StoreBench.second)
-        #expect(bench.store.statistics.bytesOnDisk < 200_000)
-        #expect(bench.dropped == ["spans too_old": 3, "spans future": 1])
+        #expect(bench.store.statistics.bytesOnDisk < 400_000)
+        #expect(bench.dropped == ["spans too_old": 3, "spans future": 1, "spans truncated": 1, "logs truncated": 1])
     }
 }

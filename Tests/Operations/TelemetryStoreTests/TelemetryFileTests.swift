@@ -114,12 +114,12 @@ struct TelemetryFileTests {
             try TelemetryStore(folder: bench.folder.path, logger: StoreBench.logger)
         }
         #expect(inUse?.message.contains("is in use by another console") == true)
-        let head = DiskFrame.encode(Array("apus telemetry".utf8) + [2, 0, 0, 0], index: .max)
+        let head = DiskFrame.encode(Array("apus telemetry".utf8) + [99, 0, 0, 0], index: .max)
         let later = await #expect(throws: TelemetryStoreError.self) {
             try await bench.reopen {
                 try Data(head).write(to: bench.folder.url.appending(path: DiskFolder.name("logs-", 1)))
             }
         }
-        #expect(later?.message.contains("has format 2") == true)
+        #expect(later?.message.contains("has format 99") == true)
     }
 }

@@ -60,6 +60,7 @@ extension RecordingTests {
                     $0.name == label.replacing(".", with: "_") + "_seconds"
                 }
                 #expect(series?.value == 1 && series?.trace == id)
+                #expect(collector.received("metrics").last?.name == MetricRecord.stopTimeName)
                 #expect(collector.received("attempt of logs").first?.attributes == ["token": "t"])
             }
         }

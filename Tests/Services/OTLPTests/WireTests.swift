@@ -25,7 +25,7 @@ struct WireTests {
             ("a_total", .counter(0)), ("b", .gauge(-.infinity)),
             ("c", .histogram(bounds: [1, 2], counts: [0, random.next(), 0], sum: 3)),
         ]
-        return TelemetryBatch(
+        var batch = TelemetryBatch(
             spans: [
                 SpanRecord(
                     origin: origin, traceID: context.traceID, spanID: context.spanID,
@@ -46,6 +46,15 @@ struct WireTests {
                     startUnixNanoseconds: 1,
                     unixNanoseconds: 2, exemplars: $0 == "c" ? [exemplar] : [])
             })
+        batch.spans[0].links = [SpanRecord.Link(traceID: Self.trace, spanID: Self.span, attributes: attributes)]
+        batch.spans[0].resource = attributes
+        batch.logs[0].resource = attributes
+        batch.logs[0].scope = TelemetryScope(name: "l", version: "2", attributes: attributes)
+        for index in batch.metrics.indices {
+            batch.metrics[index].isDelta = Bool.random(using: &random)
+            batch.metrics[index].isStale = index == 0
+        }
+        return batch
     }
 
     @Test func `what is written is read back`() throws {
@@ -75,6 +84,7 @@ struct WireTests {
 
     @Test(arguments: [
         ("[1]", "object"), (#"{"resourceSpans": 3}"#, "resourceSpans must be a message"), ("{", "line 1"),
+        (#"{"resourceLogs": []}"#, "must have resourceSpans"),
     ])
     func `wrong JSON is named`(text: String, flaw: String) {
         let error = #expect(throws: OTLPError.self) {
@@ -92,21 +102,24 @@ struct WireTests {
                 return try TelemetryBatch(otlp: Array(data), signal: signal, encoding: encoding)
             }
             let origin = TelemetryOrigin(service: "py")
-            let span = SpanRecord(
+            var span = SpanRecord(
                 origin: origin, traceID: Self.trace, spanID: Self.span, name: "GET /ü", kind: .server,
                 startUnixNanoseconds: 1000,
                 durationNanoseconds: 2500, error: "failed", attributes: [.init("n", -3), .init("list", "[true, 1.5]")],
                 events: [.init(name: "exception", unixNanoseconds: 2000)])
+            span.scope = TelemetryScope(name: "lib")
             let line = LogRecord(
                 origin: origin, unixNanoseconds: 7, level: .warning, logger: "lib", message: "low", traceID: Self.trace,
                 spanID: Self.span)
             let (traces, logs, metrics) = (try read(.traces), try read(.logs), try read(.metrics))
             #expect(traces.spans == [span] && traces.unsupported == 1)
             #expect(logs.logs == [line])
+            #expect(metrics.metrics.map(\.name) == ["jobs_done_total", "delta", "http_duration_seconds"])
+            #expect(metrics.metrics.map(\.isDelta) == [false, true, false] && metrics.unsupported == 0)
             #expect(
-                metrics.metrics.map(\.name) == ["jobs_done_total", "http_duration_seconds"] && metrics.unsupported == 1)
-            #expect(
-                metrics.metrics.map(\.value) == [.counter(4), .histogram(bounds: [0.5], counts: [1, 2], sum: 2.5)])
+                metrics.metrics.map(\.value) == [
+                    .counter(4), .gauge(4), .histogram(bounds: [0.5], counts: [1, 2], sum: 2.5),
+                ])
             #expect(metrics.metrics.last?.labels == [.init("http_route", "/a")])
             #expect(metrics.metrics.last?.exemplars.map(\.traceID) == [Self.trace])
         }

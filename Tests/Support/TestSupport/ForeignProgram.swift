@@ -30,11 +30,15 @@ public struct ForeignProgram: Sendable {
     public static func python(_ script: String, _ arguments: [String], packages: String, in folder: String)
         -> ForeignProgram
     {
-        let environment = ProcessInfo.processInfo.environment
-        let cache = environment["XDG_CACHE_HOME"] ?? "\(environment["HOME"] ?? "")/.cache"
-        let variables = ["PYTHONPATH=\(cache)/apus/python/\(packages)", "no_proxy=*", "NO_PROXY=*"]
+        let variables = ["PYTHONPATH=\(pythonPackages(packages))", "no_proxy=*", "NO_PROXY=*"]
         return ForeignProgram(
             variables + ["timeout", "600", "python3", "-B", script] + arguments, in: tests.appending(path: folder))
+    }
+
+    /// Returns the directory in which scripts/prepare keeps the Python packages of that name.
+    public static func pythonPackages(_ name: String) -> String {
+        let environment = ProcessInfo.processInfo.environment
+        return (environment["XDG_CACHE_HOME"] ?? "\(environment["HOME"] ?? "")/.cache") + "/apus/python/\(name)"
     }
 
     /// Builds a program of Go, into a folder that is used again.

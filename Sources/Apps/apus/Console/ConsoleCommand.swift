@@ -43,8 +43,13 @@ struct ConsoleCommand: AsyncParsableCommand {
         help: ArgumentHelp(
             "For the pages, OTLP over HTTP and the API; a port alone is on the loopback.", valueName: "host:port"))
     var listen = "127.0.0.1:\(ConsoleSettings.usualPort)"
-    @Option(help: ArgumentHelp("Also receive OTLP over gRPC, usually on 4317.", valueName: "port"))
+    @Option(
+        help: ArgumentHelp(
+            "The port for OTLP over gRPC.", discussion: "Default: 4317 if --listen has the port 4318, else none.",
+            valueName: "port"))
     var grpcPort: UInt16?
+    @Flag(help: "Do not receive OTLP over gRPC.")
+    var noGrpc: Bool = false
     @Option(
         name: [.long, .customLong("data")], help: ArgumentHelp("Its folder; created if missing.", valueName: "folder"))
     var dataDir = "apus-console-data"
@@ -134,7 +139,7 @@ struct ConsoleCommand: AsyncParsableCommand {
     }
 
     private static func announce(_ console: ConsoleServer, remarks: [String]) async throws {
-        let (url, grpc) = (try await console.boundAddress.url, try await console.boundGRPCPort)
+        let (url, grpc) = (try await console.boundAddress.url, try? await console.boundGRPCPort)
         try ConsoleAccessOptions.print(["console \(url)"] + (grpc.map { ["grpc \($0)"] } ?? []) + remarks)
     }
 
@@ -158,7 +163,10 @@ struct ConsoleCommand: AsyncParsableCommand {
             return name
         }
         var settings = ConsoleSettings(host: address.host, port: address.port, hostNames: Set(names))
-        settings.grpcPort = grpcPort.map { Int($0) }
+        guard !noGrpc || grpcPort == nil else { throw ValidationError("--no-grpc: leave out --grpc-port") }
+        let usesUsualPorts: Bool = settings.port == ConsoleSettings.usualPort && !noGrpc
+        settings.grpcPort = grpcPort.map { Int($0) } ?? (usesUsualPorts ? ConsoleSettings.usualGRPCPort : nil)
+        settings.requiresGRPC = grpcPort != nil
         settings.scrapeInterval = try ConsoleAccessOptions.duration(scrapeInterval, flag: "--scrape-interval")
         guard (.seconds(1) ... .seconds(60)).contains(settings.scrapeInterval) else {
             throw ValidationError("--scrape-interval: use 1s to 1m")

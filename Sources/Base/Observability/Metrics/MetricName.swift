@@ -14,7 +14,7 @@ package enum MetricName {
     }
 
     /// `le` belongs to the buckets, and names with two leading underscores to Prometheus itself.
-    static func label(_ label: String, isHistogram: Bool) -> String {
+    package static func label(_ label: String, isHistogram: Bool) -> String {
         let name = sanitized(label, allowsColon: false)
         if isHistogram && name == "le" || name.hasPrefix("__") { return "exported_" + name }
         return name
@@ -55,7 +55,7 @@ package enum MetricName {
         }
     }
 
-    static func number(_ value: Double) -> String {
+    package static func number(_ value: Double) -> String {
         if value.isNaN { return "NaN" }
         if value.isInfinite { return value < 0 ? "-Inf" : "+Inf" }
         if value == value.rounded(), abs(value) < 1e15 { return String(Int64(value)) }

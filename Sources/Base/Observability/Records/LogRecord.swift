@@ -12,6 +12,10 @@ public struct LogRecord: Hashable, Sendable {
     public var traceID: TraceContext.TraceID?
     public var spanID: TraceContext.SpanID?
     public var attributes: [TelemetryAttribute]
+    /// The attributes of the process, such as `service.version`, apart from the two in `origin`.
+    public var resource: [TelemetryAttribute] = []
+    /// Nil unless the scope has a version or attributes. Its name is `logger`.
+    public var scope: TelemetryScope?
 
     public init(
         origin: TelemetryOrigin, unixNanoseconds: Int64, level: Logger.Level, logger: String = "", message: String,

@@ -31,6 +31,9 @@ public struct MetricRecord: Hashable, Sendable {
         case histogram(bounds: [Double], counts: [UInt64], sum: Double)
     }
 
+    /// The gauge that an exporter sends last when its process shuts down gracefully.
+    package static let stopTimeName: String = "apus_process_stop_time_seconds"
+
     /// The process: Prometheus's `job` and `instance`.
     public var origin: TelemetryOrigin
     /// As Prometheus shows it, with `_total` or `_seconds`, and without a histogram's `_bucket`.
@@ -43,6 +46,24 @@ public struct MetricRecord: Hashable, Sendable {
     public var unixNanoseconds: Int64
     /// The latest of each bucket of a histogram that has one.
     public var exemplars: [Exemplar]
+    /// The unit in Prometheus's spelling, such as `bytes_per_second`. Empty if there is none.
+    public var unit: String = ""
+    /// Whether `value` is the change since `startUnixNanoseconds`, which a receiver adds to the earlier ones.
+    public var isDelta: Bool = false
+    /// Whether the series has ended, so that `value` has no meaning: OTLP's flag "no recorded value".
+    public var isStale: Bool = false
+    /// Whether it was received from an SDK other than that of Apus.
+    package var isForeign: Bool = false
+    /// The `service.namespace` of a foreign process.
+    package var namespace: String = ""
+    /// The name that earlier releases gave the metric, if it differs. Queries may use either.
+    package var formerName: String?
+    /// Whether the bounds are those of an exponential histogram, which change from point to point.
+    package var isExponential: Bool = false
+    /// The name of the summary whose count, sum or quantile this is.
+    package var summaryName: String?
+    /// Whether it has no data point of its own: `target_info`, or a summary's sum or quantile.
+    package var isAuxiliary: Bool = false
 
     public init(
         origin: TelemetryOrigin, name: String, help: String = "", labels: [Label] = [], value: Value,

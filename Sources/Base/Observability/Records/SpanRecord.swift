@@ -19,6 +19,21 @@ public struct SpanRecord: Hashable, Sendable {
         }
     }
 
+    /// A reference to a related span, usually of another trace, such as the producer of a message.
+    public struct Link: Hashable, Sendable {
+        public var traceID: TraceContext.TraceID
+        public var spanID: TraceContext.SpanID
+        public var attributes: [TelemetryAttribute]
+
+        public init(
+            traceID: TraceContext.TraceID, spanID: TraceContext.SpanID, attributes: [TelemetryAttribute] = []
+        ) {
+            self.traceID = traceID
+            self.spanID = spanID
+            self.attributes = attributes
+        }
+    }
+
     public var origin: TelemetryOrigin
     public var traceID: TraceContext.TraceID
     public var spanID: TraceContext.SpanID
@@ -35,6 +50,11 @@ public struct SpanRecord: Hashable, Sendable {
     public var isSampled: Bool
     public var attributes: [TelemetryAttribute]
     public var events: [Event]
+    public var links: [Link] = []
+    /// The attributes of the process, such as `service.version`, apart from the two in `origin`.
+    public var resource: [TelemetryAttribute] = []
+    /// Nil for a span that Apus recorded.
+    public var scope: TelemetryScope?
 
     public init(
         origin: TelemetryOrigin, traceID: TraceContext.TraceID, spanID: TraceContext.SpanID,

@@ -3,8 +3,10 @@ public struct TelemetryBatch: Hashable, Sendable {
     public var spans: [SpanRecord]
     public var logs: [LogRecord]
     public var metrics: [MetricRecord]
-    /// Records that a sender had, and that have no form here: spans without an id, some kinds of metrics.
+    /// The number of invalid records that were left out, such as spans without an ID.
     public var unsupported = 0
+    /// The number of records of which a part was left out for its size.
+    package var truncated: Int = 0
 
     public init(spans: [SpanRecord] = [], logs: [LogRecord] = [], metrics: [MetricRecord] = []) {
         (self.spans, self.logs, self.metrics) = (spans, logs, metrics)

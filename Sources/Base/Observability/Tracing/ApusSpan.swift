@@ -1,12 +1,13 @@
 import ApusPrimitives
 public import Tracing
 
-/// A span of `ApusTracer`. Lists among its attributes are kept as text, links as events, and URLs without their query.
+/// A span of `ApusTracer`. Lists among its attributes are kept as text, and URLs without their query.
 public final class ApusSpan: Tracing.Span {
     private struct State {
         var name: String
         var attributes = SpanAttributes()
         var events: [SpanEvent] = []
+        var links: [SpanRecord.Link] = []
         var error: String?
         var isCancelled = false
         var hasEnded = false
@@ -64,9 +65,9 @@ public final class ApusSpan: Tracing.Span {
 
     public func addLink(_ link: SpanLink) {
         guard let other = link.context[ApusTracer.Entry.self]?.span else { return }
-        var attributes = link.attributes
-        attributes["traceparent"] = other.traceparent
-        addEvent(SpanEvent(name: "link", attributes: attributes))
+        let link = SpanRecord.Link(
+            traceID: other.traceID, spanID: other.spanID, attributes: Self.converted(link.attributes))
+        state.withLock { if $0.links.count < RecordLimits.maxLinks { $0.links.append(link) } }
     }
 
     public func end<Instant: TracerInstant>(at instant: @autoclosure () -> Instant) {
@@ -83,6 +84,7 @@ public final class ApusSpan: Tracing.Span {
                     name: $0.name, unixNanoseconds: Int64(clamping: $0.nanosecondsSinceEpoch),
                     attributes: Self.converted($0.attributes))
             }
+            record.links = last.links
             return record
         }
     }

@@ -9,9 +9,16 @@ enum PlatformRules {
         - name: apus-services
           rules:
           - alert: InstanceDown
-            expr: up == 0
+            expr: up == 0 unless on (job, instance) apus_console_worker_info
             for: 1m
             labels: {severity: critical}
+            annotations:
+              summary: "{{ $labels.instance }} of {{ $labels.job }} sends no metrics."
+          # A script or a consumer may have ended normally, which the console cannot always tell from a crash.
+          - alert: InstanceDown
+            expr: up == 0 and on (job, instance) apus_console_worker_info
+            for: 1m
+            labels: {severity: warning}
             annotations:
               summary: "{{ $labels.instance }} of {{ $labels.job }} sends no metrics."
           - alert: HighErrorRate
@@ -20,6 +27,7 @@ enum PlatformRules {
               status=~"5..", route!~"/livez|/readyz|/metrics"}[2m]))
               / sum by (service) (rate(http_server_request_duration_seconds_count{
               route!~"/livez|/readyz|/metrics"}[2m])) > 0.05
+              or \(foreignErrorRate)
             for: 1m
             labels: {severity: critical}
             annotations:
@@ -28,6 +36,7 @@ enum PlatformRules {
             expr: >-
               sum by (service, peer) (rate(apus_client_call_duration_seconds_count{outcome="error"}[2m]))
               / sum by (service, peer) (rate(apus_client_call_duration_seconds_count[2m])) > 0.05
+              or \(foreignCallErrorRate)
             for: 1m
             labels: {severity: warning}
             annotations:
@@ -46,7 +55,8 @@ enum PlatformRules {
             expr: >-
               histogram_quantile(0.99,
               sum by (service, route, le) (rate(http_server_request_duration_seconds_bucket{
-              service!="apus-dialects"}[5m]))) > 1
+              service!="apus-dialects", route!=""}[5m]))) > 1
+              or \(foreignLatency(of: "http", by: "route"))
             for: 5m
             labels: {severity: warning}
             annotations:
@@ -56,7 +66,8 @@ enum PlatformRules {
           - alert: SlowCalls
             expr: >-
               histogram_quantile(0.99,
-              sum by (service, method, le) (rate(rpc_server_call_duration_seconds_bucket[5m]))) > 1
+              sum by (service, method, le) (rate(rpc_server_call_duration_seconds_bucket{method!=""}[5m]))) > 1
+              or \(foreignLatency(of: "rpc", by: "method"))
             for: 5m
             labels: {severity: warning}
             annotations:
@@ -153,8 +164,8 @@ enum PlatformRules {
               summary: "Messages in {{ $labels.job }} expired before a group read them."
           - alert: ConsoleTelemetryDropped
             expr: >-
-              max by (job) ((apus_console_dropped_total unless apus_console_dropped_total offset 10m)
-              or increase(apus_console_dropped_total[10m])) > 0
+              max by (job) ((apus_console_dropped_total{reason!="truncated"} unless apus_console_dropped_total offset 10m)
+              or increase(apus_console_dropped_total{reason!="truncated"}[10m])) > 0
             labels: {severity: warning}
             annotations:
               summary: "{{ $labels.job }} drops telemetry that it has received."

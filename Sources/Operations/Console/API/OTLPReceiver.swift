@@ -11,7 +11,7 @@ import NIOCore
 
 /// Takes spans, log lines and metrics by OTLP, over HTTP and gRPC.
 struct OTLPReceiver: Sendable {
-    /// Of one request after gzip; before it, the host's bound on bodies holds.
+    /// The limit for a request after decompression. Before it, the host's bound on bodies holds.
     static let maximumBytes = 8 << 20
     private static let encodings: [(type: String, encoding: OTLPEncoding)] = [
         ("application/x-protobuf", .protobuf), ("application/json", .json),
@@ -33,19 +33,16 @@ struct OTLPReceiver: Sendable {
     func grpcServer(host: String, port: Int, logger: Logger) -> GRPCServer {
         var settings = GRPCServerSettings(host: host, port: port)
         settings.maxReceiveBytes = Self.maximumBytes
-        let services = GRPCService.otlpCollector(
-            admit: { call in
-                let authorization = call.head.metadata["authorization"]
-                guard
-                    (try? access.admits(authorization: authorization, from: call.head.peer.address, toSend: true))
-                        == true
-                else {
-                    throw GRPCError(.unauthenticated, "the console needs its token as `authorization: Bearer …`")
-                }
-            },
-            { batch in
-                do { try await store.ingest(batch.withoutConsole) } catch { throw GRPCError(.unavailable, "\(error)") }
-            })
+        let services = GRPCService.otlpCollector(export: { signal, body, call in
+            let authorization = call.head.metadata["authorization"]
+            guard (try? access.admits(authorization: authorization, from: call.head.peer.address, toSend: true)) == true
+            else { throw GRPCError(.unauthenticated, "the console needs its token as `authorization: Bearer …`") }
+            do {
+                return try await export(signal, body, .protobuf, compression: "identity")
+            } catch let problem as Problem {
+                throw GRPCError(problem.status == 400 ? .invalidArgument : .unavailable, problem.detail ?? "")
+            }
+        })
         return GRPCServer(services: services, settings: settings, logger: logger)
     }
 
@@ -53,33 +50,56 @@ struct OTLPReceiver: Sendable {
         let given = request.headers[.contentType]
         let plain = given?.prefix { $0 != ";" && $0 != " " }.lowercased()
         guard let (type, encoding) = Self.encodings.first(where: { $0.type == plain }) else {
-            throw Problem.unsupportedMediaType(given, accepted: Self.encodings.map(\.type))
+            throw counted(Problem.unsupportedMediaType(given, accepted: Self.encodings.map(\.type)))
         }
         let compression = request.headers[.contentEncoding]?.lowercased() ?? "identity"
-        guard ["gzip", "identity"].contains(compression) else {
-            throw Problem(status: 415, detail: "The Content-Encoding must be gzip, or none.")
+        guard ["gzip", "deflate", "identity"].contains(compression) else {
+            throw counted(Problem(status: 415, detail: "The Content-Encoding must be gzip, deflate or none."))
         }
         let body = try await request.body.collect(upTo: context.maxUploadSize)
-        let batch = try await decoding.perform {
+        let response = ByteBuffer(bytes: try await export(signal, body, encoding, compression: compression))
+        return Response(status: .ok, headers: [.contentType: type], body: ResponseBody(byteBuffer: response))
+    }
+
+    /// Returns the body of the response, which is a partial success if anything was not kept.
+    ///
+    /// - Throws: `Problem`.
+    private func export(_ signal: OTLPSignal, _ body: ByteBuffer, _ encoding: OTLPEncoding, compression: String)
+        async throws -> [UInt8]
+    {
+        let batch: TelemetryBatch = try await decoding.perform {
             do {
-                let bytes = compression == "gzip" ? try Gzip.decompress(body, limit: Self.maximumBytes) : body
+                let bytes: ByteBuffer =
+                    switch compression {
+                    case "gzip": try Gzip.decompress(body, limit: Self.maximumBytes)
+                    case "deflate": try Gzip.decompress(deflated: body, limit: Self.maximumBytes)
+                    default: body
+                    }
                 return try TelemetryBatch(otlp: Array(buffer: bytes), signal: signal, encoding: encoding)
             } catch let error as GRPCError {
-                throw error.code == .resourceExhausted
-                    ? Problem.payloadTooLarge(limit: Self.maximumBytes) : Problem.badRequest("The body is not gzip.")
+                throw counted(
+                    error.code == .resourceExhausted
+                        ? Problem.payloadTooLarge(limit: Self.maximumBytes)
+                        : Problem.badRequest("The body is not \(compression)."))
             } catch {
-                throw Problem.badRequest("The body is not OTLP: \(error).")
+                throw counted(Problem.badRequest("The body is not OTLP: \(error)."))
             }
         }
         do {
-            try await store.ingest(batch.withoutConsole)
+            let records: String = signal == .traces ? "spans" : signal == .logs ? "logs" : "samples"
+            let report: IngestReport = try await store.accept(batch.withoutConsole, of: records)
+            return signal.response(rejected: report.rejected, message: report.message, encoding: encoding)
         } catch {
             throw error.code == .behind
                 ? Problem.tooManyRequests("The console is behind with writing.", retryAfter: .seconds(1))
                 : Problem.unavailable("The console is stopping.", retryAfter: .seconds(1))
         }
-        let answer = ByteBuffer(bytes: batch.otlpResponse(signal, encoding: encoding))
-        return Response(status: .ok, headers: [.contentType: type], body: ResponseBody(byteBuffer: answer))
+    }
+
+    /// Counts a rejection after which the sender drops the request.
+    private func counted(_ problem: Problem) -> Problem {
+        store.countRejectedRequest(isTooLarge: problem.status == 413)
+        return problem
     }
 }
 

@@ -26,8 +26,12 @@ struct LineReport: Codable, Sendable {
     var traceID: String?
     var spanID: String?
     var attributes: [String: String]
+    var resource: [String: String]?
+    var scope: ScopeReport?
 
     init(_ line: LogRecord) {
+        resource = line.resource.isEmpty ? nil : line.resource.texts
+        scope = line.scope.map(ScopeReport.init)
         time = Timestamp.text(unixMilliseconds: line.unixNanoseconds / 1_000_000)
         (level, service, instance) = (line.level.rawValue, line.origin.service, line.origin.instance)
         (logger, message, attributes) = (line.logger, line.message, line.attributes.texts)
@@ -35,7 +39,25 @@ struct LineReport: Codable, Sendable {
     }
 }
 
+struct ScopeReport: Codable, Sendable {
+    var name: String
+    var version: String
+    var attributes: [String: String]
+
+    init(_ scope: TelemetryScope) {
+        name = scope.name
+        version = scope.version
+        attributes = scope.attributes.texts
+    }
+}
+
 struct SpanReport: Codable, Sendable {
+    struct Link: Codable, Sendable {
+        var traceID: String
+        var spanID: String
+        var attributes: [String: String]
+    }
+
     struct Event: Codable, Sendable {
         var name: String
         var attributes: [String: String]
@@ -53,8 +75,19 @@ struct SpanReport: Codable, Sendable {
     var isSampled: Bool
     var attributes: [String: String]
     var events: [Event]
+    /// These four are optional so that the responses of an earlier release can be read.
+    var kind: String?
+    var links: [Link]?
+    var resource: [String: String]?
+    var scope: ScopeReport?
 
     init(_ span: SpanRecord) {
+        kind = "\(span.kind)"
+        links = span.links.map {
+            Link(traceID: "\($0.traceID)", spanID: "\($0.spanID)", attributes: $0.attributes.texts)
+        }
+        resource = span.resource.texts
+        scope = span.scope.map(ScopeReport.init)
         (traceID, spanID, parentSpanID) = ("\(span.traceID)", "\(span.spanID)", span.parentSpanID?.description)
         (service, instance, name) = (span.origin.service, span.origin.instance, span.name)
         time = Timestamp.text(unixMilliseconds: span.startUnixNanoseconds / 1_000_000)

@@ -2,7 +2,7 @@ import ApusAlerting
 import ApusTelemetryStore
 import Foundation
 
-/// The service graph as it is used, and whatever needs a look.
+/// The service graph as it is used, and whatever needs attention.
 struct OverviewSection: ConsoleSection {
     let tab = ConsoleTab(title: "Overview", path: "/overview")
     let telemetry: TelemetryStore
@@ -52,8 +52,12 @@ struct OverviewSection: ConsoleSection {
             ]
         }
         let drops = telemetry.statistics.dropped
-        let dropped = HTML.table(["What", "Why", "How many"], drops, whenEmpty: "") {
-            ["\($0.signal)", "\($0.reason.replacing("_", with: " "))", .number(String($0.count))]
+        let dropped = HTML.table(["Signal", "Reason", "Count"], drops, whenEmpty: "") {
+            [
+                "\($0.signal)",
+                "<span class='long'>\($0.reason.replacing("_", with: " ")) <small>\($0.explanation)</small></span>",
+                .number(String($0.count)),
+            ]
         }
         return """
             \(if: !silent.isEmpty, .card("Processes that have fallen silent", processes))

@@ -1,3 +1,4 @@
+import ApusObservability
 import ApusPromQL
 import ApusTelemetryStore
 
@@ -37,16 +38,49 @@ struct RouteSeries {
 
     /// Calls a second.
     func rates(onlyFailed: Bool = false) throws -> [Key: [Sample]] {
-        try series(onlyFailed ? [#"status=~"5..""#] : []) { family, by, selector in
+        let own = try series(onlyFailed ? [#"status=~"5..""#] : []) { family, by, selector in
             "sum by (\(by)) (rate(\(family.counter)\(selector)))"
+        }
+        return try addingForeign(to: own) { convention, by, matchers in
+            "sum by (\(by)) (\(convention.rate("_count", matchers, over: foreignWindow(convention), onlyFailed: onlyFailed)))"
         }
     }
 
     /// In seconds.
     func quantile(_ share: Double) throws -> [Key: [Sample]] {
-        try series([]) { family, by, selector in
+        let own = try series([]) { family, by, selector in
             "histogram_quantile(\(share), sum by (le, \(by)) (rate(\(family.histogram)_bucket\(selector))))"
         }
+        return try addingForeign(to: own) { convention, by, matchers in
+            let rate: String = convention.rate("_bucket", matchers, over: foreignWindow(convention))
+            return "histogram_quantile(\(share), sum by (le, \(by)) (\(rate))) / \(convention.unitsPerSecond)"
+        }
+    }
+
+    /// Other SDKs export metrics once a minute, and `rate` needs two samples.
+    private func foreignWindow(_ convention: CallConvention) -> String {
+        convention.protocolName == nil || period.stepMilliseconds > 75_000 ? period.rateWindow : "150s"
+    }
+
+    private func addingForeign(
+        to own: [Key: [Sample]], query: (CallConvention, _ by: String, _ matchers: [String]) -> String
+    )
+        throws -> [Key: [Sample]]
+    {
+        var found: [Key: [Sample]] = own
+        let matchers: [String] = service.map { [LabelMatcher("job", equals: $0).description] } ?? []
+        for convention in CallConvention.servers {
+            let by: String = (["job"] + convention.routeLabels).joined(separator: ",")
+            for series in try telemetry.range(query(convention, by, matchers), in: period) {
+                let (job, route) = (series.labels["job"], convention.route { series.labels[$0] })
+                // The job may begin with a namespace.
+                for name in [job, String(job.drop { $0 != "/" }.dropFirst())] where !name.isEmpty {
+                    let key = Key(service: name, route: route)
+                    found[key] = found[key] ?? series.samples
+                }
+            }
+        }
+        return found
     }
 
     private func series(_ matchers: [String], query: (Family, _ by: String, _ selector: String) -> String) throws
@@ -62,7 +96,8 @@ struct RouteSeries {
                 let key = Key(
                     service: family.isGateway ? ServiceGraph.gateway : series.labels["service"],
                     route: family.labels.map { series.labels[$0] }.joined(separator: " "))
-                found[key] = series.samples
+                // The series of other SDKs have the same name, but none of these labels.
+                if !key.service.isEmpty { found[key] = series.samples }
             }
         }
         return found

@@ -47,10 +47,17 @@ extension ConsoleClient {
             let remark = row.isOrphan && row.span.isSampled ? " (its parent is missing)" : ""
             let attributes = showsAttributes ? TerminalText.pairs(row.span.attributes) : ""
             lines.append(lead + "\(row.span.service): \(row.span.name)".visible + attributes + remark)
-            let notes =
-                (row.span.error.map { ["FAILED \($0.visible)"] } ?? [])
-                + row.span.events.map { "event \($0.name.visible)\(TerminalText.pairs($0.attributes))" }
-                + row.logs.map { "\($0.level.uppercased()) \($0.message)".visible + TerminalText.pairs($0.attributes) }
+            var notes: [String] = row.span.error.map { ["FAILED \($0.visible)"] } ?? []
+            if showsAttributes, let resource = row.span.resource, !resource.isEmpty {
+                notes.append("resource\(TerminalText.pairs(resource))")
+            }
+            notes += row.span.events.map { "event \($0.name.visible)\(TerminalText.pairs($0.attributes))" }
+            for link in row.span.links ?? [] {
+                notes.append("link \(link.traceID) \(link.spanID)".visible + TerminalText.pairs(link.attributes))
+            }
+            notes += row.logs.map {
+                "\($0.level.uppercased()) \($0.message)".visible + TerminalText.pairs($0.attributes)
+            }
             lines += notes.map { String(repeating: " ", count: lead.count) + "> " + $0 }
         }
         if !trace.rows.isEmpty && !trace.logsWithoutSpan.isEmpty { lines.append("") }

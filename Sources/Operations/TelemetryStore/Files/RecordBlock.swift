@@ -34,15 +34,26 @@ struct RecordBlock: Sendable {
     }
 
     /// Blocks the thread. What has expired or was damaged since it was written is left out.
-    func records() -> [(end: RecordPosition, bytes: ArraySlice<UInt8>)] {
+    func records() -> [(end: RecordPosition, bytes: ArraySlice<UInt8>, context: ArraySlice<UInt8>)] {
         guard let bytes = try? DiskFile(path, .read).read(at: start.byte, count: length) else { return [] }
-        return RecordFrame.all(in: bytes, from: start.byte).flatMap(\.records).map {
-            (RecordPosition(segment: start.segment, byte: start.byte + $0.endIndex), $0)
+        var all: [(end: RecordPosition, bytes: ArraySlice<UInt8>, context: ArraySlice<UInt8>)] = []
+        for frame in RecordFrame.all(in: bytes, from: start.byte) {
+            var (rest, context) = (frame.records[...], ArraySlice<UInt8>())
+            while let record = rest.popFirst() {
+                if record.isEmpty {
+                    context = rest.popFirst() ?? []
+                } else {
+                    all.append(
+                        (RecordPosition(segment: start.segment, byte: start.byte + record.endIndex), record, context))
+                }
+            }
         }
+        return all
     }
 }
 
 /// One write: a summary, then records with their lengths. The index in its header is its place in the file.
+/// An empty record announces that the next is the context of those that follow.
 struct RecordFrame {
     let offset: Int
     let length: Int

@@ -10,6 +10,8 @@ struct RecordLog {
     struct Entry {
         let bytes: [UInt8]
         let summary: RecordSummary
+        /// The resource and the scope, which a frame has once for neighbours that share them.
+        var context: [UInt8] = []
     }
 
     private struct Segment {
@@ -20,7 +22,9 @@ struct RecordLog {
         var services: Set<String> = []
     }
 
-    static let formatVersion: UInt32 = 1
+    /// Format 2 adds contexts, links, former names, exponential histograms and runs of unchanged columns. Whatever is
+    /// valid in format 1 means the same in it, so older files are read as they are.
+    static let formatVersion: UInt32 = 2
     static let maximumServices = 1000
     private static let magic = Array("apus telemetry".utf8)
     /// The oldest sixteenth goes at once, by bytes or by age.
@@ -68,8 +72,14 @@ struct RecordLog {
         while !rest.isEmpty {
             let left = rest.count
             var (summary, records) = (RecordSummary(), ByteWriter())
+            var context: [UInt8] = []
             while records.bytes.count < min(RecordBlock.usualBytes, segmentBytes), let entry = rest.popFirst() {
                 summary.add(entry.summary)
+                if entry.context != context {
+                    context = entry.context
+                    records.write(Bytes([]))
+                    records.write(Bytes(context))
+                }
                 records.write(Bytes(entry.bytes))
             }
             do {
@@ -173,11 +183,11 @@ struct RecordLog {
         guard CRC32C.checksum(payload) == header.checksum, payload.starts(with: magic),
             let version = try? reader.read(UInt32.self)
         else { return 0 }
-        guard version == formatVersion else {
+        guard (1...formatVersion).contains(version) else {
             throw TelemetryStoreError(
                 .cannotOpen,
-                "\(path) has format \(version), and this version of Apus reads format \(formatVersion): "
-                    + "use a later version, or another folder")
+                "\(path) has format \(version), and this version of Apus reads formats 1 to \(formatVersion): "
+                    + "use a later version, or another directory")
         }
         return header.frameBytes
     }

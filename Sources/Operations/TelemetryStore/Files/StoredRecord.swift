@@ -3,8 +3,10 @@ import ApusPrimitives
 import Logging
 
 /// A span or a log line as the files have it.
-protocol StoredRecord: BoundedRecord {
+protocol StoredRecord: BoundedRecord, Equatable {
     var unixNanoseconds: Int64 { get }
+    var resource: [TelemetryAttribute] { get set }
+    var scope: TelemetryScope? { get set }
     /// Of a record that is `bounded`.
     var entry: RecordLog.Entry { get }
 
@@ -33,6 +35,12 @@ extension SpanRecord: StoredRecord {
             writer.writeVariable(time)
             writer.write(event.attributes)
         }
+        if !links.isEmpty {
+            writer.writeList(links) { writer, link in
+                for number in [link.traceID.high, link.traceID.low, link.spanID.value] { writer.write(number) }
+                writer.write(link.attributes)
+            }
+        }
         let summary = RecordSummary(
             time: startUnixNanoseconds, severity: error == nil ? 0 : 1, duration: duration, trace: traceID,
             service: origin.service.asName)
@@ -58,6 +66,13 @@ extension SpanRecord: StoredRecord {
                     name: $0.readString(), unixNanoseconds: $0.readVariable(Int64.self), attributes: $0.readAttributes()
                 )
             })
+        guard reader.remaining > 0 else { return }
+        links = try reader.readList { reader in
+            guard let traceID = try TraceContext.TraceID(high: reader.read(), low: reader.read()),
+                let spanID = try TraceContext.SpanID(reader.read(UInt64.self))
+            else { throw ByteReader.Malformed(offset: reader.offset, expected: "the IDs of a link") }
+            return Link(traceID: traceID, spanID: spanID, attributes: try reader.readAttributes())
+        }
     }
 }
 
@@ -107,7 +122,7 @@ extension ByteWriter {
     }
 
     /// Numbers are written as text too, so that a search finds them in the bytes.
-    fileprivate mutating func write(_ attributes: [TelemetryAttribute]) {
+    mutating func write(_ attributes: [TelemetryAttribute]) {
         for attribute in attributes {
             let type: UInt8 =
                 switch attribute.value {
@@ -135,7 +150,7 @@ extension ByteReader {
         try TelemetryOrigin(service: readString(), instance: readString())
     }
 
-    fileprivate mutating func readAttributes() throws -> [TelemetryAttribute] {
+    mutating func readAttributes() throws -> [TelemetryAttribute] {
         var attributes: [TelemetryAttribute] = []
         while case let type = try read(UInt8.self), type != 0 {
             let (key, text) = try (readString(), readString())

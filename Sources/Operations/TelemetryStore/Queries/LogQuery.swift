@@ -26,7 +26,7 @@ public struct LogQuery: Hashable, Sendable {
     func matches(_ line: LogRecord, words: SearchWords) -> Bool {
         time.contains(line.unixNanoseconds) && (service == nil || service == line.origin.service) && line.level >= level
             && (traceID == nil || traceID == line.traceID)
-            && words.areAll(in: [line.message], attributes: line.attributes)
+            && words.areAll(in: [line.message], attributes: line.attributes, resource: line.resource)
     }
 }
 

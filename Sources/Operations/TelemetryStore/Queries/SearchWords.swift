@@ -17,14 +17,26 @@ struct SearchWords: Sendable {
     }
 
     /// False if the record need not be decoded.
-    func mayBe(in record: ArraySlice<UInt8>) -> Bool {
-        record.withUnsafeBufferPointer { bytes in pieces.allSatisfy { Self.has(bytes, $0) } }
+    func mayBe(in record: ArraySlice<UInt8>, or context: ArraySlice<UInt8>) -> Bool {
+        pieces.allSatisfy { piece in
+            record.withUnsafeBufferPointer { Self.has($0, piece) }
+                || context.withUnsafeBufferPointer { Self.has($0, piece) }
+        }
     }
 
-    func areAll(in texts: @autoclosure () -> [String], attributes: @autoclosure () -> [TelemetryAttribute]) -> Bool {
+    /// - Parameter resource: matches only words with `=`, or a search for `python` would find every record of a service.
+    func areAll(
+        in texts: @autoclosure () -> [String], attributes: @autoclosure () -> [TelemetryAttribute],
+        resource: [TelemetryAttribute]
+    ) -> Bool {
         guard !words.isEmpty else { return true }
         var text = (texts() + attributes().map { "\($0.key)=\($0.value)" }).joined(separator: " ")
-        return text.withUTF8 { bytes in words.allSatisfy { Self.has(bytes, $0) } }
+        return words.allSatisfy { word in
+            if text.withUTF8({ Self.has($0, word) }) { return true }
+            guard word.contains(UInt8(ascii: "=")) else { return false }
+            var pairs: String = resource.map { "\($0.key)=\($0.value)" }.joined(separator: " ")
+            return pairs.withUTF8 { Self.has($0, word) }
+        }
     }
 
     private static func has(_ text: UnsafeBufferPointer<UInt8>, _ word: [UInt8]) -> Bool {

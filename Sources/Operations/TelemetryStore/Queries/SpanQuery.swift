@@ -29,6 +29,6 @@ public struct SpanQuery: Hashable, Sendable {
             && slowerThan.map { .nanoseconds(span.durationNanoseconds) > $0 } ?? true
             && words.areAll(
                 in: [span.name, span.error ?? ""] + span.events.map(\.name),
-                attributes: span.attributes + span.events.flatMap(\.attributes))
+                attributes: span.attributes + span.events.flatMap(\.attributes), resource: span.resource)
     }
 }

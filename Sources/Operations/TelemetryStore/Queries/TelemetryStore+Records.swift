@@ -89,11 +89,17 @@ extension TelemetryStore {
     ) async throws -> [(end: RecordPosition, record: Record)] {
         try Task.checkCancellation()
         return await reading.perform {
-            block.records().compactMap { end, bytes -> (end: RecordPosition, record: Record)? in
-                guard after.map({ end > $0 }) ?? true, words.mayBe(in: bytes) else { return nil }
+            var known: (bytes: ArraySlice<UInt8>, context: RecordContext) = ([], RecordContext())
+            return block.records().compactMap { end, bytes, context -> (end: RecordPosition, record: Record)? in
+                guard after.map({ end > $0 }) ?? true, words.mayBe(in: bytes, or: context) else { return nil }
                 var reader = ByteReader(bytes)
-                guard let record = try? Record(from: &reader), matches(record) else { return nil }
-                return (end, record)
+                guard var record = try? Record(from: &reader) else { return nil }
+                if context.indices != known.bytes.indices {
+                    known = (context, (try? RecordContext(context)) ?? RecordContext())
+                }
+                record.resource = known.context.resource
+                record.scope = known.context.scope
+                return matches(record) ? (end, record) : nil
             }
         }
     }

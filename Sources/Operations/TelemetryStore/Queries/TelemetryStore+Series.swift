@@ -3,7 +3,7 @@ import ApusPrimitives
 public import ApusPromQL
 
 extension TelemetryStore: SeriesSource {
-    private static let histogramSuffixes = ["_bucket", "_count", "_sum"]
+    static let histogramSuffixes = ["_bucket", "_count", "_sum"]
 
     /// The series as Prometheus would have them. Times are Unix milliseconds.
     ///
@@ -59,9 +59,20 @@ extension TelemetryStore: SeriesSource {
         let onName = matchers.filter { $0.name == Labels.metricName }
         let onBound = matchers.filter { $0.name == "le" }
         let others = matchers.filter { $0.name != Labels.metricName && $0.name != "le" }
-        return metrics.withLock { $0.table.streams(named: names) }.compactMap { stream in
-            guard stream.firstTime <= to, stream.lastTime >= from, others.matches(stream.key.labels) else { return nil }
-            let wanted = stream.key.series.filter { onName.matches($0.labels) && onBound.matches($0.labels) }
+        var found: [(stream: SampleStream, key: StreamKey)] = []
+        var usedColumns: [String: Set<Int>] = [:]
+        for stream in metrics.withLock({ $0.table.streams(named: names) }) {
+            guard stream.firstTime <= to, stream.lastTime >= from, let key = stream.key.spelled(for: matchers),
+                others.matches(key.labels)
+            else { continue }
+            found.append((stream, key))
+            if key.isExponential { usedColumns[key.labels.name, default: []].formUnion(stream.usedColumns) }
+        }
+        return found.compactMap { stream, key in
+            let all =
+                key.isExponential
+                ? ExponentialGrid.series(of: key, used: usedColumns[key.labels.name] ?? []) : key.series
+            let wanted = all.filter { onName.matches($0.labels) && onBound.matches($0.labels) }
             return wanted.isEmpty ? nil : (stream, wanted)
         }
     }

@@ -4,29 +4,9 @@ import ApusPromQL
 /// Turns the metrics that processes send into streams, and says of each process whether it is `up`. Times are Unix
 /// milliseconds.
 struct MetricKeeper: Sendable {
-    private struct Process {
-        /// By the store's clock.
-        var firstHeard: Int64
-        var lastHeard: Int64
-        /// Of its last two exports, by its own clock.
-        var export: Int64?
-        var exportBefore: Int64?
-        /// It is scraped, and the scraper writes `up`.
-        var isScraped = false
-        var isUp = true
-        /// It has come in the place of one that fell silent.
-        var isSuccessor = false
-
-        /// Until it has sent twice, OpenTelemetry's usual interval of a minute is allowed for.
-        var patience: Int64 {
-            guard let export, let exportBefore else { return MetricKeeper.firstPatience }
-            return min(max(3 * (export - exportBefore), MetricKeeper.leastPatience), StreamTable.staleAfter)
-        }
-    }
-
     static let maximumProcesses = 2000
-    static let leastPatience: Int64 = 15_000
-    static let firstPatience: Int64 = 75_000
+    /// Marks the processes that are `ProcessState.isWorker`, for which `InstanceDown` is only a warning.
+    static let workerMetric: String = "apus_console_worker_info"
     /// How long `up` stays 0 for a process that neither returns nor is replaced.
     static let forgetAfter: Int64 = 900_000
 
@@ -34,18 +14,30 @@ struct MetricKeeper: Sendable {
     static let overlap: Int64 = 120_000
 
     var table: StreamTable
-    private var processes: [TelemetryOrigin: Process] = [:]
+    var spans: SpanMetrics
+    /// By job and instance.
+    private var processes: [TelemetryOrigin: ProcessState] = [:]
     /// Nobody is silent for the time that the store was not there.
     private let openedAt: Int64
 
     /// - Parameter table: as read from the files; processes that had an `up` are expected back.
     init(table: StreamTable, now: Int64) {
         (self.table, openedAt) = (table, now)
+        spans = SpanMetrics(now: now)
         for stream in table.streams(named: ["up"]) where !stream.isEnded && stream.lastTime > now - Self.forgetAfter {
             let rows = stream.rows(from: now - Self.forgetAfter, to: .max)
             guard let heard = rows.last(where: { $0.values == [1] })?.time else { continue }
-            processes[stream.key.origin] = Process(
-                firstHeard: stream.firstTime, lastHeard: heard, isUp: rows.last?.values == [1])
+            var process = ProcessState(firstHeard: stream.firstTime, lastHeard: heard)
+            process.isUp = rows.last?.values == [1]
+            process.formerJob = stream.key.former["job"]
+            processes[stream.key.origin] = process
+        }
+        for stream in table.streams(named: [Self.workerMetric]) where !stream.isEnded {
+            processes[stream.key.origin]?.isForeign = true
+        }
+        for stream in table.streams(named: [MetricRecord.stopTimeName]) where !stream.isEnded {
+            let heard: Int64 = processes[stream.key.origin]?.lastHeard ?? now
+            processes[stream.key.origin]?.hasStopped = heard - stream.lastTime <= ProcessState.minTimeout
         }
     }
 
@@ -59,55 +51,92 @@ struct MetricKeeper: Sendable {
     }
 
     mutating func add(_ record: MetricRecord, now: Int64) throws(DropReason) {
-        let (key, row) = (StreamKey(record), record.row)
+        let key = StreamKey(record)
         guard key.isWithinBounds else { throw .malformed }
-        guard processes[record.origin] != nil || processes.count < Self.maximumProcesses else { throw .tooManySeries }
-        var process = processes[record.origin] ?? Process(firstHeard: now, lastHeard: now)
-        // Some exporters give each series a time of its own.
-        if row.time > (process.export ?? 0) + 500 {
-            (process.exportBefore, process.export) = (process.export, row.time)
-        }
-        process.lastHeard = now
-        process.isUp = !record.isUp || row.values != [0]
-        process.isScraped = process.isScraped || record.isUp
-        processes[record.origin] = process
+        guard !record.isStale else { return try end(key, at: record.unixNanoseconds / 1_000_000) }
+        let origin = TelemetryOrigin(service: record.origin.job(in: record.namespace), instance: record.origin.instance)
+        guard processes[origin] != nil || processes.count < Self.maximumProcesses else { throw .tooManySeries }
+        let last = table.tail(of: key)
+        var process = processes[origin] ?? ProcessState(firstHeard: now, lastHeard: now)
+        process.note(record, lastTime: record.isAuxiliary ? nil : last?.time, now: now)
+        processes[origin] = process
 
-        if let time = zeroTime(record, process, lastTime: table.lastTime(of: key)), time < row.time {
-            try table.append(SampleRow(time: time, values: Array(repeating: 0, count: key.width)), to: key)
+        var row: SampleRow = record.row
+        let zero: Int64? = record.isDelta ? nil : zeroTime(record, process, lastTime: last?.time)
+        if record.isExponential, case .histogram(let bounds, _, _) = record.value {
+            let previous: [Double]? = record.isDelta || zero != nil ? nil : last?.values
+            row.values = ExponentialGrid.row(row.values ?? [], bounds: bounds, after: previous)
+        }
+        if record.isDelta {
+            if case .counter(let change) = record.value, change < 0 { throw .malformed }
+            let window = (start: record.startUnixNanoseconds, end: record.unixNanoseconds)
+            return try table.add(delta: row.values ?? [], during: window, to: key, exemplars: record.exemplars)
+        }
+        if let last, last.time == row.time,
+            last.isEnded || !last.values.elementsEqual(row.values ?? [], by: { $0.bitPattern == $1.bitPattern })
+        {
+            throw .duplicate
+        }
+        if let zero, zero < row.time {
+            try table.append(SampleRow(time: zero, values: Array(repeating: 0, count: key.width)), to: key)
         }
         try table.append(row, to: key, exemplars: record.exemplars)
-        if record.isUp { table.end(record.origin, at: row.time) }
+        // A collector that scrapes marks the ends of series itself, and sends `up` anywhere in a request.
+        if record.isUp, !record.isForeign { table.end(origin, at: row.time) }
     }
 
-    /// Writes `up` for each process that pushes.
+    /// Writes `up` for each process that pushes, and the metrics that are derived from spans.
     ///
     /// - Returns: a reason for each sample that was dropped.
     mutating func tick(now: Int64) -> [DropReason] {
-        var drops: [DropReason] = []
+        var served: [String: Set<String>] = [:]
+        for (origin, process) in processes where process.isUp {
+            served[origin.service, default: []].formUnion(process.protocols)
+        }
+        var drops: [DropReason] = spans.flush(to: &table, except: served, now: now)
         for (origin, process) in processes.sorted(by: { $0.value.lastHeard < $1.value.lastHeard }) {
-            let isSilent = now - max(process.lastHeard, openedAt) > process.patience
-            if isSilent {
-                processes[origin]?.isUp = false
-                table.end(origin, at: now)
-            }
+            let isSilent = now - max(process.lastHeard, openedAt) > process.timeout
+            let hasEnded: Bool = isSilent && process.hasEndedNormally
             let isAway = isSilent || process.lastHeard < openedAt
-            let isGone = now - process.lastHeard > Self.forgetAfter || isAway && claimSuccessor(of: origin, process)
-            let up = StreamKey(labels: Labels(name: "up", ["job": origin.service, "instance": origin.instance]))
+            let isGone =
+                now - process.lastHeard > Self.forgetAfter || isAway && claimSuccessor(of: origin, process) || hasEnded
+            if isSilent { processes[origin]?.isUp = false }
+            // The results of a script stay in queries for the lookback, as in Prometheus.
+            if isSilent || isGone, !(hasEnded && process.isWorker) { table.end(origin, at: now) }
+            func key(_ name: String) -> StreamKey {
+                let labels = Labels(name: name, ["job": origin.service, "instance": origin.instance])
+                return StreamKey(labels: labels, former: ["job": process.formerJob])
+            }
+            // Only markers: without one, the series goes stale by its age.
+            if isGone || !process.isWorker { try? table.append(SampleRow(time: now), to: key(Self.workerMetric)) }
             if isGone {
                 processes[origin] = nil
-                table.end(origin, at: now)
-                // Only a marker: without it, the series goes stale by its age.
-                try? table.append(SampleRow(time: now), to: up)
+                try? table.append(SampleRow(time: now), to: key("up"))
             } else if !process.isScraped {
-                let row = SampleRow(time: now, values: [process.isUp && !isSilent ? 1 : 0])
-                do throws(DropReason) { try table.append(row, to: up) } catch { drops.append(error) }
+                do throws(DropReason) {
+                    try table.append(SampleRow(time: now, values: [process.isUp && !isSilent ? 1 : 0]), to: key("up"))
+                    if process.isWorker {
+                        try table.append(SampleRow(time: now, values: [1]), to: key(Self.workerMetric))
+                    }
+                } catch {
+                    drops.append(error)
+                }
             }
         }
         return drops
     }
 
+    /// Ends a series. The last point of a histogram need not repeat its bounds.
+    private mutating func end(_ key: StreamKey, at time: Int64) throws(DropReason) {
+        var keys: [StreamKey] = [key]
+        if key.bounds != nil, table.lastTime(of: key) == nil {
+            keys = table.streams(named: [key.labels.name]).map(\.key).filter { $0.labels == key.labels }
+        }
+        for key in keys { try table.append(SampleRow(time: time), to: key) }
+    }
+
     /// A process that restarts under a new instance ID is not down.
-    private mutating func claimSuccessor(of origin: TelemetryOrigin, _ silent: Process) -> Bool {
+    private mutating func claimSuccessor(of origin: TelemetryOrigin, _ silent: ProcessState) -> Bool {
         // In a rolling deployment the new one comes first. One that came together with the silent one is its sibling.
         let since = min(silent.lastHeard, max(silent.lastHeard - Self.overlap, silent.firstHeard + Self.overlap))
         let later = processes.filter { $0.service == origin.service && $1.firstHeard > since && !$1.isSuccessor }
@@ -117,11 +146,11 @@ struct MetricKeeper: Sendable {
     }
 
     /// When a new or restarted counter or histogram was zero. Without that sample, `rate` would miss the first errors of a route.
-    private func zeroTime(_ record: MetricRecord, _ process: Process, lastTime: Int64?) -> Int64? {
+    private func zeroTime(_ record: MetricRecord, _ process: ProcessState, lastTime: Int64?) -> Int64? {
         if case .gauge = record.value { return nil }
         let start = record.startUnixNanoseconds / 1_000_000
         guard start > lastTime ?? 0 else { return nil }
         if let before = process.exportBefore { return max(before, start) }
-        return record.unixNanoseconds / 1_000_000 - start < Self.firstPatience ? start : nil
+        return record.unixNanoseconds / 1_000_000 - start < ProcessState.firstTimeout ? start : nil
     }
 }

@@ -34,7 +34,19 @@ struct RowCoder: Sendable {
         guard let new = row.values else { return }
         defer { values = new }
         guard kind == .changed else { return }
+        var unchanged: Int64 = 0
+        /// A step is twice a difference, or 1 before the bits of a value, or `2 * n + 1` for n unchanged columns.
+        func endRun() {
+            if unchanged > 0 { writer.writeVariable(2 * unchanged + 1) }
+            unchanged = 0
+        }
+        defer { endRun() }
         for (old, new) in zip(values, new) {
+            guard old.bitPattern != new.bitPattern else {
+                unchanged += 1
+                continue
+            }
+            endRun()
             if let old = Self.whole(old), let new = Self.whole(new) {
                 writer.writeVariable((new - old) * 2)
             } else {
@@ -49,9 +61,15 @@ struct RowCoder: Sendable {
         time &+= Int64(bitPattern: head) >> 2
         let kind = Kind(rawValue: head & 3) ?? .ended
         if kind == .changed {
-            for column in values.indices {
+            var column: Int = 0
+            while column < values.count {
                 let step = try reader.readVariable(Int64.self)
+                if step > 1, step & 1 == 1 {
+                    column += Int(step / 2)
+                    continue
+                }
                 values[column] = step == 1 ? Double(bitPattern: try reader.read()) : values[column] + Double(step / 2)
+                column += 1
             }
         }
         return SampleRow(time: time, values: kind == .ended ? nil : values)

@@ -13,6 +13,7 @@ struct SampleStream: Sendable {
     private static let chunkRows = 120
     private static let chunkBytes = 1024
     private static let maximumExemplars = 32
+    private static let maxDeltas: Int = 8
 
     let key: StreamKey
     private var chunks: [Chunk] = []
@@ -20,6 +21,10 @@ struct SampleStream: Sendable {
     private(set) var isEnded = true
     /// The latest of each bucket.
     private(set) var exemplars: [MetricRecord.Exemplar] = []
+    /// The buckets of an exponential histogram that have ever had a count.
+    private(set) var usedColumns: Set<Int> = []
+    /// Hashes of the latest delta points, by which a repeated export is not added twice.
+    private(set) var deltas: [Int] = []
 
     init(key: StreamKey) { (self.key, coder) = (key, RowCoder(width: key.width)) }
 
@@ -27,12 +32,17 @@ struct SampleStream: Sendable {
     var lastTime: Int64 { chunks.last?.last ?? .min }
     /// Nil once it has ended.
     var lastValues: [Double]? { isEnded ? nil : coder.values }
+    /// The values of the last row that had any.
+    var latestValues: [Double] { coder.values }
     /// Of memory, with what an array costs besides its elements.
     var bytes: Int { chunks.reduce(0) { $0 + $1.writer.bytes.capacity + 64 } }
 
     /// The row is later than the last.
     mutating func append(_ row: SampleRow) {
-        if chunks.last.map({ $0.rows >= Self.chunkRows || $0.writer.bytes.count >= Self.chunkBytes }) ?? true {
+        let isFull: Bool =
+            chunks.last.map { $0.rows >= Self.chunkRows || $0.writer.bytes.count >= Self.chunkBytes } ?? true
+        // An end stays in its chunk, so that the coder keeps the total that later deltas are added to.
+        if chunks.isEmpty || isFull && row.values != nil {
             chunks.append(Chunk(first: row.time, last: row.time))
             coder = RowCoder(width: key.width)
         }
@@ -41,7 +51,11 @@ struct SampleStream: Sendable {
         chunks[open].last = row.time
         chunks[open].rows += 1
         isEnded = row.values == nil
+        guard key.isExponential, let values = row.values else { return }
+        for column in 0..<values.count - 1 where values[column] != 0 { usedColumns.insert(column) }
     }
+
+    mutating func note(delta hash: Int) { deltas = (deltas + [hash]).suffix(Self.maxDeltas) }
 
     /// Appends the row if it neither begins nor ends the stream.
     mutating func continues(with row: SampleRow) -> Bool {

@@ -4,8 +4,8 @@ import ApusPromQL
 
 /// What identifies a stream: one series of a counter or a gauge, or all series of one histogram.
 struct StreamKey: Hashable, Sendable {
-    static let maximumLabelBytes = 2048
-    static let maximumLabels = 40
+    static let maximumLabelBytes = 4096
+    static let maximumLabels = 64
     static let maximumBounds = 200
 
     /// With the name of the metric, `job` and `instance`.
@@ -14,12 +14,18 @@ struct StreamKey: Hashable, Sendable {
     var bounds: [Double]?
     /// It ends when its process falls silent, unlike `up` and what rules record.
     var isOfProcess = false
+    /// The name and the `job` that earlier releases gave it, where they differ. Queries may use either.
+    var former: Labels = Labels()
+    /// Whether the bounds are those of `ExponentialGrid`.
+    var isExponential: Bool = false
+
+    func hash(into hasher: inout Hasher) { hasher.combine(labels) }
 
     var width: Int { bounds.map { $0.count + 2 } ?? 1 }
     var origin: TelemetryOrigin { TelemetryOrigin(service: labels["job"], instance: labels["instance"]) }
 
     var isWithinBounds: Bool {
-        let bounds = bounds ?? []
+        let bounds = isExponential ? [] : bounds ?? []
         return !labels.name.isEmpty && labels.pairs.count <= Self.maximumLabels && bounds.count <= Self.maximumBounds
             && labels.pairs.reduce(0) { $0 + $1.name.utf8.count + $1.value.utf8.count } <= Self.maximumLabelBytes
             && bounds.allSatisfy(\.isFinite) && zip(bounds, bounds.dropFirst()).allSatisfy { $0 < $1 }
@@ -40,11 +46,15 @@ struct StreamKey: Hashable, Sendable {
     }
 
     func write(to writer: inout ByteWriter) {
-        writer.write(raw: [isOfProcess ? 1 : 0, bounds == nil ? 0 : 1])
-        writer.writeList(bounds ?? []) { $0.write($1.bitPattern) }
-        writer.writeList(labels.pairs) { writer, pair in
-            writer.write(pair.name)
-            writer.write(pair.value)
+        let hasFormer: Bool = !former.pairs.isEmpty
+        let flags: UInt8 = (isOfProcess ? 1 : 0) | (hasFormer ? 2 : 0)
+        writer.write(raw: [flags, isExponential ? 2 : bounds == nil ? 0 : 1])
+        writer.writeList(isExponential ? [] : bounds ?? []) { $0.write($1.bitPattern) }
+        for labels in hasFormer ? [labels, former] : [labels] {
+            writer.writeList(labels.pairs) { writer, pair in
+                writer.write(pair.name)
+                writer.write(pair.value)
+            }
         }
     }
 }
@@ -53,23 +63,38 @@ extension StreamKey {
     /// As in Prometheus, a label whose name is taken gets the prefix `exported_`.
     init(_ record: MetricRecord) {
         var bounds: [Double]?
-        if case .histogram(let given, _, _) = record.value { bounds = given }
-        var values = [Labels.metricName: record.name, "job": record.origin.service, "instance": record.origin.instance]
+        if case .histogram(let given, _, _) = record.value {
+            bounds = record.isExponential ? ExponentialGrid.bounds : given
+        }
+        let job: String = record.origin.job(in: record.namespace)
+        var values = [Labels.metricName: record.name, "job": job, "instance": record.origin.instance]
         for label in record.labels.prefix(Self.maximumLabels + 1) {
             let isTaken = values[label.name] != nil || bounds != nil && label.name == "le"
             values[isTaken ? "exported_\(label.name)" : label.name] = label.value
         }
         self.init(labels: Labels(values), bounds: bounds, isOfProcess: !record.isUp)
+        isExponential = record.isExponential
+        if let name = record.formerName { former[Labels.metricName] = name }
+        if !record.namespace.isEmpty { former["job"] = record.origin.service }
     }
 
     init(from reader: inout ByteReader) throws {
         let flags = Array(try reader.read(raw: 2))
         let bounds = try reader.readList { Double(bitPattern: try $0.read()) }
-        let pairs = try reader.readList { try ($0.readString(), $0.readString()) }
-        self.init(
-            labels: Labels(Dictionary(pairs) { first, _ in first }), bounds: flags[1] == 1 ? bounds : nil,
-            isOfProcess: flags[0] == 1)
+        func readLabels() throws -> Labels {
+            let pairs = try reader.readList { try ($0.readString(), $0.readString()) }
+            return Labels(Dictionary(pairs) { first, _ in first })
+        }
+        try self.init(
+            labels: readLabels(), bounds: flags[1] == 2 ? ExponentialGrid.bounds : flags[1] == 1 ? bounds : nil,
+            isOfProcess: flags[0] & 1 != 0, former: flags[0] & 2 != 0 ? readLabels() : Labels(),
+            isExponential: flags[1] == 2)
     }
+}
+
+extension TelemetryOrigin {
+    /// Returns Prometheus's `job` for the service in a `service.namespace`, which may be empty.
+    func job(in namespace: String) -> String { namespace.isEmpty ? service : "\(namespace)/\(service)" }
 }
 
 extension MetricRecord {

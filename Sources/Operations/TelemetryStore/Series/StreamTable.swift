@@ -39,6 +39,15 @@ struct StreamTable: Sendable {
 
     func lastTime(of key: StreamKey) -> Int64? { ids[key].flatMap { streams[$0]?.lastTime } }
 
+    /// Returns the end of a stream without its chunks, which the next append would otherwise have to copy.
+    func tail(of key: StreamKey) -> (time: Int64, values: [Double], isEnded: Bool, deltas: [Int])? {
+        ids[key].flatMap { streams[$0] }.map { ($0.lastTime, $0.latestValues, $0.isEnded, $0.deltas) }
+    }
+
+    mutating func note(delta hash: Int, of key: StreamKey) {
+        if let id = ids[key] { streams[id]?.note(delta: hash) }
+    }
+
     mutating func takeChanges() -> [Change] {
         defer { changes = [] }
         return changes
@@ -92,7 +101,7 @@ struct StreamTable: Sendable {
     /// In the order in which they began.
     func streams(named names: [String]?) -> [SampleStream] {
         let candidates = names?.flatMap { byMetric[$0] ?? [] } ?? Array(streams.keys)
-        return candidates.sorted().compactMap { streams[$0] }
+        return Set(candidates).sorted().compactMap { streams[$0] }
     }
 
     private mutating func makeRoomForSamples(now: Int64) {
@@ -125,17 +134,20 @@ struct StreamTable: Sendable {
     private mutating func add(_ key: StreamKey) -> Int {
         nextID += 1
         (streams[nextID], ids[key]) = (SampleStream(key: key), nextID)
-        byMetric[key.labels.name, default: []].insert(nextID)
+        for name in [key.labels.name, key.former.name] where !name.isEmpty {
+            byMetric[name, default: []].insert(nextID)
+        }
         return nextID
     }
 
     private mutating func remove(_ id: Int) {
         guard let stream = streams.removeValue(forKey: id) else { return }
         if !stream.isEnded { account(id, stream.key, isLive: false) }
-        let name = stream.key.labels.name
         ids[stream.key] = nil
-        byMetric[name]?.remove(id)
-        if byMetric[name]?.isEmpty == true { byMetric[name] = nil }
+        for name in [stream.key.labels.name, stream.key.former.name] {
+            byMetric[name]?.remove(id)
+            if byMetric[name]?.isEmpty == true { byMetric[name] = nil }
+        }
     }
 
     private mutating func account(_ id: Int, _ key: StreamKey, isLive: Bool) {

@@ -1,3 +1,4 @@
+import ApusObservability
 import ApusPromQL
 
 /// What a stream of one of the metrics about calls says: who served or made them, and whether they failed.
@@ -7,7 +8,12 @@ struct CallStream {
     private static let client = "apus_client_call_duration_seconds"
     private static let gatewayCount = "apus_gateway_requests_total"
     private static let gatewayTime = "apus_gateway_request_duration_seconds"
-    static let metrics = [server, rpc, client, gatewayCount, gatewayTime]
+    static let ownMetrics: [String] = [server, rpc, client, gatewayCount, gatewayTime]
+    private static let conventions: [CallConvention] = CallConvention.servers + CallConvention.clients
+    private static let failures: [[LabelMatcher]] = conventions.map { convention in
+        convention.failures.compactMap { try? LabelMatcher($0.label, .regex, $0.pattern) }
+    }
+    static let metrics: [String] = ownMetrics + conventions.map(\.metric)
     /// Probes and scrapes would drown a quiet service's own calls.
     private static let unlistedRoutes = ["/livez", "/readyz", "/metrics"]
 
@@ -15,17 +21,49 @@ struct CallStream {
     /// Of calls that the service served.
     private(set) var route: String?
     /// Of calls that it made.
-    private(set) var peer: String?
+    var peer: String?
+    /// In seconds.
     let bounds: [Double]?
     let isError: Bool
     /// The gateway counts in one metric and times in another.
     let countsCalls: Bool
 
-    /// Also knows the names of OpenTelemetry's conventions for HTTP.
+    /// For another SDK: of the streams that count the same calls, only those with the lowest rank are used.
+    private(set) var source: (calls: [String], rank: Int)?
+
     init?(_ key: StreamKey) {
+        let rank: Int? = Self.conventions.firstIndex { convention in
+            convention.metric == key.labels.name && convention.ownLabels.allSatisfy { key.labels[$0].isEmpty }
+        }
+        if let rank { self.init(key, rank: rank) } else { self.init(own: key) }
+    }
+
+    private init?(_ key: StreamKey, rank: Int) {
+        let (convention, labels) = (Self.conventions[rank], key.labels)
+        let isServed: Bool = rank < CallConvention.servers.count
+        let name: String? = convention.nameLabels.map { labels[$0] }.first { !$0.isEmpty }
+        guard let given = key.bounds, isServed ? !Self.unlistedRoutes.contains(name ?? "") : name != nil else {
+            return nil
+        }
+        service = key.service
+        bounds = given.map { $0 / Double(convention.unitsPerSecond) }
+        isError = Self.failures[rank].contains { $0.matches(labels[$0.name]) }
+        countsCalls = true
+        source = ([key.service, convention.protocolName ?? labels["protocol"], isServed ? "server" : "client"], rank)
+        if isServed {
+            route = convention.route { labels[$0] }
+        } else {
+            let port: String = convention.protocolName == "db" ? "" : labels["server_port"] + labels["net_peer_port"]
+            peer = name.map { SpanCall.address($0, port: port) }
+        }
+    }
+
+    private init?(own key: StreamKey) {
         func label(_ names: String...) -> String? { names.lazy.map { key.labels[$0] }.first { !$0.isEmpty } }
         let name = key.labels.name
-        guard key.isOfProcess, (key.bounds == nil) == (name == Self.gatewayCount) else { return nil }
+        guard key.isOfProcess, Self.ownMetrics.contains(name), (key.bounds == nil) == (name == Self.gatewayCount) else {
+            return nil
+        }
         let isGateway = name == Self.gatewayCount || name == Self.gatewayTime
         service = isGateway ? ServiceGraph.gateway : label("service", "job") ?? ""
         (bounds, countsCalls) = (key.bounds, name != Self.gatewayTime)

@@ -2,22 +2,26 @@
 struct CallTally {
     private var calls = 0.0
     private var errors = 0.0
+    /// By the number of seconds that they were counted in.
+    private var callsByDuration: [Double: Double] = [:]
     /// The calls in each bucket alone, by its upper bound; streams may differ in their bounds.
     private var buckets: [Double: Double] = [:]
 
-    mutating func add(_ increase: [Double], of stream: CallStream) {
+    mutating func add(_ increase: [Double], of stream: CallStream, seconds: Double) {
         let count = increase.sum(of: 0..<(stream.bounds?.count ?? 0) + 1)
         if stream.countsCalls {
             calls += count
+            callsByDuration[seconds, default: 0] += count
             if stream.isError { errors += count }
         }
         guard let bounds = stream.bounds else { return }
         for (bound, count) in zip(bounds + [.infinity], increase) { buckets[bound, default: 0] += count }
     }
 
-    func summary(seconds: Double) -> CallSummary {
-        CallSummary(
-            calls: calls, errors: errors, callsPerSecond: calls / seconds, p50Seconds: quantile(0.5),
+    var summary: CallSummary {
+        let rate: Double = callsByDuration.sorted { $0.key < $1.key }.reduce(0) { $0 + $1.value / $1.key }
+        return CallSummary(
+            calls: calls, errors: errors, callsPerSecond: rate, p50Seconds: quantile(0.5),
             p99Seconds: quantile(0.99))
     }
 
@@ -35,14 +39,15 @@ struct CallTally {
 extension SampleStream {
     /// By how much each column grew from the last row before `from` on, across restarts, and between which times.
     func increase(from: Int64, to: Int64) -> (columns: [Double], times: ClosedRange<Int64>)? {
-        let rows = rows(from: from - MetricKeeper.firstPatience, to: to).compactMap { row in
+        let rows = rows(from: from - ProcessState.firstTimeout, to: to).compactMap { row in
             row.values.map { (time: row.time, values: $0) }
         }
         let window = rows[(rows.lastIndex { $0.time <= from } ?? 0)...]
         guard let first = window.first, let last = window.last, last.time > from else { return nil }
         var columns = [Double](repeating: 0, count: key.width)
         for (before, after) in zip(window, window.dropFirst()) where before.values != after.values {
-            let isReset = zip(before.values, after.values).contains { $1 < $0 }
+            // The sum of a histogram falls with each negative value.
+            let isReset = zip(before.values, after.values).prefix(max(key.width - 1, 1)).contains { $1 < $0 }
             for column in columns.indices {
                 columns[column] += after.values[column] - (isReset ? 0 : before.values[column])
             }

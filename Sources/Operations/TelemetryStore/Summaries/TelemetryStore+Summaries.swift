@@ -1,5 +1,6 @@
 public import ApusObservability
 import ApusPrimitives
+import ApusPromQL
 
 extension TelemetryStore {
     private struct Pair: Hashable, Comparable {
@@ -10,33 +11,34 @@ extension TelemetryStore {
     }
 
     /// Rate, errors and time of each route that a running process has ever served, by service and route. They come from
-    /// metrics, which count every call, whether its trace was sampled or not.
+    /// metrics, which count every call, whether its trace was sampled or not. A service that has no such metrics is
+    /// counted by its spans.
     public func routes(last window: Duration = .seconds(60)) -> [RouteSummary] {
-        let (increases, seconds) = increases(last: window)
         var routes: [Pair: CallTally] = [:]
-        for (stream, increase) in increases {
+        for (stream, increase, seconds) in increases(last: window) {
             guard let route = stream.route else { continue }
-            routes[Pair(first: stream.service, second: route), default: CallTally()].add(increase, of: stream)
+            routes[Pair(first: stream.service, second: route), default: CallTally()].add(
+                increase, of: stream, seconds: seconds)
         }
         return routes.sorted { $0.key < $1.key }.map {
-            RouteSummary(service: $0.first, route: $0.second, calls: $1.summary(seconds: seconds))
+            RouteSummary(service: $0.first, route: $0.second, calls: $1.summary)
         }
     }
 
     /// The services and the calls between them. An edge stays, with no calls, for as long as its caller runs.
     public func serviceGraph(last window: Duration = .seconds(60)) -> ServiceGraph {
-        let (increases, seconds) = increases(last: window)
         var (nodes, edges) = ([String: CallTally](), [Pair: CallTally]())
-        for (stream, increase) in increases {
+        for (stream, increase, seconds) in increases(last: window) {
             for name in [stream.service, stream.peer].compactMap(\.self) { nodes[name] = nodes[name] ?? CallTally() }
-            if stream.route != nil { nodes[stream.service]?.add(increase, of: stream) }
+            if stream.route != nil { nodes[stream.service]?.add(increase, of: stream, seconds: seconds) }
             guard let peer = stream.peer else { continue }
-            edges[Pair(first: stream.service, second: peer), default: CallTally()].add(increase, of: stream)
+            edges[Pair(first: stream.service, second: peer), default: CallTally()].add(
+                increase, of: stream, seconds: seconds)
         }
         return ServiceGraph(
-            nodes: nodes.sorted { $0.key < $1.key }.map { .init(name: $0, calls: $1.summary(seconds: seconds)) },
+            nodes: nodes.sorted { $0.key < $1.key }.map { .init(name: $0, calls: $1.summary) },
             edges: edges.sorted { $0.key < $1.key }.map {
-                .init(from: $0.first, to: $0.second, calls: $1.summary(seconds: seconds))
+                .init(from: $0.first, to: $0.second, calls: $1.summary)
             })
     }
 
@@ -49,20 +51,42 @@ extension TelemetryStore {
     }
 
     /// - Returns: also the time that the samples cover, which is less than the window just after a start.
-    private func increases(last window: Duration) -> (all: [(CallStream, [Double])], seconds: Double) {
+    private func increases(last window: Duration) -> [(stream: CallStream, columns: [Double], seconds: Double)] {
         let now = nowUnixNanoseconds / 1_000_000
-        var (all, longest) = ([(CallStream, [Double])](), Int64(1000))
-        var (first, last) = (Int64.max, Int64.min)
+        var all: [(call: CallStream, columns: [Double], times: ClosedRange<Int64>)] = []
+        var (ranks, services) = ([[String]: Int](), [String: String]())
         for stream in metrics.withLock({ $0.table.streams(named: CallStream.metrics) }) {
             guard let call = CallStream(stream.key),
                 let (columns, times) = stream.increase(from: now - milliseconds(window), to: .max)
             else { continue }
-            all.append((call, columns))
-            longest = max(longest, times.upperBound - times.lowerBound)
+            all.append((call, columns, times))
+            if let source = call.source { ranks[source.calls] = min(ranks[source.calls] ?? .max, source.rank) }
+            guard call.route != nil else { continue }
+            for name in [stream.key.labels["http_host"], call.service] where !name.isEmpty {
+                services[name] = call.service
+            }
+        }
+        all.removeAll { $0.call.source.map { ranks[$0.calls] != $0.rank } ?? false }
+
+        // Processes export at different moments, which must not stretch the window; one that followed another must.
+        // A sender with a long interval stretches only its own.
+        var longest: [[String]: Int64] = [:]
+        var (first, last) = (Int64.max, Int64.min)
+        for (call, _, times) in all {
+            let sender: [String] = call.source?.calls ?? []
+            longest[sender] = max(longest[sender] ?? 1000, times.upperBound - times.lowerBound)
             (first, last) = (min(first, times.lowerBound), max(last, times.upperBound))
         }
-        // Processes export at different moments, which must not stretch the window; one that followed another must.
-        let covered = all.isEmpty ? longest : max(longest, min(last - first, milliseconds(window)))
-        return (all, Double(covered) / 1000)
+        return all.map { call, columns, _ in
+            var call: CallStream = call
+            if call.source != nil, let peer = call.peer {
+                // In Compose and Kubernetes a service is `name` or `name.namespace.svc…`, unlike `api.example.com`.
+                let host: [Substring] = peer.prefix { $0 != ":" }.split(separator: ".")
+                let name: Substring? = host.count == 1 || host.contains("svc") ? host.first : nil
+                call.peer = services[peer] ?? name.flatMap { services[String($0)] } ?? peer
+            }
+            let covered: Int64 = max(longest[call.source?.calls ?? []] ?? 0, min(last - first, milliseconds(window)))
+            return (call, columns, Double(covered) / 1000)
+        }
     }
 }

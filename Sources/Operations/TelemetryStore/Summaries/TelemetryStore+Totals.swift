@@ -27,7 +27,7 @@ extension TelemetryStore {
     }
 
     package var callTotals: [CallTotal] {
-        metrics.withLock { $0.table.streams(named: CallStream.metrics) }.compactMap { stream in
+        metrics.withLock { $0.table.streams(named: CallStream.ownMetrics) }.compactMap { stream in
             guard let call = CallStream(stream.key), var total = stream.total else { return nil }
             if !call.countsCalls { total.count = 0 }
             return CallTotal(total: total, service: call.service, peer: call.peer, isError: call.isError)

@@ -67,6 +67,36 @@ enum OTLPMessage {
 
     func doubles(_ field: Field) throws -> [Double] { try fixedValues(field).map { try Self.double($0, field) } }
 
+    /// Reads a list of `uint64`, which protobuf packs as varints. Returns at most `limit` and one more.
+    func varints(_ field: Field, limit: Int) throws -> [UInt64] {
+        var all: [UInt64] = []
+        try values(field) { value in
+            guard all.count <= limit else { return }
+            guard case .block(let bytes) = value else { return all.append(try Self.integer(value, field)) }
+            var reader = ByteReader(bytes)
+            while reader.remaining > 0, all.count <= limit {
+                guard let number = try? reader.readVariable(UInt64.self) else {
+                    throw Self.wrong(field, "a list of whole numbers")
+                }
+                all.append(number)
+            }
+        }
+        return all
+    }
+
+    /// Reads a `sint32`, which protobuf has in zigzag encoding. Returns 0 when it is absent.
+    func signed(_ field: Field) throws -> Int {
+        let bits: UInt64 = try integer(field) ?? 0
+        guard case .protobuf = self else { return Int(Int32(truncatingIfNeeded: bits)) }
+        return Int(Int32(truncatingIfNeeded: (bits >> 1) ^ (0 &- (bits & 1))))
+    }
+
+    /// Reads `bytes` as Base64, which is how JSON has them.
+    func base64(_ field: Field) throws -> String? {
+        guard case .block(let bytes) = try last(field) else { return try string(field) }
+        return Base64.standard.encode(Array(bytes)) + String(repeating: "=", count: (3 - bytes.count % 3) % 3)
+    }
+
     /// The `count` halves of an id, which JSON has as hexadecimal digits; nil for any other length.
     func id(_ field: Field, halves count: Int) throws -> [UInt64]? {
         switch try last(field) {

@@ -3,6 +3,11 @@ import Logging
 
 // The field numbers are those of opentelemetry-proto 1.x: trace.proto, logs.proto, metrics.proto.
 extension TelemetryBatch {
+    private struct Resource: Hashable {
+        let origin: TelemetryOrigin
+        let attributes: [TelemetryAttribute]
+    }
+
     /// Marks a span that was kept without its trace.
     static let sampledKey = "apus.sampled"
 
@@ -12,31 +17,36 @@ extension TelemetryBatch {
     public func otlp(_ signal: OTLPSignal, resource: [TelemetryAttribute] = []) -> [UInt8] {
         var out = OTLPWriter()
         func write<Record>(
-            _ records: [Record], by origin: (Record) -> TelemetryOrigin, _ scopes: ([Record], inout OTLPWriter) -> Void
+            _ records: [Record], by source: (Record) -> Resource, _ scopes: ([Record], inout OTLPWriter) -> Void
         ) {
-            for group in records.grouped(by: origin) {
-                let origin = origin(group[0])
+            for group in records.grouped(by: source) {
+                let source: Resource = source(group[0])
                 out.message(1) { out in
                     out.message(1) { out in
-                        out.attribute(1, "service.name", .string(origin.service))
-                        if !origin.instance.isEmpty {
-                            out.attribute(1, "service.instance.id", .string(origin.instance))
+                        out.attribute(1, "service.name", .string(source.origin.service))
+                        if !source.origin.instance.isEmpty {
+                            out.attribute(1, "service.instance.id", .string(source.origin.instance))
                         }
-                        out.attributes(1, resource)
+                        out.attributes(1, source.attributes + resource.filter { source.attributes[key: $0.key] == nil })
                     }
                     scopes(group, &out)
                 }
             }
         }
+        let own = TelemetryScope(name: OTLPSource.ownScope)
         switch signal {
         case .traces:
-            write(spans, by: \.origin) { spans, out in out.scope("apus", spans) { $0.write($1) } }
+            write(spans, by: { Resource(origin: $0.origin, attributes: $0.resource) }) { spans, out in
+                for spans in spans.grouped(by: \.scope) { out.scope(spans[0].scope ?? own, spans) { $0.write($1) } }
+            }
         case .metrics:
-            write(metrics, by: \.origin) { series, out in out.scope("apus", series.grouped(by: \.name)) { $0.write($1) }
+            write(metrics, by: { Resource(origin: $0.origin, attributes: []) }) { series, out in
+                out.scope(own, series.grouped(by: \.name)) { $0.write($1) }
             }
         case .logs:
-            write(logs, by: \.origin) { lines, out in
-                for lines in lines.grouped(by: \.logger) { out.scope(lines[0].logger, lines) { $0.write($1) } }
+            func scope(of line: LogRecord) -> TelemetryScope { line.scope ?? TelemetryScope(name: line.logger) }
+            write(logs, by: { Resource(origin: $0.origin, attributes: $0.resource) }) { lines, out in
+                for lines in lines.grouped(by: scope) { out.scope(scope(of: lines[0]), lines) { $0.write($1) } }
             }
         }
         return out.bytes
@@ -45,10 +55,14 @@ extension TelemetryBatch {
 
 extension OTLPWriter {
     fileprivate mutating func scope<Record>(
-        _ name: String, _ records: [Record], _ write: (inout OTLPWriter, Record) -> Void
+        _ scope: TelemetryScope, _ records: [Record], _ write: (inout OTLPWriter, Record) -> Void
     ) {
         message(2) { out in
-            out.message(1) { $0.string(1, name) }
+            out.message(1) { out in
+                out.string(1, scope.name)
+                if !scope.version.isEmpty { out.string(2, scope.version) }
+                out.attributes(3, scope.attributes)
+            }
             for record in records { out.message(2) { write(&$0, record) } }
         }
     }
@@ -70,6 +84,13 @@ extension OTLPWriter {
                 out.attributes(3, event.attributes)
             }
         }
+        for link in span.links {
+            message(13) { out in
+                out.id(1, link.traceID)
+                out.id(2, link.spanID)
+                out.attributes(4, link.attributes)
+            }
+        }
         guard let error = span.error else { return }
         message(15) { status in
             status.string(2, error)
@@ -87,20 +108,20 @@ extension OTLPWriter {
         id(10, line.spanID)
     }
 
-    /// The series of one metric; all are cumulative.
+    /// The series of one metric.
     fileprivate mutating func write(_ series: [MetricRecord]) {
         string(1, series[0].name)
         string(2, series[0].help)
         let kind =
             switch series[0].value {
-            case .gauge: 5
+            case .gauge: series[0].isDelta ? 7 : 5
             case .counter: 7
             case .histogram: 9
             }
         message(kind) { out in
             for one in series { out.message(1) { $0.write(point: one) } }
-            if kind != 5 { out.varint(2, 2) }
-            if kind == 7 { out.varint(3, 1) }
+            if kind != 5 { out.varint(2, series[0].isDelta ? 1 : 2) }
+            if case .counter = series[0].value { out.varint(3, 1) }
         }
     }
 
@@ -110,6 +131,7 @@ extension OTLPWriter {
         switch point.value {
         case .counter(let value), .gauge(let value):
             fixed(4, value.bitPattern)
+            if point.isStale { varint(8, 1) }
             for label in point.labels { attribute(7, label.name, .string(label.value)) }
         case .histogram(let bounds, let counts, let sum):
             fixed(4, counts.reduce(0, &+))
@@ -124,6 +146,7 @@ extension OTLPWriter {
                     out.id(5, exemplar.traceID)
                 }
             }
+            if point.isStale { varint(10, 1) }
             for label in point.labels { attribute(9, label.name, .string(label.value)) }
         }
     }

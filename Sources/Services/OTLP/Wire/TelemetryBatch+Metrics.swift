@@ -1,75 +1,101 @@
 import ApusObservability
 
 extension TelemetryBatch {
-    private static let cumulative: UInt64 = 2
-    private static let maxBuckets = OTLPMessage.maxNumbers - 2
-    private static let unitWords = [
-        "s": "seconds", "ms": "milliseconds", "us": "microseconds", "ns": "nanoseconds", "By": "bytes",
-    ]
+    /// The bytes of names and values that `target_info` may have, which is less than a store accepts.
+    private static let maxTargetInfoBytes: Int = 3072
+    private static let maxTargetInfoLabels: Int = 60
 
-    mutating func add(metric: OTLPMessage, of origin: TelemetryOrigin) throws {
-        var name = MetricName.value(try metric.string((1, "name")) ?? "")
-        if let unit = Self.unitWords[try metric.string((3, "unit")) ?? ""], !name.contains(unit) { name += "_\(unit)" }
-        let help = MetricName.value(try metric.string((2, "description")) ?? "")
-        func add(_ data: OTLPMessage, as kind: MetricKind?) throws {
-            let name = MetricName.metric(name, kind: kind ?? .gauge)
-            try data.each((1, "dataPoints")) { point in
-                try checkRoom()
-                guard let kind, let value = try Self.value(of: point, kind) else { return unsupported += 1 }
-                let isHistogram = kind == .recorder
-                metrics.append(
-                    MetricRecord(
-                        origin: origin, name: name, help: help,
-                        labels: MetricLabels(
-                            try point.attributes(isHistogram ? 9 : 7).map { (MetricName.value($0.key), "\($0.value)") },
-                            isHistogram: isHistogram
-                        ).pairs, value: value, startUnixNanoseconds: try point.time((2, "startTimeUnixNano")),
-                        unixNanoseconds: try point.time((3, "timeUnixNano")),
-                        exemplars: isHistogram ? try Self.exemplars(of: point) : []))
+    /// - Parameter scopeOfMetric: the first scope of the resource that had each name. The series of a later scope get
+    ///   labels for it, or they would collide.
+    mutating func add(metric: OTLPMessage, of source: OTLPSource, scopeOfMetric: inout [String: TelemetryScope]) throws
+    {
+        guard let data = try OTLPMetricData(metric) else { return unsupported += 1 }
+        let given: String = MetricName.value(try metric.string((1, "name")) ?? "")
+        let name = PrometheusName(given, unit: MetricName.value(try metric.string((3, "unit")) ?? ""), kind: data.kind)
+        var common = MetricRecord(
+            origin: source.origin, name: source.isForeign ? name.current : name.former,
+            help: MetricName.value(try metric.string((2, "description")) ?? ""), value: .gauge(0), unixNanoseconds: 0)
+        common.unit = name.unit
+        common.isDelta = data.isDelta
+        common.isExponential = data.form == .exponential
+        common.isForeign = source.isForeign
+        common.namespace = source.isForeign ? source.namespace : ""
+        if common.name != name.former, data.form != .summary { common.formerName = name.former }
+
+        var scope: [TelemetryAttribute] = []
+        if let first = scopeOfMetric[common.name], first != source.scope {
+            scope = [.init("otel_scope_name", source.scope.name), .init("otel_scope_version", source.scope.version)]
+            scope += source.scope.attributes.map { TelemetryAttribute("otel_scope_" + $0.key, $0.value) }
+        } else {
+            scopeOfMetric[common.name] = source.scope
+        }
+
+        try data.eachPoint { point in
+            try checkRoom()
+            var record: MetricRecord = common
+            record.isStale = try data.isStale(point)
+            guard !given.isEmpty, let value = try data.value(of: point, isStale: record.isStale) else {
+                return unsupported += 1
             }
-        }
-        func isCumulative(_ data: OTLPMessage) throws -> Bool {
-            try data.integer((2, "aggregationTemporality")) == Self.cumulative
-        }
-        if let gauge = try metric.message((5, "gauge")) {
-            try add(gauge, as: .gauge)
-        } else if let sum = try metric.message((7, "sum")) {
-            let kind: MetricKind = try sum.integer((3, "isMonotonic")) == 1 ? .counter : .gauge
-            try add(sum, as: try isCumulative(sum) ? kind : nil)
-        } else if let histogram = try metric.message((9, "histogram")) {
-            try add(histogram, as: try isCumulative(histogram) ? .recorder : nil)
-        } else if let other = try metric.message((10, "exponentialHistogram")) ?? metric.message((11, "summary")) {
-            try add(other, as: nil)
+            let attributes: [TelemetryAttribute] = try data.attributes(of: point) + scope
+            if attributes.contains(where: \.isTooLongForLabel) { truncated += 1 }
+            record.value = value
+            record.labels = PrometheusName.labels(attributes, isHistogram: data.isHistogram)
+            record.startUnixNanoseconds = try point.time((2, "startTimeUnixNano"))
+            record.unixNanoseconds = try point.time((3, "timeUnixNano"))
+            record.exemplars = try data.exemplars(of: point)
+            if data.form == .summary { try add(summary: point, count: record) } else { metrics.append(record) }
         }
     }
 
-    private static func number(of point: OTLPMessage, double number: Int) throws -> Double? {
-        try point.double((number, "asDouble")) ?? point.integer((6, "asInt")).map { Double(Int64(bitPattern: $0)) }
+    /// Adds the series `target_info`, whose labels are the attributes of the resource, if it has any.
+    mutating func addTargetInfo(of source: OTLPSource, forMetricsFrom first: Int) {
+        guard
+            let latest = metrics[first...].filter({ !$0.isStale }).max(by: { $0.unixNanoseconds < $1.unixNanoseconds })
+        else { return }
+        let attributes = source.resource.filter { $0.key != "service.namespace" || !latest.isForeign }
+        let all: [MetricRecord.Label] = PrometheusName.labels(attributes, isHistogram: false)
+        guard !all.isEmpty else { return }
+        // Command lines and the like give way to the short attributes that queries use.
+        var left: Int = Self.maxTargetInfoBytes
+        let kept = all.sorted { $0.value.utf8.count < $1.value.utf8.count }.prefix(Self.maxTargetInfoLabels).prefix {
+            left -= $0.name.utf8.count + $0.value.utf8.count
+            return left >= 0
+        }
+        if kept.count < all.count { truncated += 1 }
+        var info = MetricRecord(
+            origin: source.origin, name: "target_info", help: "The resource attributes of the process.",
+            labels: kept.sorted { $0.name < $1.name }, value: .gauge(1), unixNanoseconds: latest.unixNanoseconds)
+        info.isForeign = latest.isForeign
+        info.namespace = latest.namespace
+        info.isAuxiliary = true
+        metrics.append(info)
     }
 
-    private static func value(of point: OTLPMessage, _ kind: MetricKind) throws -> MetricRecord.Value? {
-        guard kind == .recorder else {
-            return try number(of: point, double: 4).map { kind == .counter ? .counter($0) : .gauge($0) }
+    private mutating func add(summary point: OTLPMessage, count: MetricRecord) throws {
+        var record: MetricRecord = count
+        record.summaryName = count.name
+        record.name = count.name + "_count"
+        metrics.append(record)
+        record.isAuxiliary = true
+        record.name = count.name + "_sum"
+        record.value = .counter(try point.double((5, "sum")) ?? 0)
+        metrics.append(record)
+        record.name = count.name
+        let labels = count.labels.map { $0.name == "quantile" ? MetricRecord.Label("exported_quantile", $0.value) : $0 }
+        try point.each((6, "quantileValues")) { quantile in
+            try checkRoom()
+            let share: String = MetricName.number(try quantile.double((1, "quantile")) ?? 0)
+            record.labels = (labels + [MetricRecord.Label("quantile", share)]).sorted { $0.name < $1.name }
+            record.value = .gauge(try quantile.double((2, "value")) ?? 0)
+            metrics.append(record)
         }
-        var counts = try point.integers((6, "bucketCounts"))
-        if counts.isEmpty { counts = [try point.integer((4, "count")) ?? 0] }
-        let bounds = try point.doubles((7, "explicitBounds"))
-        guard counts.count == bounds.count + 1, bounds.count <= maxBuckets, bounds.allSatisfy(\.isFinite),
-            zip(bounds, bounds.dropFirst()).allSatisfy({ $0 < $1 })
-        else { return nil }
-        return .histogram(bounds: bounds, counts: counts, sum: try point.double((5, "sum")) ?? 0)
     }
+}
 
-    private static func exemplars(of point: OTLPMessage) throws -> [MetricRecord.Exemplar] {
-        var all: [MetricRecord.Exemplar] = []
-        try point.each((8, "exemplars")) { one in
-            guard all.count <= maxBuckets, let trace = try one.traceID(5), let value = try number(of: one, double: 3)
-            else { return }
-            all.append(
-                MetricRecord.Exemplar(
-                    value: value, unixNanoseconds: try one.time((2, "timeUnixNano")), traceID: trace,
-                    spanID: try one.spanID((4, "spanId"))))
-        }
-        return all
+extension TelemetryAttribute {
+    fileprivate var isTooLongForLabel: Bool {
+        guard case .string(let text) = value else { return false }
+        return MetricName.value(text).utf8.count < text.utf8.count
     }
 }

@@ -14,6 +14,70 @@ tests:
     - exp_labels: {job: order, instance: a, severity: critical}
       exp_annotations: {summary: "a of order sends no metrics."}
   - {eval_time: 6m, alertname: InstanceDown}
+- name: a silent worker is only a warning
+  interval: 1m
+  input_series:
+  - {series: 'up{job="report", instance="a"}', values: 0x3}
+  - {series: 'apus_console_worker_info{job="report", instance="a"}', values: 1x3}
+  alert_rule_test:
+  - eval_time: 2m
+    alertname: InstanceDown
+    exp_alerts:
+    - exp_labels: {job: report, instance: a, severity: warning}
+      exp_annotations: {summary: "a of report sends no metrics."}
+- name: errors in each of OpenTelemetry's conventions, and in spans
+  interval: 1m
+  input_series:
+  - {series: 'http_server_duration_milliseconds_count{job="old", http_status_code="500"}', values: 0+5x9}
+  - {series: 'http_server_duration_milliseconds_count{job="old", http_status_code="200"}', values: 0+5x9}
+  - {series: 'http_server_duration_milliseconds_count{job="probed", http_status_code="503", http_target="/readyz"}', values: 0+5x9}
+  - {series: 'http_server_request_duration_seconds_count{job="shop/new", http_response_status_code="500", error_type="500"}', values: 0+5x9}
+  - {series: 'http_server_request_duration_seconds_count{job="shop/new", http_response_status_code="404"}', values: 0+15x9}
+  - {series: 'rpc_server_duration_milliseconds_count{job="rpc", rpc_grpc_status_code="14"}', values: 0+1x9}
+  - {series: 'rpc_server_duration_milliseconds_count{job="rpc", rpc_grpc_status_code="5"}', values: 0+9x9}
+  - {series: 'apus_span_server_duration_seconds_count{job="traced", outcome="error"}', values: 0+5x9}
+  - {series: 'apus_span_client_duration_seconds_count{job="traced", peer="mysql", outcome="error"}', values: 0+5x9}
+  alert_rule_test:
+  - eval_time: 3m
+    alertname: HighErrorRate
+    exp_alerts:
+    - exp_labels: {service: old, severity: critical}
+      exp_annotations: {summary: "50% of the requests to old fail."}
+    - exp_labels: {service: new, severity: critical}
+      exp_annotations: {summary: "25% of the requests to new fail."}
+    - exp_labels: {service: rpc, severity: critical}
+      exp_annotations: {summary: "10% of the requests to rpc fail."}
+    - exp_labels: {service: traced, severity: critical}
+      exp_annotations: {summary: "100% of the requests to traced fail."}
+  - eval_time: 3m
+    alertname: HighCallErrorRate
+    exp_alerts:
+    - exp_labels: {service: traced, peer: mysql, severity: warning}
+      exp_annotations: {summary: "100% of the calls from traced to mysql fail."}
+- name: latency in OpenTelemetry's conventions, in seconds and milliseconds
+  interval: 1m
+  input_series:
+  - {series: 'http_server_duration_milliseconds_bucket{job="old", http_target="/slow", le="2500"}', values: 0+5x9}
+  - {series: 'http_server_duration_milliseconds_bucket{job="old", http_target="/slow", le="+Inf"}', values: 0+10x9}
+  - {series: 'http_server_duration_milliseconds_bucket{job="old", http_target="/fast", le="250"}', values: 0+10x9}
+  - {series: 'http_server_duration_milliseconds_bucket{job="old", http_target="/fast", le="+Inf"}', values: 0+10x9}
+  - {series: 'http_server_request_duration_seconds_bucket{job="new", http_route="/slow", le="5"}', values: 0+5x9}
+  - {series: 'http_server_request_duration_seconds_bucket{job="new", http_route="/slow", le="+Inf"}', values: 0+10x9}
+  - {series: 'rpc_server_call_duration_seconds_bucket{job="rpc", rpc_method="S/M", le="5"}', values: 0+5x9}
+  - {series: 'rpc_server_call_duration_seconds_bucket{job="rpc", rpc_method="S/M", le="+Inf"}', values: 0+10x9}
+  alert_rule_test:
+  - eval_time: 6m
+    alertname: SlowRequests
+    exp_alerts:
+    - exp_labels: {service: old, route: /slow, severity: warning}
+      exp_annotations: {summary: "One in a hundred requests to /slow of old takes more than 2.5s."}
+    - exp_labels: {service: new, route: /slow, severity: warning}
+      exp_annotations: {summary: "One in a hundred requests to /slow of new takes more than 5s."}
+  - eval_time: 6m
+    alertname: SlowCalls
+    exp_alerts:
+    - exp_labels: {service: rpc, method: S/M, severity: warning}
+      exp_annotations: {summary: "One in a hundred calls of S/M takes more than 5s."}
 - name: 5xx counts, 4xx and a small share do not
   interval: 1m
   input_series:

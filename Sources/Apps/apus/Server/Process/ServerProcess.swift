@@ -39,8 +39,9 @@ enum ServerProcess {
                         service: Announcer(server: server, listened: options.listenClientURLs[0], logger: logger)),
                 ],
                 gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
+            // A member that fails shuts down gracefully too, and a stopped one endangers the quorum.
             configuration.services.insert(
-                contentsOf: TelemetryExporter.fromEnvironment().map { .init(service: $0) }, at: 0)
+                contentsOf: TelemetryExporter.fromEnvironment(reportsStop: false).map { .init(service: $0) }, at: 0)
             if let dialects = options.dialects {
                 let service = MemberDialects(dialects: dialects, options: options, server: server, logger: logger)
                 configuration.services.append(

@@ -1,0 +1,20 @@
+import ApusGRPC
+import Logging
+import ServiceLifecycle
+
+/// Runs the OTLP server on a port that nobody asked for, and that another collector may have.
+struct OptionalGRPCServer: Service {
+    let server: GRPCServer
+    let logger: Logger
+
+    func run() async {
+        do {
+            try await server.run()
+        } catch {
+            guard !Task.isCancelled else { return }
+            logger.warning(
+                "cannot receive OTLP over gRPC; choose a port with --grpc-port", metadata: ["error": "\(error)"])
+            try? await gracefulShutdown()
+        }
+    }
+}
