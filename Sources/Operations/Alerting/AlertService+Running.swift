@@ -51,6 +51,7 @@ extension AlertService: Service {
                 before, TemplateScope(source: source, time: Self.now, externalURL: settings.externalURL)
             )
             scope.engine.subqueryStepMilliseconds = settings.intervalMilliseconds
+            scope.engine.version = settings.promQLVersion
             let outcome = machine.evaluate(in: scope)
             return (machine, outcome.series, outcome.resolved, scope.time)
         }

@@ -1,3 +1,4 @@
+public import ApusPromQL
 public import ApusResilience
 
 /// The defaults and bounds of an `AlertService`. Times are milliseconds.
@@ -15,6 +16,8 @@ public struct AlertSettings: Sendable {
 
     /// Between two evaluations of a group that has no `interval`; above zero.
     public var intervalMilliseconds: Int64 = 15_000
+    /// The version of Prometheus whose results the rules give. A console uses that of its telemetry store.
+    public var promQLVersion: PromQLVersion = .v2
     /// How long before an alert became active a change still counts as recent.
     public var changeWindowMilliseconds: Int64 = 1_800_000
     /// Where people reach the console, such as `https://console.example.com`: the start of the links in notices.

@@ -10,12 +10,22 @@ public struct Query: Sendable, CustomStringConvertible {
     /// The text, as it was given.
     public let description: String
     let root: QueryNode
+    private let needsSteps: Bool
 
     /// - Throws: `QueryError` with the position, and with what was probably meant.
     public init(_ text: String) throws(QueryError) {
         var parser = try QueryParser(text)
         (description, root) = (text, try parser.query())
+        needsSteps = parser.needsSteps
     }
 
     public var type: ValueType { root.type }
+
+    /// Returns the tree with the values of `step()` and `range()`, in milliseconds, in its durations.
+    func root(step: Int64, range: Int64) throws(QueryError) -> QueryNode {
+        guard needsSteps else { return root }
+        var parser = try QueryParser(description)
+        parser.steps = (step, range)
+        return try parser.query()
+    }
 }

@@ -1,4 +1,4 @@
-/// Evaluates PromQL as Prometheus 2 does. Times are Unix milliseconds.
+/// Evaluates PromQL as Prometheus 2 or 3 does. Times are Unix milliseconds.
 ///
 /// ```swift
 /// let query = try Query("sum by (route) (rate(requests_total[5m]))")
@@ -7,6 +7,8 @@
 /// ```
 public struct QueryEngine: Sendable {
     public var limits = QueryLimits()
+    /// The version of Prometheus whose results it gives.
+    public var version: PromQLVersion = .v2
     /// How long the last sample of a series counts.
     public var lookbackMilliseconds: Int64 = 300_000
     /// The step of a subquery that names none.
@@ -18,12 +20,13 @@ public struct QueryEngine: Sendable {
     public func instant(_ query: Query, at time: Int64, in source: any SeriesSource) throws(QueryError) -> QueryValue {
         let steps = try steps(from: time, to: time, interval: 1)
         let evaluator = QueryEvaluator(self, source: source, steps: steps)
+        let root: QueryNode = try query.root(step: 0, range: 0)
         switch query.type {
-        case .string: return .string(query.root.text)
-        case .scalar: return .scalar(try evaluator.scalar(query.root, steps)[0])
-        case .matrix: return .matrix(try evaluator.ranges(query.root, steps).series.filter { !$0.samples.isEmpty })
+        case .string: return .string(root.text)
+        case .scalar: return .scalar(try evaluator.scalar(root, steps)[0])
+        case .matrix: return .matrix(try evaluator.ranges(root, steps).series.filter { !$0.samples.isEmpty })
         case .vector:
-            let rows = try evaluator.rows(query.root, steps)
+            let rows = try evaluator.rows(root, steps)
             return .vector(
                 rows.compactMap { row in row.values[0].map { InstantSample(labels: row.labels, value: $0) } })
         }
@@ -35,7 +38,7 @@ public struct QueryEngine: Sendable {
     ) throws(QueryError) -> [Series] {
         let steps = try steps(from: from, to: to, interval: stepMilliseconds)
         let evaluator = QueryEvaluator(self, source: source, steps: steps)
-        return evaluator.series(try evaluator.rows(query.root, steps), steps)
+        return evaluator.series(try evaluator.rows(query.root(step: stepMilliseconds, range: to - from), steps), steps)
     }
 
     private func steps(from: Int64, to: Int64, interval: Int64) throws(QueryError) -> QueryEvaluator.Steps {

@@ -13,11 +13,11 @@ import Testing
     private static let ruleMistakes: [(String, Int, String)] = [
         (head + "exrp: up", 5, "did you mean 'expr'?"),
         (head + "expr: |\n      up\n      / rat(x[5m])", 7, "unknown function 'rat'; did you mean 'rate'? (column 3)"),
-        (head + "expr: histogram_count(x)", 5, "'histogram_count' of Prometheus is not supported"),
+        (head + "expr: limitk(1, x)", 5, "'limitk' of Prometheus is not supported"),
         (head + "expr: up[5m]", 5, "not a range vector"),
         (head + "expr: up\n    for: 5 min", 6, "expected a duration like 30s, 5m or 1h30m, found '5 min'"),
         (head + "expr: up\n    record: b", 4, "cannot be combined with 'record'"),
-        (head + "expr: up\n    labels: {a-b: c}", 6, "a name has letters"),
+        (head + "expr: up\n    labels: {__name__: c}", 6, "a name cannot be"),
         (head + "expr: up\n    annotations:\n      a: '{{ $label.job }}'", 7, "did you mean '$labels'?"),
         (head + "expr: up\n    annotations:\n      a: '{{ .Lables.job }}'", 7, "did you mean 'Labels'?"),
         (head + "expr: up\n    annotations:\n      a: '{{ $value | humanise }}'", 7, "did you mean 'humanize'?"),

@@ -23,7 +23,7 @@ import Testing
         quantile(0.5, odd) ¦ sum(topk(3, total)) ¦ sum by (job) (bottomk by (job) (2, total)) ¦ topk(0, total)
         topk(99, odd) ¦ sum(topk(2, odd)) ¦ sum(bottomk(2.9, odd)) ¦ topk(NaN, odd) ¦ topk(1, sum by (job) (rate(total[9m])))
         count_values("v", odd) ¦ count_values by (job) ("v", gauge / 3) ¦ count_values without (instance) ("job", odd)
-        count_values("v", gauge * 1e30) ¦ count_values("v", gauge / 1e9) ¦ count_values("a b", gauge)
+        count_values("v", gauge * 1e30) ¦ count_values("v", gauge / 1e9) ¦ count_values("", gauge)
         rate(total[1m]) ¦ rate(total[20s]) ¦ increase(total[10m] offset 2m) ¦ rate(total[5m] @ 600) ¦ delta(gauge[2m])
         sum by (job) (rate(total{code=~"5.."}[5m])) / sum by (job) (rate(total[5m])) ¦ rate({__name__=~"gauge|odd"}[5m])
         predict_linear(gauge[5m] offset 2m, 60) ¦ predict_linear(gauge[5m] @ 500, 60) ¦ deriv(info[5m]) ¦ deriv(odd[1m])
@@ -39,7 +39,7 @@ import Testing
         absent_over_time(none{a="1"}[5m]) ¦ absent_over_time(gauge{job="db"}[10s]) ¦ absent_over_time(none{a="1"}[5m:])
         label_replace(gauge, "host", "$1", "instance", "(.*):.*") ¦ label_replace(gauge, "job", "", "job", "api")
         label_replace(gauge, "x", "${h}y$2 $$ $1x $", "instance", "(?P<h>a|b):(\\d)") ¦ label_replace(gauge, "x", "y", "none", "")
-        label_replace(gauge, "instance", "x", "job", ".*") ¦ label_replace(gauge, "x", "y", "job", "(") ¦ label_replace(gauge, "1", "", "", "")
+        label_replace(gauge, "instance", "x", "job", ".*") ¦ label_replace(gauge, "x", "y", "job", "(") ¦ label_replace(gauge, "", "", "", "")
         label_join(gauge, "x", "-", "job", "none", "instance") ¦ label_join(gauge, "job", "-") ¦ label_join(info, "__name__", "_", "job")
         label_replace(info, "x", 'a\'\x41\101\u00e9', "", "") ¦ gauge{instance=~`a:\d`} ¦ gauge{job=~"(?i)API"} ¦ gauge{job=~"ap"}
         round(gauge) ¦ round(gauge, 0.3) ¦ round(gauge, 5) ¦ clamp(odd, 0, 2) ¦ clamp(gauge, 2, 0) ¦ clamp_min(odd, NaN) ¦ clamp_max(odd, 1)
@@ -49,10 +49,10 @@ import Testing
         day_of_year(gauge * 1e8) ¦ days_in_month(gauge * 1e8) ¦ hour(gauge * 1e8) ¦ minute(gauge * 1e8) ¦ days_in_month(vector(951782400))
         timestamp(gauge) ¦ timestamp(gauge offset 2m) ¦ timestamp(-gauge) ¦ timestamp(gauge @ 400) ¦ scalar(gauge) ¦ scalar(sum(gauge))
         sort(odd) ¦ sort_desc(gauge) ¦ vector(time()) ¦ sum ¦ offset ¦ a:b:c ¦ gauge[5m] ¦ "text"
-        {} ¦ {a=~".*"} ¦ gauge{__name__="a"} ¦ gauge{a=b} ¦ gauge{a="b" c="d"} ¦ gauge{a=~"\d"} ¦ rate(total) ¦ rate(total[5]) ¦ abs(1)
+        {} ¦ {a=~".*"} ¦ gauge{__name__="a"} ¦ gauge{a=b} ¦ gauge{a="b" c="d"} ¦ gauge{a=~"\d"} ¦ rate(total) ¦ abs(1)
         rate(total[0s]) ¦ rate(total[1.5m]) ¦ rate(total[1s1m]) ¦ sum(total)[5m] ¦ sum(total) offset 1m ¦ (gauge) offset 1m ¦ 1 > 2 ¦ 1 and 2
         gauge + bool odd ¦ gauge offset 1m offset 1m ¦ rate(total offset 1m[5m]) ¦ gauge and on (job) group_left odd ¦ 1 + on (a) gauge
-        gauge * on (job) group_left (job) info ¦ sum() ¦ topk(total) ¦ sum(total,) ¦ abs(gauge, 1) ¦ Abs(gauge) ¦ gauge = 1 ¦ (gauge ¦ 5m ¦ on
+        gauge * on (job) group_left (job) info ¦ sum() ¦ topk(total) ¦ sum(total,) ¦ abs(gauge, 1) ¦ Abs(gauge) ¦ gauge = 1 ¦ (gauge ¦ on
         """#.split { $0 == "¦" || $0 == "\n" }.map(String.init)
 
     @Test(arguments: Search.seeds(1, of: 1...20))

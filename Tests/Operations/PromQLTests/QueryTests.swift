@@ -23,8 +23,8 @@ import Testing
             "rate(x)",
             "1:6: argument 1 of rate: expected type range vector, found instant vector; add a range such as [5m]"
         ),
-        ("x > 5m", "1:5: '5m' is not a number; did you mean 300 (seconds)?"),
-        ("histogram_sum(x)", "1:1: the function 'histogram_sum' of Prometheus is not supported"),
+        ("x > 5min", "1:5: '5min' is not a number or a duration"),
+        ("info(x)", "1:1: the function 'info' of Prometheus is not supported"),
         ("x{a=“b”}", #"1:5: expected a value in quotes, found '\u{201C}'"#),
         ("sum(x\n", "1:6: expected ',' or ')', found the end"),
     ]

@@ -1,9 +1,11 @@
 import ApusDocuments
-import ApusPromQL
+public import ApusPromQL
 import Foundation
 
 /// Tests of rules, in the format of `promtool test rules`.
 public struct RuleTestFile {
+    /// The version of Prometheus whose results the rules and queries give.
+    public var promQLVersion: PromQLVersion = .v2
     private var groups: [RuleGroup]
     private let interval: Int64
     private let cases: [RuleTestCase]
@@ -36,6 +38,7 @@ public struct RuleTestFile {
     private func run(_ test: RuleTestCase) -> [String] {
         var (machines, store, scope, failures) = (groups.map(GroupMachine.init), MemorySeries(), test.scope, [String]())
         scope.engine.subqueryStepMilliseconds = interval
+        scope.engine.version = promQLVersion
         var waiting = test.input.map { $0.samples[...] }
         for time in stride(from: 0, through: test.end, by: Int(interval)) {
             // The store is not copied for each sample while the scope has let go of it.

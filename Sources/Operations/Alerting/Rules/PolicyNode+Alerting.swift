@@ -23,8 +23,8 @@ extension PolicyNode {
 
     func labelEntries() throws -> [(name: String, node: PolicyNode)] {
         try entries().map { entry in
-            guard Labels.isLabelName(entry.name), entry.name != Labels.metricName else {
-                throw entry.node.error("a name has letters, digits and _, begins with no digit, and is not __name__")
+            guard !entry.name.isEmpty, entry.name != Labels.metricName else {
+                throw entry.node.error("a name cannot be empty or __name__")
             }
             return entry
         }

@@ -49,7 +49,10 @@ extension RuleGroup.Rule {
         let fields = try PolicyFields(
             node, allowing: ["record", "alert", "expr", "for", "keep_firing_for", "labels", "annotations"])
         for other in ["alert", "for", "keep_firing_for", "annotations"] { try fields.allowOne(of: "record", other) }
-        let record = try fields["record"]?.value("the name of a metric") { Labels.isMetricName($0) ? $0 : nil }
+        // Prometheus 3 allows any name, but braces are a selector that was meant for `expr`.
+        let record = try fields["record"]?.value("the name of a metric") { name in
+            name.isEmpty || name.contains { "{}".contains($0) } ? nil : name
+        }
         self.init(
             origin: node.origin, name: try record ?? fields.require("alert").value("a name") { $0.isEmpty ? nil : $0 },
             isAlerting: record == nil, query: try fields.require("expr").ruleQuery())

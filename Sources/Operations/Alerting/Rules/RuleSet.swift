@@ -62,7 +62,7 @@ public struct RuleSet: Sendable {
                 add("    keep_firing_for", rule.keepFiring)
                 for (key, fields) in [("labels", rule.labels), ("annotations", rule.annotations)] where !fields.isEmpty
                 {
-                    lines += ["    \(key):"] + fields.map { "      \($0.name): \(Self.scalar($0.text))" }
+                    lines += ["    \(key):"] + fields.map { "      \($0.name.asLabelName): \(Self.scalar($0.text))" }
                 }
             }
         }

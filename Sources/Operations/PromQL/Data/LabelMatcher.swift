@@ -34,7 +34,7 @@ public struct LabelMatcher: Hashable, Sendable, CustomStringConvertible {
         return found == (kind == .equal || kind == .regex)
     }
 
-    public var description: String { name + kind.rawValue + value.quoted }
+    public var description: String { name.asLabelName + kind.rawValue + value.quoted }
 }
 
 extension [LabelMatcher] {

@@ -64,9 +64,12 @@ extension Labels: Comparable, Codable, CustomStringConvertible, ExpressibleByDic
 
     public func encode(to encoder: any Encoder) throws { try dictionary.encode(to: encoder) }
 
-    /// As a selector: `up{job="order"}`.
+    /// As a selector: `up{job="order"}`, or `{"a.b", "c.d"="e"}` with names that need quotes.
     public var description: String {
-        let rest = withoutName.pairs.map { "\($0.name)=\($0.value.quoted)" }.joined(separator: ", ")
+        let rest = withoutName.pairs.map { "\($0.name.asLabelName)=\($0.value.quoted)" }.joined(separator: ", ")
+        guard name.isEmpty || Self.isMetricName(name) else {
+            return "{\(name.quoted)\(rest.isEmpty ? "" : ", ")\(rest)}"
+        }
         return rest.isEmpty && !name.isEmpty ? name : "\(name){\(rest)}"
     }
 
@@ -81,6 +84,9 @@ extension UInt8 {
 }
 
 extension String {
+    /// As the name of a label in a query: in quotes if it needs them.
+    package var asLabelName: String { Labels.isLabelName(self) ? self : quoted }
+
     /// As a string literal of PromQL and of Go, with no control character left in it.
     package var quoted: String {
         var result = "\""

@@ -11,8 +11,11 @@ enum Aggregator: String, CaseIterable {
     }
 
     /// The one value of a group that is not empty. The order of operations is Prometheus', so that the bits are too.
-    func reduce(_ values: [Double], parameter: Double) -> Double {
+    func reduce(_ values: [Double], parameter: Double, version: PromQLVersion) -> Double {
         switch self {
+        case .sum where version == .v3: return Statistics.Sum(values).value
+        case .avg where version == .v3 && Statistics.Sum(values).value.isFinite:
+            return Statistics.Sum(values).divided(by: values.count)
         case .sum: return values.dropFirst().reduce(values[0], +)
         case .min, .bottomk: return Statistics.extreme(values, by: <)
         case .max, .topk: return Statistics.extreme(values, by: >)
@@ -26,6 +29,7 @@ enum Aggregator: String, CaseIterable {
             }
             return mean
         case .stddev, .stdvar:
+            if version == .v3, !values[0].isFinite { return .nan }
             var (mean, squares) = (values[0], 0.0)
             for (index, value) in values.enumerated().dropFirst() {
                 let delta = value - mean

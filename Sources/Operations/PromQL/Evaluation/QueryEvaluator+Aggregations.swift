@@ -22,7 +22,7 @@ extension QueryEvaluator {
             }
             let values: [Double?] = steps.indices.map { step in
                 let present = group.rows.compactMap { $0.values[step] }
-                return present.isEmpty ? nil : aggregator.reduce(present, parameter: numbers[step])
+                return present.isEmpty ? nil : aggregator.reduce(present, parameter: numbers[step], version: version)
             }
             result.append(try row(group.key, values))
         }

@@ -31,7 +31,7 @@ extension QueryEvaluator {
             return try windows(operand, numbers, steps, keepsName: keepsName, reduce)
         case .absent: return [try absent(operand, steps)]
         case .sort(let descending): return sorted(try rows(operand, steps), descending: descending)
-        case .histogramQuantile: return try quantiles(numbers.map { $0[0] }, of: try rows(operand, steps))
+        case .histogram(let reduce): return try histograms(try rows(operand, steps), numbers, reduce)
         case .timestamp:
             guard case .selector(let matchers, let shift) = operand.kind else {
                 return try map(try rows(operand, steps)) { _, step in Double(steps[step]) / 1000 }
@@ -69,12 +69,13 @@ extension QueryEvaluator {
             var own = try row(
                 keepsName ? series.labels : series.labels.withoutName, Array(repeating: nil, count: steps.count))
             for (step, end) in ranges.ends.enumerated() {
-                let samples = series.samples.between(end - ranges.length, end)
+                let samples = series.samples.between(end - ranges.length + version.excludedMilliseconds, end)
                 guard !samples.isEmpty else { continue }
                 try visit(samples.count)
                 own.values[step] = try reduce(
                     RangeWindow(
-                        samples: samples, start: end - ranges.length, end: end, now: steps[step], numbers: numbers[step]
+                        samples: samples, start: end - ranges.length, end: end, now: steps[step],
+                        numbers: numbers[step], version: version
                     ))
             }
             result.append(own)
@@ -100,18 +101,20 @@ extension QueryEvaluator {
         return try row(labels, steps.indices.map { step in present.contains { $0.values[step] != nil } ? nil : 1 })
     }
 
-    private func quantiles(_ quantiles: [Double], of rows: [Row]) throws(QueryError) -> [Row] {
+    private func histograms(_ rows: [Row], _ numbers: [[Double]], _ reduce: QueryFunction.BucketReduce)
+        throws(QueryError) -> [Row]
+    {
         var result: [Row] = []
         for group in grouped(rows, by: { $0.filter { $0 != "le" } }) {
             let buckets = group.rows.compactMap { row in
                 Double(row.labels["le"]).map { (bound: $0, counts: row.values) }
             }
             .sorted { $0.bound < $1.bound }
-            let values: [Double?] = quantiles.enumerated().map { step, quantile in
+            let values: [Double?] = numbers.enumerated().map { step, arguments in
                 let present = buckets.compactMap { bucket in
                     bucket.counts[step].map { (bound: bucket.bound, count: $0) }
                 }
-                return present.isEmpty ? nil : Statistics.quantile(quantile, ofBuckets: present)
+                return present.isEmpty ? nil : reduce(present, arguments)
             }
             result.append(try row(group.key.withoutName, values))
         }

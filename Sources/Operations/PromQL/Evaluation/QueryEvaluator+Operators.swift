@@ -4,7 +4,7 @@ extension QueryEvaluator {
     ) throws(QueryError) -> [Row] {
         let filters = sign.isComparison && !matching.returnsBool
         // Unlike other arithmetic, atan2 keeps the name in Prometheus 2.42.
-        let keepsName = filters || sign == .atan2
+        let keepsName = filters || sign == .atan2 && version == .v2
         guard left.type == .vector, right.type == .vector else {
             let isLeft = left.type == .scalar
             let numbers = try scalar(isLeft ? left : right, steps)
@@ -76,7 +76,12 @@ extension QueryEvaluator {
                     result.append(try row(labels, values))
                 }
             }
-            guard matching.manySide == nil, overlap(Array(result[first...]), at: steps.indices) else { continue }
+            guard matching.manySide == nil else { continue }
+            // Prometheus 3 also rejects a match that a comparison then filters out.
+            let matched = steps.indices.lazy.filter { step in
+                partners[group.key]?.contains { $0.values[step] != nil } == true
+            }
+            guard overlap(version == .v2 ? Array(result[first...]) : group.rows, at: matched) else { continue }
             throw QueryError(
                 .execution, "the left side has more than one series for \(group.key); did you mean group_left?")
         }

@@ -36,6 +36,8 @@ final class QueryEvaluator {
         (self.engine, self.source, outermost) = (engine, source, steps)
     }
 
+    var version: PromQLVersion { engine.version }
+
     func scalar(_ node: QueryNode, _ steps: Steps) throws(QueryError) -> [Double] {
         try visit(steps.count)
         switch node.kind {
@@ -72,7 +74,8 @@ final class QueryEvaluator {
         switch node.kind {
         case .range(let matchers, let length, let shift):
             let ends = times(shift, steps)
-            var series = try read(matchers, from: ends[0] - length, to: ends[steps.count - 1])
+            var series = try read(
+                matchers, from: ends[0] - length + version.excludedMilliseconds, to: ends[steps.count - 1])
             for index in series.indices where series[index].samples.contains(where: \.isStale) {
                 series[index].samples.removeAll(where: \.isStale)
             }
@@ -81,7 +84,7 @@ final class QueryEvaluator {
             let (ends, interval) = (times(shift, steps), step ?? max(1, engine.subqueryStepMilliseconds))
             // The steps of a subquery are multiples of its interval, whenever it is asked.
             var first = (ends[0] - length) / interval * interval
-            if first < ends[0] - length { first += interval }
+            if first < ends[0] - length + version.excludedMilliseconds { first += interval }
             guard first <= ends[steps.count - 1] else { return Ranges(series: [], length: length, ends: ends) }
             let own = Steps(
                 first: first, interval: interval, count: Int((ends[steps.count - 1] - first) / interval) + 1)
@@ -106,7 +109,7 @@ final class QueryEvaluator {
     func select(
         _ matchers: [LabelMatcher], _ shift: QueryNode.Shift, _ steps: Steps, value: (Sample) -> Double
     ) throws(QueryError) -> [Row] {
-        let (times, lookback) = (times(shift, steps), engine.lookbackMilliseconds)
+        let (times, lookback) = (times(shift, steps), engine.lookbackMilliseconds - version.excludedMilliseconds)
         var result: [Row] = []
         for series in try read(matchers, from: times[0] - lookback, to: times[steps.count - 1]) {
             let values: [Double?] = times.map { time in

@@ -3,15 +3,18 @@ import ApusPrimitives
 /// A function of PromQL: its signature, and what it computes.
 struct QueryFunction: Sendable {
     typealias Transform = @Sendable (_ value: Double, _ numbers: [Double]) -> Double?
+    typealias BucketReduce = @Sendable (_ sorted: [(bound: Double, count: Double)], _ numbers: [Double]) -> Double
 
     enum Body {
         /// Of each value of an instant vector, and the scalar arguments.
         case each(Transform)
         case window(keepsName: Bool, RangeWindow.Reduce)
+        /// Of the buckets of each classic histogram, and the scalar arguments.
+        case histogram(BucketReduce)
         case sort(descending: Bool)
         /// `scalar` and `vector`.
         case convert
-        case absent, histogramQuantile, labelReplace, labelJoin, timestamp, time, pi
+        case absent, labelReplace, labelJoin, timestamp, time, pi
     }
 
     let parameters: [Query.ValueType]
@@ -20,13 +23,14 @@ struct QueryFunction: Sendable {
     let result: Query.ValueType
     let body: Body
 
-    /// For native histograms, or experimental in Prometheus.
+    /// The functions that are experimental in Prometheus.
     static let missing: Set = [
-        "histogram_count", "histogram_sum", "histogram_avg", "histogram_fraction", "histogram_stddev",
-        "histogram_stdvar", "mad_over_time", "sort_by_label", "sort_by_label_desc", "info", "limitk", "limit_ratio",
+        "mad_over_time", "sort_by_label", "sort_by_label_desc", "info", "limitk", "limit_ratio", "histogram_quantiles",
+        "ts_of_min_over_time", "ts_of_max_over_time", "ts_of_first_over_time", "ts_of_last_over_time", "start", "end",
+        "step", "range", "min_of", "max_of", "start_timestamp",
     ]
 
-    static let all: [String: QueryFunction] = [ofValues, ofDates, ofRanges, others]
+    static let all: [String: QueryFunction] = [ofValues, ofDates, ofRanges, ofHistograms, others]
         .reduce(RealFunctions.byName.mapValues(plain)) { $0.merging($1) { first, _ in first } }
 
     private init(
@@ -90,12 +94,23 @@ struct QueryFunction: Sendable {
         "stddev_over_time": window { $0.variance.squareRoot() },
         "quantile_over_time": window([.scalar, .matrix]) { Statistics.quantile($0.numbers[0], of: Array($0.values)) },
         "last_over_time": Self([.matrix], .window(keepsName: true) { $0.last.value }),
+        "first_over_time": Self([.matrix], .window(keepsName: true) { $0.first.value }),
     ]
+
+    private static let ofHistograms: [String: QueryFunction] = [
+        "histogram_quantile": Self([.scalar, .vector], .histogram { Statistics.quantile($1[0], ofBuckets: $0) }),
+        "histogram_fraction": Self(
+            [.scalar, .scalar, .vector], .histogram { Statistics.fraction(from: $1[0], to: $1[1], ofBuckets: $0) }),
+        "histogram_count": native, "histogram_sum": native, "histogram_avg": native, "histogram_stddev": native,
+        "histogram_stdvar": native,
+    ]
+
+    /// A function of native histograms ignores float samples, as in Prometheus, and there are no others here.
+    private static let native: QueryFunction = Self([.vector], .each { _, _ in nil })
 
     private static let others: [String: QueryFunction] = [
         "absent": Self([.vector], .absent),
         "absent_over_time": Self([.matrix], .absent),
-        "histogram_quantile": Self([.scalar, .vector], .histogramQuantile),
         "label_replace": Self([.vector, .string, .string, .string, .string], .labelReplace),
         "label_join": Self([.vector, .string, .string, .string], .labelJoin, counts: 3...64),
         "sort": Self([.vector], .sort(descending: false)),

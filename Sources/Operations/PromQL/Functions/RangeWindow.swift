@@ -9,6 +9,7 @@ struct RangeWindow {
     let now: Int64
     /// The function's scalar arguments.
     let numbers: [Double]
+    let version: PromQLVersion
 
     var first: Sample { samples[samples.startIndex] }
     var last: Sample { samples[samples.endIndex - 1] }
@@ -31,12 +32,12 @@ struct RangeWindow {
         }
         let sampled = seconds(last.time - first.time)
         let interval = sampled / Double(samples.count - 1)
+        func extended(_ gap: Double) -> Double { gap < interval * 1.1 ? gap : interval / 2 }
         var toStart = seconds(first.time - start)
+        if version == .v3 { toStart = extended(toStart) }
         // A counter was never below zero.
         if isCounter, change > 0, first.value >= 0 { toStart = min(toStart, sampled * (first.value / change)) }
-        let covered = [toStart, seconds(end - last.time)].reduce(sampled) {
-            $0 + ($1 < interval * 1.1 ? $1 : interval / 2)
-        }
+        let covered = sampled + extended(toStart) + extended(seconds(end - last.time))
         return change * (covered / sampled / (perSecond ? seconds(end - start) : 1))
     }
 
@@ -47,9 +48,10 @@ struct RangeWindow {
         return (last.value < before.value ? last.value : last.value - before.value) / seconds(last.time - before.time)
     }
 
-    var sum: Double { values.reduce(into: Statistics.Sum()) { $0.add($1) }.value }
+    var sum: Double { Statistics.Sum(values).value }
 
     var mean: Double {
+        if version == .v3, sum.isFinite { return Statistics.Sum(values).divided(by: samples.count) }
         var mean = Statistics.Sum()
         for (index, value) in values.enumerated() where !Statistics.absorbs(mean: mean.rough, value) {
             mean.add(value / Double(index + 1) - mean.rough / Double(index + 1))

@@ -5,7 +5,13 @@ enum Statistics {
         private(set) var rough = 0.0
         private var lost = 0.0
 
+        init() {}
+
+        init(_ values: some Sequence<Double>) { for value in values { add(value) } }
+
         var value: Double { rough.isInfinite ? rough : rough + lost }
+
+        func divided(by count: Int) -> Double { rough / Double(count) + lost / Double(count) }
 
         mutating func add(_ value: Double) {
             let next = rough + value
@@ -36,14 +42,7 @@ enum Statistics {
     /// - Parameter sorted: cumulative counts by ascending upper bounds.
     static func quantile(_ quantile: Double, ofBuckets sorted: [(bound: Double, count: Double)]) -> Double {
         guard (0...1).contains(quantile) else { return quantile * .infinity }
-        var buckets: [(bound: Double, count: Double)] = []
-        for bucket in sorted {
-            if buckets.last?.bound == bucket.bound {
-                buckets[buckets.count - 1].count += bucket.count
-            } else {
-                buckets.append(bucket)
-            }
-        }
+        var buckets = coalesced(sorted)
         // Buckets that were not read at the same moment may decrease.
         var highest = buckets[0].count
         for index in buckets.indices {
@@ -58,5 +57,41 @@ enum Statistics {
         if index == 0, buckets[0].bound <= 0 { return buckets[0].bound }
         let (below, own) = (index == 0 ? (bound: 0, count: 0) : buckets[index - 1], buckets[index])
         return below.bound + (own.bound - below.bound) * ((rank - below.count) / (own.count - below.count))
+    }
+
+    /// Returns the share of observations between two values, interpolated inside their buckets.
+    static func fraction(from lower: Double, to upper: Double, ofBuckets sorted: [(bound: Double, count: Double)])
+        -> Double
+    {
+        let buckets = coalesced(sorted)
+        guard let last = buckets.last, last.bound == .infinity, last.count != 0, !lower.isNaN, !upper.isNaN else {
+            return .nan
+        }
+        func rank(of value: Double) -> Double {
+            var below: (bound: Double, count: Double) = (buckets[0].bound > 0 ? 0 : -.infinity, 0)
+            for own in buckets {
+                if value <= below.bound { break }
+                if value < own.bound {
+                    guard below.bound.isFinite else { return own.count }
+                    return below.count + (own.count - below.count) * (value - below.bound) / (own.bound - below.bound)
+                }
+                below = own
+            }
+            return below.count
+        }
+        return lower < upper ? (min(rank(of: upper), last.count) - min(rank(of: lower), last.count)) / last.count : 0
+    }
+
+    /// Adds up the buckets whose bounds differ only in their spelling.
+    private static func coalesced(_ sorted: [(bound: Double, count: Double)]) -> [(bound: Double, count: Double)] {
+        var buckets: [(bound: Double, count: Double)] = []
+        for bucket in sorted {
+            if buckets.last?.bound == bucket.bound {
+                buckets[buckets.count - 1].count += bucket.count
+            } else {
+                buckets.append(bucket)
+            }
+        }
+        return buckets
     }
 }

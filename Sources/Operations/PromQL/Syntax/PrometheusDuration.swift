@@ -5,7 +5,7 @@ public enum PrometheusDuration {
         ("ms", 1),
     ]
     /// What Go counts in nanoseconds: 292 years.
-    private static let maxMilliseconds = Int64.max / 1_000_000
+    static let maxMilliseconds = Int64.max / 1_000_000
 
     /// Nil if `text` is no duration.
     public static func milliseconds(_ text: String) -> Int64? {

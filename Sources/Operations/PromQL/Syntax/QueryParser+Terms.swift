@@ -27,7 +27,7 @@ extension QueryParser {
         return try selector(name, at: start)
     }
 
-    /// `{a="b", c=~"d"}`, or nothing.
+    /// `{a="b", c=~"d"}` or `{"metric.name", "a.b"="c"}`, or nothing.
     mutating func matchers() throws(QueryError) -> [LabelMatcher] {
         var matchers: [LabelMatcher] = []
         guard scanner.skip("{") else { return [] }
@@ -39,7 +39,11 @@ extension QueryParser {
     }
 
     private mutating func matcher() throws(QueryError) -> LabelMatcher {
+        let isQuoted = scanner.peek()?.isWordPart == false
         let name = try scanner.labelName()
+        if isQuoted, let next = scanner.peek(), ",}".utf8.contains(next) {
+            return LabelMatcher(Labels.metricName, equals: name)
+        }
         let kinds: [LabelMatcher.Kind] = [.regex, .notRegex, .notEqual, .equal]
         guard let kind = kinds.first(where: { scanner.skip($0.rawValue) }) else {
             throw scanner.unexpected("=, !=, =~ or !~")
@@ -102,8 +106,7 @@ extension QueryParser {
     }
 
     private func checkLabel(_ argument: QueryNode, at start: Int) throws(QueryError) {
-        guard !Labels.isLabelName(argument.text) else { return }
-        throw scanner.error("\(argument.text.quoted) is not the name of a label", at: start)
+        if argument.text.isEmpty { throw scanner.error("the name of a label cannot be empty", at: start) }
     }
 
     /// The last of `types` is that of all further arguments.

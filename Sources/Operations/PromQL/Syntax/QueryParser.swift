@@ -3,7 +3,11 @@ import ApusPatterns
 /// Parses by precedence climbing, and checks types on the way.
 struct QueryParser {
     var scanner: QueryScanner
-    private var nesting = 0
+    var nesting = 0
+    /// The values of `step()` and `range()` in milliseconds; nil before the query is evaluated.
+    var steps: (interval: Int64, range: Int64)?
+    /// Whether a duration was left open for lack of `steps`.
+    var needsSteps: Bool = false
 
     init(_ text: String) throws(QueryError) {
         guard text.utf8.count <= QueryLimits.maxQueryBytes else {
@@ -62,13 +66,13 @@ struct QueryParser {
         return scanner.unexpected(expected, hint: hint)
     }
 
-    private var tooDeep: QueryError {
+    var tooDeep: QueryError {
         var error = scanner.error("nested more than \(QueryLimits.maxDepth) levels deep", at: scanner.index)
         error.code = .limit
         return error
     }
 
-    private mutating func binaryOperator() -> BinaryOperator? {
+    mutating func binaryOperator() -> BinaryOperator? {
         BinaryOperator.allCases.first {
             Labels.isLabelName($0.rawValue) ? scanner.skip(keyword: $0.rawValue) : scanner.skip($0.rawValue)
         }
@@ -128,9 +132,9 @@ struct QueryParser {
     }
 
     private mutating func bracketed(_ inner: QueryNode, isBare: Bool, at start: Int) throws(QueryError) -> QueryNode {
-        let length = try scanner.duration()
+        let length = try length()
         if scanner.skip(":") {
-            let step = scanner.peek() == UInt8(ascii: "]") ? nil : try scanner.duration()
+            let step = scanner.peek() == UInt8(ascii: "]") ? nil : try self.length()
             try scanner.expect("]")
             guard inner.type == .vector else {
                 throw scanner.error("a subquery needs an instant vector, not a \(inner.type.rawValue)", at: start)
@@ -149,9 +153,7 @@ struct QueryParser {
     }
 
     private mutating func shift() throws(QueryError) -> QueryNode.Shift? {
-        if scanner.skip(keyword: "offset") {
-            return .init(offset: try (scanner.skip("-") ? -1 : 1) * scanner.duration())
-        }
+        if scanner.skip(keyword: "offset") { return .init(offset: try offset()) }
         guard scanner.skip("@") else { return nil }
         for (word, anchor) in [("start", QueryNode.Shift.Anchor.start), ("end", .end)] where scanner.skip(keyword: word)
         {

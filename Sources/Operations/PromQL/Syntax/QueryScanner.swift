@@ -51,9 +51,12 @@ package struct QueryScanner {
         let before = start()
         if let name = name(), Labels.isLabelName(name) { return name }
         index = before
+        if let name = try string(), !name.isEmpty { return name }
+        index = before
         throw unexpected("the name of a label")
     }
 
+    /// A duration counts as its seconds.
     mutating func number() throws(QueryError) -> Double? {
         if skip(keyword: "inf") { return .infinity }
         if skip(keyword: "nan") { return .nan }
@@ -64,21 +67,11 @@ package struct QueryScanner {
             index += 1
             text += String(Unicode.Scalar(bytes[index - 1])) + take(while: \.isDigit)
         }
+        if let duration = PrometheusDuration.milliseconds(text) { return Double(duration) / 1000 }
+        if !text.hasSuffix("_"), !text.contains("__") { text.removeAll { $0 == "_" } }
         if text.hasPrefix("0"), let octal = Int64(text, radix: 8) { return Double(octal) }
         if let value = Double(text), value.isFinite { return value }
-        let hint = PrometheusDuration.milliseconds(text).map {
-            "; did you mean \((Double($0) / 1000).goText()) (seconds)?"
-        }
-        throw error("'\(text)' is not a number\(hint ?? "")", at: before)
-    }
-
-    /// In milliseconds, above zero.
-    mutating func duration() throws(QueryError) -> Int64 {
-        let before = start()
-        let text = take { $0.isWordPart || $0 == UInt8(ascii: ".") }
-        if let value = PrometheusDuration.milliseconds(text), value > 0 { return value }
-        index = before
-        throw unexpected("a duration above zero, like 30s, 5m or 1h30m")
+        throw error("'\(text)' is not a number or a duration", at: before)
     }
 
     mutating func string() throws(QueryError) -> String? {
