@@ -33,7 +33,7 @@ import Testing
 
     private static let routingMistakes: [(String, Int, String)] = [
         ("route: {receiver: taem}\nreceivers: [{name: team}]", 1, "did you mean 'team'?"),
-        ("route:\n  receiver: a\n  routes:\n  - matchers: [a == b]\nreceivers: [{name: a}]", 4, "expected a matcher"),
+        ("route:\n  receiver: a\n  routes:\n  - matchers: [a b]\nreceivers: [{name: a}]", 4, "expected a matcher"),
         (route + "slak_configs: []", 4, "did you mean 'slack_configs'?"),
         (route + "slack_configs: [{channel: a}]", 4, "'api_url' is missing, and 'global' has no 'slack_api_url'"),
         (route + "slack_configs: [{api_url: '${URL}'}]", 4, "environment variables are not expanded"),
@@ -58,6 +58,29 @@ import Testing
     func `a mistake in the routing is refused with its line`(text: String, line: Int, part: String) {
         let message = #expect(throws: PolicyError.self) { try AlertRouting(text: text) }?.description ?? ""
         #expect(message.hasPrefix("f:\(line): ") && message.contains(part), "\(message)")
+    }
+
+    @Test(arguments: [
+        (route + "webhook_configs: [{url: 'http://<host>:5001'}]", "notifications will fail"),
+        (route + "email_configs: [{to: a@b, from: a@b, smarthost: '${HOST}:${PORT}'}]", "no mail will be sent"),
+        ("inhibit_rules: [{source_matchers: [a='b']}]\n" + route, "part of the value"),
+        ("inhibit_rules: [{source_matchers: [a==b]}]\n" + route, "part of the value"),
+    ])
+    func `a mistake that Alertmanager accepts is a warning`(text: String, part: String) throws {
+        #expect(try AlertRouting(text: text).warnings.map { $0.contains(part) } == [true])
+    }
+
+    @Test func `routes and stored silences can use label names with dots`() throws {
+        let labels: Labels = ["service.name": "cart", "a \"b\"=": "c,d"]
+        let stored: Data = try JSONEncoder().encode([AlertMatchers(equalTo: labels)])
+        #expect(try JSONDecoder().decode([AlertMatchers].self, from: stored) == [AlertMatchers(equalTo: labels)])
+        let routing: AlertRouting = try AlertRouting(
+            text: """
+                route: {receiver: a, routes: [{matchers: [service.name = cart], group_by: [service.name]}]}
+                receivers: [{name: a}]
+                """)
+        let groups: [Labels]? = routing.root?.destinations(of: labels).map { $0.groupLabels(of: labels) }
+        #expect(groups == [["service.name": "cart"]])
     }
 
     @Test func `all wrong rules are reported at once`() {

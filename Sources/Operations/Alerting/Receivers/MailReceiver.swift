@@ -18,7 +18,8 @@ struct MailReceiver: Sendable {
 
     /// The addresses, or nil if `to` is not a fixed list.
     let fixedRecipients: [String]?
-    private let server: SMTPSettings
+    /// Nil if the port is not a number.
+    private let server: SMTPSettings?
     private let password: Secret?
     private let from: FieldTemplate
     private let to: [FieldTemplate]
@@ -67,6 +68,7 @@ struct MailReceiver: Sendable {
     ///
     /// - Throws: `Integration.Failure` if some are still pending, or if all were rejected.
     func send(_ rendering: Rendering, progress: MailProgress) async throws {
+        guard var server else { throw Integration.Failure(description: "'smarthost' is not valid", isFinal: true) }
         let sender: MailAddress = try Self.addresses(rendering.destination(from), field: "from")[0]
         let recipients: [MailAddress] = try Self.addresses(
             to.map(rendering.destination).joined(separator: ","), field: "to")
@@ -87,7 +89,6 @@ struct MailReceiver: Sendable {
         }
         let markup: String = rendering.text(html, asHTML: true)
         mail.html = markup.isEmpty ? nil : markup
-        var server: SMTPSettings = server
         if let password { server.login?.password = try password.value() }
         let errors: [String: SMTPError] = await SMTPClient(server).send(
             mail.bytes, from: sender, to: progress.pending(among: recipients))
@@ -109,8 +110,12 @@ struct MailReceiver: Sendable {
         fields.own.nonEmpty(name) ?? fields.file.global?.nonEmpty("smtp_\(name)")
     }
 
-    private static func server(_ fields: ReceiverFields, timeout: Duration, hasPassword: Bool) throws -> SMTPSettings {
+    private static func server(_ fields: ReceiverFields, timeout: Duration, hasPassword: Bool) throws -> SMTPSettings? {
         let host: PolicyNode = try setting("smarthost", fields) ?? fields.own.require("smarthost")
+        if try host.string().contains(":"), try HostPort(host.string()) == nil {
+            fields.file.warn(host, "expected host:port with a numeric port; no mail will be sent")
+            return nil
+        }
         let tls: ReceiverTLS = try ReceiverTLS(setting("tls_config", fields))
         var server = SMTPSettings(
             address: try host.value("host:port") { HostPort($0) }, tls: tls.configuration, tlsSetting: "require_tls")

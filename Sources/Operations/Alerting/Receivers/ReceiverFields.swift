@@ -29,7 +29,10 @@ struct ReceiverFields {
         if case .inline(let text) = url.source, HTTPSender.components(of: text) == nil {
             let node: PolicyNode = own.nonEmpty(name) ?? global.flatMap { file.global?[$0] } ?? own.node
             let hint: String = text.contains("$") ? "; environment variables are not expanded" : ""
-            throw node.error("expected a URL that begins with http:// or https://\(hint)")
+            guard text.hasPrefix("http://") || text.hasPrefix("https://") else {
+                throw node.error("expected a URL that begins with http:// or https://\(hint)")
+            }
+            file.warn(node, "the host or port is not valid, so notifications will fail\(hint)")
         }
         return url
     }

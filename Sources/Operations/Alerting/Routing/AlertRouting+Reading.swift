@@ -26,23 +26,24 @@ extension AlertRouting {
                 throw name.error("another receiver has this name")
             }
         }
-        self.init(
-            root: try Route(
-                fields.require("route"), parent: nil, receivers: receivers, intervals: CalendarInterval.all(in: fields)),
-            receivers: receivers, inhibitions: try fields.list("inhibit_rules").map(Inhibition.init),
-            warnings: file.warnings)
+        let root: Route = try Route(
+            fields.require("route"), parent: nil, receivers: receivers, intervals: CalendarInterval.all(in: fields),
+            in: file)
+        let inhibitions: [Inhibition] = try fields.list("inhibit_rules").map { try Inhibition($0, in: file) }
+        self.init(root: root, receivers: receivers, inhibitions: inhibitions, warnings: file.warnings)
     }
 }
 
 extension AlertRouting.Route {
     fileprivate init(
-        _ node: PolicyNode, parent: Self?, receivers: [String: [Integration]], intervals: [String: [CalendarInterval]]
+        _ node: PolicyNode, parent: Self?, receivers: [String: [Integration]], intervals: [String: [CalendarInterval]],
+        in file: RoutingFile
     ) throws {
         let conditions: [String] = AlertMatchers.fields(prefix: "") + ["mute_time_intervals", "active_time_intervals"]
         let settings: [String] = ["receiver", "group_by", "group_wait", "group_interval", "repeat_interval"]
         let fields = try PolicyFields(node, allowing: conditions + settings + ["continue", "routes"])
         self = parent ?? Self()
-        matchers = try AlertMatchers(fields, prefix: "")
+        matchers = try AlertMatchers(fields, prefix: "", in: file)
         continues = try fields["continue"]?.bool() ?? false
         let mute: [PolicyNode] = try fields.list("mute_time_intervals")
         let active: [PolicyNode] = try fields.list("active_time_intervals")
@@ -69,7 +70,7 @@ extension AlertRouting.Route {
         repeatInterval = try fields["repeat_interval"]?.milliseconds(minimum: 1) ?? repeatInterval
         let inherited = self
         children = try fields.list("routes").map {
-            try Self($0, parent: inherited, receivers: receivers, intervals: intervals)
+            try Self($0, parent: inherited, receivers: receivers, intervals: intervals, in: file)
         }
     }
 }
@@ -86,11 +87,12 @@ extension PolicyNode {
 }
 
 extension AlertRouting.Inhibition {
-    fileprivate init(_ node: PolicyNode) throws {
+    fileprivate init(_ node: PolicyNode, in file: RoutingFile) throws {
         let fields = try PolicyFields(
             node, allowing: ["source_", "target_"].flatMap(AlertMatchers.fields) + ["equal", "name"])
         self.init(
-            source: try AlertMatchers(fields, prefix: "source_"), target: try AlertMatchers(fields, prefix: "target_"),
+            source: try AlertMatchers(fields, prefix: "source_", in: file),
+            target: try AlertMatchers(fields, prefix: "target_", in: file),
             equal: try fields["equal"]?.labelNames() ?? [])
     }
 }
@@ -100,7 +102,7 @@ extension AlertMatchers {
         ["matchers", "match", "match_re"].map { prefix + $0 }
     }
 
-    fileprivate init(_ fields: PolicyFields, prefix: String) throws {
+    fileprivate init(_ fields: PolicyFields, prefix: String, in file: RoutingFile) throws {
         var all: [LabelMatcher] = []
         for (field, kind) in [("match", LabelMatcher.Kind.equal), ("match_re", .regex)] {
             for (name, node) in try fields[prefix + field]?.labelEntries() ?? [] {
@@ -108,7 +110,10 @@ extension AlertMatchers {
             }
         }
         for node in try fields.list(prefix + "matchers") {
-            all += try node.parsed { try AlertMatchers(parsing: $0) }.all
+            all += try node.parsed { try AlertMatchers(parsing: $0, isStrict: false) }.all
+            if (try? AlertMatchers(parsing: node.string())) == nil {
+                file.warn(node, "these quotes, or the second =, are part of the value; write name=\"value\"")
+            }
         }
         self.init(all.sorted { ($0.name, $0.value) < ($1.name, $1.value) })
     }

@@ -30,14 +30,17 @@ public struct AlertMatchers: Hashable, Sendable, Codable, CustomStringConvertibl
     /// Exactly these labels, for a silence of one alert.
     public init(equalTo labels: Labels) { all = labels.pairs.map { LabelMatcher($0.name, equals: $0.value) } }
 
-    /// Braces and quotes may be left out.
+    /// Parses matchers. Braces are optional, and so are the quotes of a name or a value without special characters.
     ///
     /// - Throws: `AlertingError`, which says what is wrong.
-    public init(parsing text: String) throws(AlertingError) {
+    public init(parsing text: String) throws(AlertingError) { try self.init(parsing: text, isStrict: true) }
+
+    /// - Parameter isStrict: rejects `a='b'` and `a==b`, whose extra characters Alertmanager takes as part of the value.
+    init(parsing text: String, isStrict: Bool) throws(AlertingError) {
         var rest = text.unicodeScalars[...].trimmed
         if rest.first == "{" { rest = rest.dropFirst().dropLast(rest.last == "}" ? 1 : 0).trimmed }
         var all: [LabelMatcher] = []
-        while !rest.isEmpty { all.append(try Self.matcher(&rest)) }
+        while !rest.isEmpty { all.append(try Self.matcher(&rest, isStrict: isStrict)) }
         self.all = all
     }
 
@@ -49,37 +52,51 @@ public struct AlertMatchers: Hashable, Sendable, Codable, CustomStringConvertibl
 
     public var description: String { "{\(all.map(\.description).joined(separator: ","))}" }
 
-    private static func matcher(_ rest: inout Substring.UnicodeScalarView) throws(AlertingError) -> LabelMatcher {
+    private static func matcher(_ rest: inout Substring.UnicodeScalarView, isStrict: Bool) throws(AlertingError)
+        -> LabelMatcher
+    {
         let wrong = AlertingError(
             .invalid, "expected a matcher like service=\"order\", found \(String(rest.prefix(80)).quoted)")
-        let name = rest.prefix { $0 != "=" && $0 != "!" }
-        rest = rest.dropFirst(name.count)
+        func take(until delimiters: String) -> String {
+            let text = rest.prefix { !delimiters.unicodeScalars.contains($0) }
+            rest = rest[text.endIndex...]
+            return String(text.trimmed)
+        }
+        let quotedName: String? = takeQuoted(&rest)
+        let name: String = quotedName ?? take(until: "=!")
+        let isBare: Bool = !name.unicodeScalars.contains {
+            $0.properties.isWhitespace || "{}~,\\\"'`".unicodeScalars.contains($0)
+        }
         let kinds: [LabelMatcher.Kind] = [.regex, .notRegex, .notEqual, .equal]
-        guard Labels.isLabelName(String(name.trimmed)), !rest.starts(with: ["=", "="]),
+        guard !name.isEmpty, quotedName != nil || isBare, !isStrict || !rest.starts(with: ["=", "="]),
             let kind = kinds.first(where: { rest.starts(with: $0.rawValue.unicodeScalars) })
         else { throw wrong }
         rest = rest.dropFirst(kind.rawValue.count).trimmed
-        var length = rest.prefix { $0 != "," }.count
-        var value = String(rest.prefix(length).trimmed)
-        if rest.first == "\"" {
-            var isEscaped = false
-            let inside = rest.dropFirst().prefix { scalar in
-                defer { isEscaped = !isEscaped && scalar == "\\" }
-                return isEscaped || scalar != "\""
-            }
-            length = inside.count + 2
-            guard length <= rest.count else { throw wrong }
-            // Alertmanager takes a backslash that escapes nothing as it is: "\d+".
-            value = (try? QueryScanner.literal(startOf: String(rest.prefix(length))))?.value ?? String(inside)
-        } else if value.unicodeScalars.contains(where: "\"“”„".unicodeScalars.contains) || value.first == "'" {
-            throw wrong
+        let quotedValue: String? = takeQuoted(&rest)
+        let value: String = quotedValue ?? take(until: ",")
+        if quotedValue == nil {
+            let isSuspect: Bool =
+                value.unicodeScalars.contains(where: "“”„".unicodeScalars.contains) || value.first == "'"
+            guard !value.unicodeScalars.contains("\""), !(isStrict && isSuspect) else { throw wrong }
         }
-        rest = rest.dropFirst(length).trimmed
         guard rest.isEmpty || rest.first == "," else { throw wrong }
         rest = rest.dropFirst().trimmed
-        do { return try LabelMatcher(String(name.trimmed), kind, value) } catch {
-            throw AlertingError(.invalid, error.message)
+        do { return try LabelMatcher(name, kind, value) } catch { throw AlertingError(.invalid, error.message) }
+    }
+
+    /// Consumes a string in double quotes, and the white space after it. Returns nil if there is none.
+    private static func takeQuoted(_ rest: inout Substring.UnicodeScalarView) -> String? {
+        guard rest.first == "\"" else { return nil }
+        var isEscaped = false
+        let inside = rest.dropFirst().prefix { scalar in
+            defer { isEscaped = !isEscaped && scalar == "\\" }
+            return isEscaped || scalar != "\""
         }
+        guard inside.endIndex < rest.endIndex else { return nil }
+        let literal: String = String(rest[...inside.endIndex])
+        rest = rest[inside.endIndex...].dropFirst().trimmed
+        // Alertmanager takes a backslash that escapes nothing as it is: "\d+".
+        return (try? QueryScanner.literal(startOf: literal))?.value ?? String(inside)
     }
 }
 

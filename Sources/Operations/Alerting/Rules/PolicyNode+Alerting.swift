@@ -18,7 +18,9 @@ extension PolicyNode {
     }
 
     func labelNames() throws -> [String] {
-        try list().map { try $0.value("the name of a label") { Labels.isLabelName($0) ? $0 : nil } }
+        try list().map {
+            try $0.value("the name of a label") { $0.isEmpty || $0 == "..." || $0.contains(",") ? nil : $0 }
+        }
     }
 
     func labelEntries() throws -> [(name: String, node: PolicyNode)] {

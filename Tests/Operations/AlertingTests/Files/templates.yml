@@ -1,4 +1,4 @@
-# Each template with its output in Alertmanager, for the alerts $a (firing) and $b (resolved) of SampleNotice.
+# Each template with its output in current releases of Alertmanager, for the alerts $a (firing) and $b (resolved) of SampleNotice.
 text:
 - ['{{ template "__subject" . }}|{{ template "slack.default.color" . }}', '[FIRING:1] Down (critical)|danger']
 - ['{{ $a.Labels.SortedPairs.Values | join " " }}|{{ $a.Labels.Names }}', 'Down eu cart critical|[alertname a_zone service severity]']

@@ -66,7 +66,7 @@ struct HTTPSender: Sendable {
     /// Only 307 and 308 are followed, because the other redirects drop the body. Credentials stay with their origin.
     func send(_ request: ReceiverRequest) async throws -> [UInt8] {
         guard let origin = Self.components(of: request.url) else {
-            throw Integration.Failure(description: "the URL does not begin with http:// or https://", isFinal: true)
+            throw Integration.Failure(description: "the URL is not a valid HTTP or HTTPS URL", isFinal: true)
         }
         var own: HTTPHeaders = HTTPHeaders(try headers.map { ($0.name, try $0.value.value()) })
         var authorization: String? = request.authorization

@@ -12,7 +12,8 @@ indirect enum ReceiverCredentials: Sendable {
     static let fields: [String] = ["basic_auth", "authorization", "oauth2"] + Secret.fields("bearer_token")
 
     init?(_ http: PolicyFields, in file: RoutingFile) throws {
-        try http.allowOne(of: "basic_auth", "authorization", "oauth2", "bearer_token", "bearer_token_file")
+        let given: [String] = Self.fields.filter { http.nonEmpty($0) != nil }
+        if given.count > 1 { throw try http.require(given[1]).error("cannot be combined with '\(given[0])'") }
         if let node = http["basic_auth"] {
             let fields = try ReceiverFields(node, allowing: ["username", "password"].flatMap(Secret.fields), in: file)
             self = .login(user: try fields.secret("username"), password: try fields.secret("password"))
