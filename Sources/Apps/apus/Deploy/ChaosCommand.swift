@@ -6,7 +6,7 @@ struct ChaosCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "chaos", abstract: "Inject faults and check that a steady state holds.",
         discussion: """
-            The instances are those of `apus up --chaos` or `shop cluster --chaos`.
+            The targets are instances of `apus up --chaos` or `shop cluster --chaos`.
 
               steady:
                 probes:
@@ -16,18 +16,18 @@ struct ChaosCommand: AsyncParsableCommand {
               end: {after: 30s}
 
             Faults: kill, pause, cut, disk-full, {cut: inbound}, {cut: outbound}, {delay: 200ms}, {loss: 30%}, \
-            {disk-slow: 500ms}, {clock: +2h}, {memory: 256MiB}, {cpu: 2}. The fault ends early when the steady state breaks \
-            or this process ends, also if it is killed.
+            {disk-slow: 500ms}, {clock: +2h}, {memory: 256MiB}, {cpu: 2}. The fault is removed early if the steady \
+            state is violated, or if this process exits or is killed.
 
-            Exit status: 0 if the steady state held; 1 if it broke and came back; 2 if it did not come back; 3 if it did not \
-            hold before the fault; 4 if the experiment could not be run; 64 for an invalid flag.
+            Exit status: 0 if the steady state held; 1 if it was violated and the system recovered; 2 if the system did not \
+            recover; 3 if the probes failed before the fault; 4 if the experiment could not be run; 64 for an invalid flag.
             """)
 
-    @Argument(help: "The experiment, in YAML.") var file: String
+    @Argument(help: "The experiment file, in YAML.") var file: String
     @OptionGroup var options: SupervisorOptions
-    @Option(help: ArgumentHelp("Instead of the file's.", valueName: "number")) var seed: UInt64?
-    @Option(help: ArgumentHelp("Write the report there, in JSON.", valueName: "file")) var report: String?
-    @Flag(help: "Only check the file, and name the instances that would get the fault.") var dryRun = false
+    @Option(help: ArgumentHelp("Override the random seed in the file.", valueName: "number")) var seed: UInt64?
+    @Option(help: ArgumentHelp("Write a JSON report to this file.", valueName: "file")) var report: String?
+    @Flag(help: "Only validate the file and print the target instances.") var dryRun = false
 
     func run() async throws {
         let verdict: ExperimentReport.Verdict?
@@ -55,7 +55,7 @@ struct ChaosCommand: AsyncParsableCommand {
                 "\(experiment.name): \(experiment.fault) on \(targets) for \(experiment.duration.text), seed \(experiment.seed)"
         )
         guard !dryRun else { return nil }
-        // A path that is wrong shows before the fault, and no older report is taken for this one.
+        // Detects an invalid path before the fault, and removes the report of an earlier run.
         try save(Data())
         let outcome = try await experiment.run(on: supervisor) { announce(line: "\($0)") }
         announce(

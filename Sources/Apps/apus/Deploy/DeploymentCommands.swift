@@ -6,7 +6,7 @@ struct PsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "ps", abstract: "List service instances, locally or on Kubernetes.")
 
-    @Argument(help: "Only this service.") var service: String?
+    @Argument(help: "List only this service.") var service: String?
     @Flag(help: "Print JSON.") var json = false
     @OptionGroup var options: DeploymentOptions
 
@@ -26,8 +26,8 @@ struct ScaleCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "scale", abstract: "Set the number of replicas of a service.")
 
-    @Argument(help: "Its name.") var service: String
-    @Argument(help: "Between the least and the most that it may have.") var replicas: Int
+    @Argument(help: "The name of the service.") var service: String
+    @Argument(help: "The replica count, within the service's minimum and maximum.") var replicas: Int
     @OptionGroup var options: ChangeOptions
 
     func run() async throws {
@@ -42,8 +42,8 @@ struct RestartCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "restart", abstract: "Restart an instance, or do a rolling restart of a service.")
 
-    @Argument(help: "A service or an instance.") var name: String
-    @Flag(help: "Kill the instance at once, whatever its grace period and disruption budget.") var force = false
+    @Argument(help: "The name of a service or an instance.") var name: String
+    @Flag(help: "Kill the instance immediately, ignoring its grace period and disruption budget.") var force = false
     @OptionGroup var options: ChangeOptions
 
     func run() async throws {
@@ -56,7 +56,7 @@ struct RestartCommand: AsyncParsableCommand {
             guard services.contains(where: { $0.name == name }) else {
                 throw DeploymentError.unknown("service or instance", name, among: services.map(\.name))
             }
-            guard !force else { throw ValidationError("--force: is for one instance, and \(name) is a service") }
+            guard !force else { throw ValidationError("--force applies to one instance, but \(name) is a service") }
             try await deployment.restart(service: name)
             return name
         }
@@ -66,7 +66,7 @@ struct RestartCommand: AsyncParsableCommand {
 struct StopCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(commandName: "stop", abstract: "Stop all instances of a service.")
 
-    @Argument(help: "Its name.") var service: String
+    @Argument(help: "The name of the service.") var service: String
     @OptionGroup var options: ChangeOptions
 
     func run() async throws {
@@ -79,9 +79,9 @@ struct StopCommand: AsyncParsableCommand {
 
 struct StartCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "start", abstract: "Start a stopped service.")
+        commandName: "start", abstract: "Start a stopped service with its previous replica count.")
 
-    @Argument(help: "Its name.") var service: String
+    @Argument(help: "The name of the service.") var service: String
     @OptionGroup var options: ChangeOptions
 
     func run() async throws {
@@ -101,7 +101,7 @@ extension JSONEncoder {
     }
 }
 
-/// At once, also into a file or a pipe, and whether or not anybody still reads.
+/// Writes a line without buffering, and ignores a closed pipe.
 func announce(line: String, to output: FileHandle = .standardOutput) {
     try? output.write(contentsOf: Data((line + "\n").utf8))
 }

@@ -7,27 +7,27 @@ import Foundation
 struct SupervisorOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "The data folder of the supervisor: of `apus up`, or of `shop cluster`.",
-            discussion: "Environment: APUS_DATA. Default: ./apus-data.", valueName: "folder"))
+            "The data directory of the supervisor (`apus up` or `shop cluster`).",
+            discussion: "Environment: APUS_DATA. Default: ./apus-data.", valueName: "directory"))
     var data: String?
 
     var folder: String { data ?? ProcessInfo.processInfo.environment["APUS_DATA"] ?? "apus-data" }
 
     func validate() throws {
-        guard !folder.isEmpty else { throw ValidationError("--data: the path of a folder is missing") }
+        guard !folder.isEmpty else { throw ValidationError("--data: the path of a directory is missing") }
     }
 }
 
-/// Which `Deployment` a command talks to.
+/// Selects the `Deployment` that a command uses.
 struct DeploymentOptions: ParsableArguments {
     @OptionGroup var supervisor: SupervisorOptions
-    @Flag(help: "Use Kubernetes: by KUBECONFIG, ~/.kube/config, or the service account of this pod.")
+    @Flag(help: "Use Kubernetes, with KUBECONFIG, ~/.kube/config or this pod's service account.")
     var kubernetes = false
-    @Option(help: ArgumentHelp("Use Kubernetes, by this file.", valueName: "file"))
+    @Option(help: ArgumentHelp("Use Kubernetes, with this kubeconfig file.", valueName: "file"))
     var kubeconfig: String?
-    @Option(help: ArgumentHelp("Another context than the kubeconfig's current one.", valueName: "name"))
+    @Option(help: ArgumentHelp("The kubeconfig context to use.", valueName: "name"))
     var context: String?
-    @Option(name: .shortAndLong, help: ArgumentHelp("Another namespace than the context's.", valueName: "name"))
+    @Option(name: .shortAndLong, help: ArgumentHelp("The Kubernetes namespace to use.", valueName: "name"))
     var namespace: String?
 
     private var usesKubernetes: Bool { kubernetes || kubeconfig != nil }
@@ -50,17 +50,17 @@ struct DeploymentOptions: ParsableArguments {
     }
 }
 
-/// Those of a command that changes a service.
+/// The options of a command that changes a service.
 struct ChangeOptions: ParsableArguments {
     @OptionGroup var deployment: DeploymentOptions
     @Option(
         help: ArgumentHelp(
-            "Wait so long, such as 30s, until the change is complete; fail if it is not.", valueName: "time"))
+            "Wait until the change is complete, and fail after this timeout, such as 30s.", valueName: "duration"))
     var wait: String?
 
     func validate() throws {
         if let wait, GoDuration.parse(wait) == nil {
-            throw ValidationError("--wait: '\(wait)' is not a time like 30s or 5m")
+            throw ValidationError("--wait: '\(wait)' is not a duration such as 30s or 5m")
         }
     }
 

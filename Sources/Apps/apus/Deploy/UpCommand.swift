@@ -18,23 +18,23 @@ struct UpCommand: AsyncParsableCommand {
                   ports: {http: free}
                   ready: {http: /}
 
-            The processes end with this one, also if it is killed. Their output is in logs/ of the data folder. `apus ps`, \
-            `scale`, `restart`, `stop`, `start` and `chaos` reach it with the same --data.
+            The services exit with this process, even if it is killed. Their output is in logs/ in the data directory. \
+            `apus ps`, `scale`, `restart`, `stop`, `start` and `chaos` find the supervisor through the same --data.
 
-            Exit status: 0 after SIGINT or SIGTERM; 1 for a mistake in the file, or if a service does not get ready; 64 for \
+            Exit status: 0 after SIGINT or SIGTERM; 1 if the file is invalid or a service does not become ready; 64 for \
             an invalid flag.
             """)
 
-    @Argument(help: "The services, in YAML.") var file: String
+    @Argument(help: "The stack file, in YAML.") var file: String
     @OptionGroup var options: SupervisorOptions
-    @Option(help: ArgumentHelp("How long the services may take to get ready.", valueName: "time"))
+    @Option(help: ArgumentHelp("The timeout for all services to become ready.", valueName: "duration"))
     var timeout = "3m"
     @Flag(help: "Let `apus chaos` inject faults into the processes.") var chaos = false
-    @Flag(help: "Only check the file.") var check = false
+    @Flag(help: "Only validate the file.") var check = false
 
     func run() async throws {
         guard let limit = GoDuration.parse(timeout) else {
-            throw ValidationError("--timeout: '\(timeout)' is not a time like 30s or 5m")
+            throw ValidationError("--timeout: '\(timeout)' is not a duration such as 30s or 5m")
         }
         let plans = try StackFile.read(file, data: options.folder)
         guard !check else {
