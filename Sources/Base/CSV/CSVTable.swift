@@ -28,8 +28,9 @@ public struct CSVTable: Sendable {
     /// The rows that are not blank.
     public let rows: [Row]
 
-    /// Reads a table of numbers and codes that may have no header. The separator is the one that most lines have. Cells
-    /// are normalized with `plainCode`, and lines that begin with `# ` are comments.
+    /// Reads a table of numbers and codes that may have no header. The separator is the one that a `sep=` line
+    /// declares, or that most lines have. Cells are normalized with `plainCode`, and lines that begin with `# ` are
+    /// comments.
     package init(measurements text: String) throws(CSVError) {
         try Self.checkMarks(in: text)
         let bytes = Array(String(text.lazy.map { $0.isNewline ? "\n" : $0 }).utf8)
@@ -38,7 +39,14 @@ public struct CSVTable: Sendable {
             $0.split(separator: CSV.quote, omittingEmptySubsequences: false).enumerated()
                 .flatMap { $0.offset % 2 == 0 ? $0.element : [] }
         }
-        let common = Self.separators.first { mark in 2 * unquoted.count { $0.contains(mark) } > unquoted.count }
+        var common = Self.separators.first { mark in
+            guard 2 * unquoted.count(where: { $0.contains(mark) }) > unquoted.count else { return false }
+            // If the header lacks the mark, but has the commas of the row below it, the mark is part of a label.
+            guard let first = unquoted.firstIndex(where: { $0.contains(mark) }), first > 0 else { return true }
+            let commas: [Int] = unquoted[first - 1...first].map { $0.count { $0 == UInt8(ascii: ",") } }
+            return commas[0] != commas[1] || commas[0] < 2
+        }
+        if lines.first?.count == 5, bytes.starts(with: "sep=".utf8) { common = bytes[4] }
         try self.init(bytes, separator: common ?? UInt8(ascii: ";"), hasComments: true, maxCells: .max) { $0.plainCode }
     }
 

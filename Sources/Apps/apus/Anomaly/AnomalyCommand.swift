@@ -1,29 +1,45 @@
 import ApusAnomaly
 import ApusCSV
-import ApusPrimitives
 import ApusText
 import ArgumentParser
 import Foundation
 
-/// `apus anomaly`: the detector on a recorded metric.
+/// `apus anomaly`: runs the detector on recorded metrics.
 struct AnomalyCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "anomaly", abstract: "Detect and explain anomalies in a CSV time series.",
-        discussion: """
-            The file has a column of times and one of values; without times, rows count as a second apart. Each row is \
-            judged by those before it. An `alarm` is something new; `begins` and `ends` enclose a time outside the usual band.
+    struct Report {
+        let analyses: [SeriesAnalysis]
+        /// For standard output.
+        let lines: [String]
+        /// For standard error.
+        let notes: [String]
+    }
 
-              apus anomaly latency.csv
+    static let configuration = CommandConfiguration(
+        commandName: "anomaly", abstract: "Detect and explain anomalies in CSV time series.",
+        discussion: """
+            Reads the exports of dashboards, databases and spreadsheets, and analyzes each series in them. A sample is \
+            compared with those before it. `alarm` marks new behaviour; `begins` and `ends` enclose a period outside the \
+            expected band.
+
+              apus anomaly latency.csv --plot latency.svg
               apus anomaly errors.csv --column payment --tolerance 0.01
+
+            Exit status: 0 with or without alarms; 1 if the file cannot be read or is ambiguous; 64 for an invalid flag.
             """)
-    static let maxBytes = 256 << 20
+    static let maxBytes: Int = 256 << 20
+    static let maxNotes: Int = 20
 
     @Argument(help: "The CSV file, or - for standard input.") var file: String
-    @OptionGroup var reading: MetricFile.Options
-    @Option(help: "A difference from the expected value that never matters.") var tolerance = 0.0
-    @Option(help: "The same as a share of the expected value.") var relativeTolerance = 0.0
-    @Option(help: "Samples that are only learned from.") var warmUp = AnomalySettings().warmUpSamples
-    @Flag(help: "Print the verdict on every row, as CSV.") var all = false
+    @OptionGroup(title: "Reading the file") var reading: MetricFile.Options
+    @Option(help: "Ignore differences from the expected value up to this size.") var tolerance: Double = 0
+    @Option(help: "The same, as a fraction of the expected value.") var relativeTolerance: Double = 0
+    @Option(help: "The number of samples to learn from before detection starts.")
+    var warmUp: Int = AnomalySettings().warmUpSamples
+    @Flag(help: "Print the verdict on every sample, as CSV.") var all: Bool = false
+    @Option(help: ArgumentHelp("Draw the series, the expected band and the alarms.", valueName: "file.svg"))
+    var plot: String?
+    @Flag(inversion: .prefixedNo, help: "Print a small chart of each series. The default is on for a terminal.")
+    var chart: Bool?
 
     func validate() throws {
         for (name, value) in [("--tolerance", tolerance), ("--relative-tolerance", relativeTolerance)] {
@@ -32,63 +48,67 @@ struct AnomalyCommand: ParsableCommand {
         guard warmUp >= AnomalySettings.minWarmUpSamples else {
             throw ValidationError("--warm-up must be at least \(AnomalySettings.minWarmUpSamples), not \(warmUp)")
         }
+        // This also keeps a forgotten name from overwriting the CSV file.
+        if let plot, !plot.lowercased().hasSuffix(".svg") {
+            throw ValidationError("--plot writes SVG, so the name must end in .svg, unlike \(plot)")
+        }
+        if all, chart == true { throw ValidationError("--chart cannot be combined with --all, which prints CSV") }
     }
 
     func run() throws {
-        let complaint: String
+        let problem: String
         do {
-            return print(try report(on: try TextFile.decode(bytes())).joined(separator: "\n"))
+            let report = try report(on: Array(try bytes()), chartWidth: chartWidth)
+            for note in report.notes { StandardStream.error.print("Note: \(note)") }
+            print(report.lines.joined(separator: "\n"))
+            return try savePlot(of: report.analyses)
         } catch let error as ValidationError {
-            complaint = error.message
+            problem = error.message
         } catch let error as CSVError {
-            complaint = error.description
-        } catch let error as TextFile.Unreadable {
-            complaint = error.description
+            problem = error.description
         }
-        StandardStream.error.print("Error: \(file): \(complaint)")
+        StandardStream.error.print("Error: \(file): \(problem)".withoutControls)
         throw ExitCode.failure
     }
 
-    /// The lines to print for the text of a file.
-    func report(on text: String) throws -> [String] {
-        let samples = try MetricFile(text, options: reading).samples
-        var detector = AnomalyDetector(
-            AnomalySettings(warmUpSamples: warmUp, tolerance: tolerance, relativeTolerance: relativeTolerance))
-        var lines = all ? ["time,value,expected,status,score,confidence"] : []
-        var (alarms, anomalies, wasAnomalous) = (0, 0, false)
-        for (place, sample) in samples.enumerated() {
-            let time = MonotonicTime(nanoseconds: Int64((sample.seconds ?? Double(place)) * 1e9))
-            let verdict = detector.observe(sample.value, at: time)
-            var when: String { sample.seconds.map(WrittenTime.text) ?? "line \(sample.line)" }
-            if all {
-                let expected = detector.samples <= warmUp ? "" : "\(verdict.expected)"
-                let measures = String(format: "%.3f,%.3f", verdict.score, verdict.confidence)
-                lines.append("\(when),\(sample.value),\(expected),\(verdict.status),\(measures)")
-                continue
-            }
-            guard verdict.status != .missing else { continue }
-            func tell(_ event: String) {
-                let measures = String(format: "confidence %.2f", verdict.confidence)
-                lines.append("\(when)  \(event)  \(measures)  \(verdict.reason)")
-            }
-            if verdict.isAlarm {
-                alarms += 1
-                tell("alarm ")
-            }
-            if verdict.isAnomalous, !wasAnomalous {
-                anomalies += 1
-                tell("begins")
-            }
-            if wasAnomalous, !verdict.isAnomalous { lines.append("\(when)  ends") }
-            wasAnomalous = verdict.isAnomalous
+    /// - Parameter chartWidth: the width of the terminal, or nil for no charts.
+    func report(on bytes: [UInt8], chartWidth: Int? = nil) throws -> Report {
+        let metrics = try MetricFile(try CSVFile(bytes).text, options: reading)
+        let settings = AnomalySettings(
+            warmUpSamples: warmUp, tolerance: tolerance, relativeTolerance: relativeTolerance)
+        let isNamed: Bool = metrics.hasSeveralSeries
+        let analyses: [SeriesAnalysis] = metrics.series.map { series in
+            let name: String = series.name.withoutControls
+            let label: String = !isNamed ? "" : all ? CSV.line([name]) + "," : name + "  "
+            return SeriesAnalysis(series, settings: settings, label: label, listsEverySample: all)
         }
-        guard detector.samples > warmUp else {
-            throw ValidationError("the warm-up takes \(warmUp) samples, and there are only \(detector.samples)")
+        guard analyses.contains(where: \.isAnalyzed) else {
+            let most: Int = analyses.map(\.points.count).max() ?? 0
+            let which: String = analyses.count > 1 ? " in the longest of \(analyses.count) series" : ""
+            throw ValidationError("the warm-up takes \(warmUp) samples, and there are only \(most)\(which)")
         }
-        let summary =
-            "samples: \(detector.samples), missing: \(samples.count - detector.samples), alarms: \(alarms), "
-            + "anomalies that lasted: \(anomalies)"
-        return all ? lines : lines + [summary]
+        var lines: [String] = chartWidth.map { TerminalChart.lines(analyses, width: $0) } ?? []
+        if all { lines.append((isNamed ? "series," : "") + "time,value,expected,status,score,confidence") }
+        lines += analyses.flatMap(\.lines)
+        if !all { lines += analyses.map { (isNamed ? "\($0.series.name.withoutControls): " : "") + $0.summary } }
+        let more: Int = metrics.notes.count - Self.maxNotes
+        let notes: [String] = metrics.notes.prefix(Self.maxNotes).map(\.withoutControls)
+        return Report(analyses: analyses, lines: lines, notes: notes + (more > 0 ? ["and \(more) more notes"] : []))
+    }
+
+    private var chartWidth: Int? {
+        guard !all, chart != false else { return nil }
+        return TerminalChart.terminalWidth ?? (chart == true ? 80 : nil)
+    }
+
+    private func savePlot(of analyses: [SeriesAnalysis]) throws {
+        guard let plot else { return }
+        do {
+            try Data(AnomalyPlot(analyses).svg.utf8).write(to: URL(filePath: plot))
+        } catch {
+            StandardStream.error.print("Error: cannot write \(plot): \(error.localizedDescription)")
+            throw ExitCode.failure
+        }
     }
 
     private func bytes() throws -> Data {
@@ -97,12 +117,12 @@ struct AnomalyCommand: ParsableCommand {
         }
         var bytes = Data()
         while bytes.count <= Self.maxBytes {
-            let piece: Data?
-            do { piece = try handle.read(upToCount: 1 << 20) } catch {
+            let chunk: Data?
+            do { chunk = try handle.read(upToCount: 1 << 20) } catch {
                 throw ValidationError("not a file that can be read")
             }
-            guard let piece, !piece.isEmpty else { return bytes }
-            bytes += piece
+            guard let chunk, !chunk.isEmpty else { return bytes }
+            bytes += chunk
         }
         throw ValidationError("more than \(Self.maxBytes >> 20) MiB")
     }

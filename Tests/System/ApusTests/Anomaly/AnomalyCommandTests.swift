@@ -17,12 +17,26 @@ import Testing
     private var plain: String { "time,value\n" + rows { "2026-03-01 14:\($0):00,\($1)\n" }.joined() }
 
     @Test func `the sample of the page is what the command prints`() async throws {
-        let sample = try #require(
-            PageSamples.blocks(of: "docs/guides/operations/anomaly.md", from: "```console", to: "```").first)
-        #expect(try await "$ apus anomaly latency.csv\n" + anomaly(plain).output == sample + "\n")
-        #expect(
-            try await anomaly(plain, "--relative-tolerance", "2").output.hasSuffix(
-                "alarms: 0, anomalies that lasted: 0\n"))
+        let page = "docs/guides/operations/anomaly-command.md"
+        let sample = try #require(PageSamples.blocks(of: page, from: "```console", to: "```").first)
+        var rest = Substring(try await "$ apus anomaly latency.csv\n" + anomaly(plain).output)
+        // The page shortens the explanations.
+        for part in sample.split(separator: "…") {
+            rest = rest[try #require(rest.firstRange(of: part), "\(part) is not in \(rest)").upperBound...]
+        }
+        #expect(rest == "\n")
+        let tolerant = try await anomaly(plain, "--relative-tolerance", "2").output
+        #expect(tolerant.hasSuffix("alarms: 0, anomalies that lasted: 0\n"))
+    }
+
+    @Test func `a plot is written beside the report, and never over a CSV file`() async throws {
+        let directory = try TemporaryDirectory()
+        let outcome = try await anomaly(plain + "Total,1\n", "--plot", directory.file("a.svg"), "--chart")
+        #expect(outcome.status == 0 && outcome.output.contains("─^") && outcome.output.contains("Note: line 50"))
+        #expect(try String(contentsOfFile: directory.file("a.svg"), encoding: .utf8).hasPrefix("<svg xmlns="))
+        #expect(try await anomaly(plain, "--plot", directory.file("a.csv")).status == 64)
+        let failure = try await anomaly(plain, "--plot", directory.file("missing/a.svg"))
+        #expect(failure.status == 1 && failure.output.contains("Error: cannot write"))
     }
 
     @Test func `files as people save them give the same verdicts`() async throws {
@@ -49,8 +63,9 @@ import Testing
         ("time,value\n01/02/2026,1\n", "line 2: '01/02/2026' can be read in two ways; give --dates"),
         ("time;value\n2026-03-01;1.234\n", "line 2: '1.234' can be read in two ways; give --decimal"),
         ("time,value\n2026-03-01,1,5\n", "line 2 has 3 cells, not 2"),
-        ("time,value\n2026-03-01,900 ms\n2026-03-02,1.2 s\n", "line 3: '1.2 s' has another unit"),
-        ("time,a,b\n2026-03-01,1,2\n", "the columns 'a', 'b' have numbers; choose one with --column"),
+        ("time,value\n2026-03-01,9 ms\n2026-03-02,1 MB\n", "line 3: '1 MB' has a unit that cannot be converted"),
+        ("time,value\n2026-03-01,1\n2026-03-02,a\u{1B}[2J\n", "line 3: 'a [2J' is not a number"),
+        ("2026-03-01,1,2\n", "the columns 2, 3 have numbers but no names; choose with --column"),
         ("time,value\n2026-03-01,\"1\n", "line 2 opens a quote"),
         ("time,value\n9999-03-01,1\n", "line 2: '9999-03-01' is not between"),
         ("1\nNaN\n2\n", "the warm-up takes 30 samples, and there are only 2"),
