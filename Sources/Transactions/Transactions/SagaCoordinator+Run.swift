@@ -43,7 +43,7 @@ extension SagaCoordinator {
     private func session() async throws {
         let taken = try await store.takeOver(names, at: clock.now())
         if taken.claims > 0 || taken.stuck > 0 {
-            logger.info(
+            logger.notice(
                 "resumed sagas of an earlier run",
                 metadata: ["claims": "\(taken.claims)", "stuck": "\(taken.stuck)", "owner": "\(owner)"])
         }

@@ -294,10 +294,11 @@ final class SagaExecution {
             coordinator.metrics.ended(record)
             let status = SagaStatus(record, fencingToken: saga.fencingToken)
             for observer in coordinator.observers.withLock({ $0 }) { observer.ended?(status) }
-            let level: Logger.Level = record.phase == .succeeded ? .debug : .info
+            // A program may log only from `notice` up, and nothing else logs a step that aborts.
+            let level: Logger.Level = record.phase == .succeeded ? .debug : .notice
             guard coordinator.logger.logLevel <= level else { return }
             logger.log(
-                level: level, "the saga ended",
+                level: level, record.phase == .compensated ? "the saga was compensated" : "the saga ended",
                 metadata: ["phase": "\(record.phase)", "error": "\(record.error ?? "none")"])
         case .stuck:
             logger.error("the saga is stuck", metadata: ["error": "\(record.error ?? "unknown")"])

@@ -31,6 +31,11 @@ struct ShopConsoleTests {
         let top = try await ask("top")
         #expect(top.contains(/order +POST \/orders/) && top.contains(/gateway +order/) && !top.contains("apus-console"))
 
+        // At the default log level, a declined order is logged and a successful one is not.
+        try await ForeignProgram(["sh", "-c", journey.replacing("4242424242424242", with: "4000000000000002").description]).run()
+        try await eventually { try await ask("logs", "--text", "declined").contains("the saga was compensated") }
+        #expect(try await !ask("logs").contains(order))
+
         let port = try #require(url.split(separator: ":").last)
         let second = try await ForeignProgram([
             shop, "--port", "0", "--console", String(port), "--data", folder.file("b"),

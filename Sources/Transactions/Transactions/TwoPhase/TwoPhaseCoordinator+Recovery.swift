@@ -185,7 +185,7 @@ extension TwoPhaseCoordinator {
             label: "apus_two_phase_recovered_total",
             dimensions: [("database", participant.name), ("outcome", fate.rawValue)]
         ).increment()
-        logger.info(
+        logger.notice(
             "ended a branch in doubt",
             metadata: ["database": "\(participant.name)", "branch": "\(branch)", "outcome": "\(fate.rawValue)"])
     }
