@@ -12,7 +12,7 @@ struct InstancesSection: ConsoleSection {
     func addRoutes(to routes: PageRoutes) {
         routes.get(tab.path) { visit in
             ConsolePage(
-                title: tab.title, subtitle: "What is registered, through any client.", tools: .filter(visit),
+                title: tab.title, subtitle: "The service instances in the registry.", tools: .filter(visit),
                 refresh: .seconds(2), content: content(visit))
         }
     }

@@ -12,7 +12,7 @@ struct LocksSection: ConsoleSection {
     func addRoutes(to routes: PageRoutes) {
         routes.get(tab.path) { visit in
             ConsolePage(
-                title: tab.title, subtitle: "Who holds what, and who is next.", tools: .filter(visit),
+                title: tab.title, subtitle: "The holders and waiters of locks and elections.", tools: .filter(visit),
                 refresh: .seconds(2),
                 content: try await content(visit))
         }

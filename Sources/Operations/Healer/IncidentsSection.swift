@@ -13,13 +13,13 @@ struct IncidentsSection: ConsoleSection, AuditSource {
         routes.get(tab.path) { _ in list }
         routes.get(tab.path + "/:number") { page(of: try incident($0), mayAnswer: $0.mayChange) }
         routes.post(tab.path + "/:number") { visit in
-            guard visit.mayChange else { throw Problem.forbidden("This needs the permission to change things.") }
+            guard visit.mayChange else { throw Problem.forbidden("This requires permission to edit.") }
             guard ["approve", "refuse"].contains(visit["answer"]) else {
                 throw Problem.badRequest("answer must be approve or refuse.")
             }
             let (incident, question) = (try incident(visit), try visit.number("question"))
             guard try await healer.answer(question, approves: visit["answer"] == "approve", by: visit.author) else {
-                throw Problem.conflict("That question is no longer open.")
+                throw Problem.conflict("That approval request is no longer open.")
             }
             return .redirect(link(to: incident))
         }
@@ -43,11 +43,11 @@ struct IncidentsSection: ConsoleSection, AuditSource {
 
     private var list: ConsolePage {
         let incidents = HTML.table(
-            ["Incident", "State", "Began", "Cause"], healer.incidents, whenEmpty: "Nothing has gone wrong yet."
+            ["Incident", "State", "Started", "Root cause"], healer.incidents, whenEmpty: "No incidents."
         ) {
             [
                 .link("Incident \($0.number)", to: link(to: $0)), Self.state(of: $0), .time(Self.date($0.began)),
-                "\($0.causes.first?.description ?? "not known")",
+                "\($0.causes.first?.description ?? "unknown")",
             ]
         }
         let playbooks = HTML.table(
@@ -57,7 +57,7 @@ struct IncidentsSection: ConsoleSection, AuditSource {
                 "\($0.name)", .badge($0.isDryRun ? "dry run" : min($0.level, healer.level).rawValue),
                 "\($0.causes.map(\.rawValue).joined(separator: ", "))",
                 "\($0.signals.map(\.rawValue).joined(separator: ", "))",
-                "\($0.times) in \(Int($0.period.components.seconds)) s, \($0.atOnce) at once",
+                "\($0.times) in \(Int($0.period.components.seconds)) s, \($0.atOnce) concurrently",
             ]
         }
         return ConsolePage(
@@ -67,16 +67,18 @@ struct IncidentsSection: ConsoleSection, AuditSource {
     }
 
     private func page(of incident: Incident, mayAnswer: Bool) -> ConsolePage {
-        let story = HTML.table(["After", "Step", "What"], incident.events, whenEmpty: "") { event in
+        let story = HTML.table(["After", "Step", "Details"], incident.events, whenEmpty: "") { event in
             [
                 "\(Int((event.time - incident.began + 500) / 1_000)) s", .badge(event.kind.rawValue, event.kind.tone),
                 "\(event.text)\(event.person.map { " (by \($0))" } ?? "")",
             ]
         }
-        let causes = HTML.table(["Cause", "Score", "Reasons"], incident.causes, whenEmpty: "None has been named.") {
+        let causes = HTML.table(
+            ["Cause", "Score", "Reasons"], incident.causes, whenEmpty: "No cause has been identified."
+        ) {
             cause in
             let reasons: [HTML] = cause.reasons.map { "<li>\($0)</li>" }
-            let trace = cause.traceID.map { HTML.link("A trace that shows it", to: "/traces/\($0)") }
+            let trace = cause.traceID.map { HTML.link("Example trace", to: "/traces/\($0)") }
             return ["\(cause.description)", "\(Int((cause.score * 100).rounded()))", "<ul>\(reasons)</ul>\(trace)"]
         }
         var form: HTML?
@@ -86,21 +88,21 @@ struct IncidentsSection: ConsoleSection, AuditSource {
                 """
                 <form class='row' method='post' action='\(link(to: incident))'>\(HTML.hidden("question", String(question.id)))
                 <button class='primary' name='answer' value='approve'>Approve</button>
-                <button name='answer' value='refuse'>Refuse</button></form>
+                <button name='answer' value='refuse'>Reject</button></form>
                 """)
         }
         return ConsolePage(
-            title: "Incident \(incident.number)", subtitle: "It began at \(HTML.time(Self.date(incident.began))).",
+            title: "Incident \(incident.number)", subtitle: "Started at \(HTML.time(Self.date(incident.began))).",
             refresh: incident.ended == nil && form == nil ? .seconds(2) : nil,
             content: """
-                <p>\(Self.state(of: incident))</p>\(form)\(HTML.card("What happened", story))
-                \(HTML.card("Causes, the likeliest first", causes))
+                <p>\(Self.state(of: incident))</p>\(form)\(HTML.card("Timeline", story))
+                \(HTML.card("Possible root causes, most likely first", causes))
                 """)
     }
 
     private func incident(_ visit: Visit) throws -> Incident {
         guard let incident = healer.incidents.first(where: { String($0.number) == visit["number"] }) else {
-            throw Problem.notFound("There is no such incident, or it is no longer kept.")
+            throw Problem.notFound("The incident was not found. It may have expired.")
         }
         return incident
     }
@@ -109,9 +111,9 @@ struct IncidentsSection: ConsoleSection, AuditSource {
 
     private static func state(of incident: Incident) -> HTML {
         if incident.ended != nil {
-            return incident.events.contains { $0.kind == .helped } ? .badge("healed", .good) : .badge("over")
+            return incident.events.contains { $0.kind == .helped } ? .badge("healed", .good) : .badge("resolved")
         }
-        return incident.question?.isApproved == false ? .badge("waits for you", .warning) : .badge("open", .bad)
+        return incident.question?.isApproved == false ? .badge("awaiting approval", .warning) : .badge("open", .bad)
     }
 
     private static func date(_ milliseconds: Int64) -> Date {

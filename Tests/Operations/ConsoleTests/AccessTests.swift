@@ -92,15 +92,15 @@ struct AccessTests {
 
     @Test func `the console of a control plane warns until there is a grant for everything, then asks`() async throws {
         try await ConsoleBench.run { bench in
-            #expect(try await bench.text("/locks").contains("asks nobody who they are"))
+            #expect(try await bench.text("/locks").contains("without authentication"))
             _ = try await bench.admin.grant([.read], in: "*", to: "grace")
             #expect(try await bench.get("/locks").status == 401)
             try await bench.signIn("ada", [.read], in: "finance")
-            #expect(try await !bench.text("/locks").contains("asks nobody"))
+            #expect(try await !bench.text("/locks").contains("without authentication"))
         }
         try await ConsoleBench.run(ConsoleSettings()) { bench in
             _ = try await bench.admin.grant([.read], in: "*", to: "grace")
-            #expect(try await !bench.text("/locks").contains("asks nobody"))
+            #expect(try await !bench.text("/locks").contains("without authentication"))
         }
     }
 }

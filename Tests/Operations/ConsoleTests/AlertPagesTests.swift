@@ -42,7 +42,7 @@ struct AlertPagesTests {
             let alert = try #require(try await bench.targets(on: "/overview", "/alerts/one").first)
             let form = try #require(try await bench.targets(on: alert, "/alerts/silences?").first)
             for (fields, reason) in [
-                (["length": "soon"], "must be a duration"),
+                (["length": "soon"], "Enter a duration"),
                 (["length": "1h", "matchers": "team"], "expected a matcher"),
                 (["length": "1h", "matchers": ""], "needs a matcher"),
             ] {

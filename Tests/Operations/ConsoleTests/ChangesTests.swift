@@ -46,14 +46,14 @@ struct ChangesTests {
             let button = try await buttons(1, bench)[0]
             #expect(
                 try await bench.text("/changes").contains(
-                    "set payment/limit default (64) 8 ada less Changed-by: bob Take back"))
+                    "set payment/limit default (64) 8 ada less Changed-by: bob Revert"))
             #expect(try await bench.text("/settings").contains("payment/limit changed 8 64"))
 
             #expect(try await bench.post(to: button).status == 303)
             try await center.refresh()
             #expect(try center.int("limit") == 64)
             #expect(
-                try await bench.text(Self.limit).contains("reset payment/limit 8 default (64) ada takes back change 1"))
+                try await bench.text(Self.limit).contains("reset payment/limit 8 default (64) ada reverts change 1"))
             #expect(try await bench.post(to: button).status == 409)
         }
     }
@@ -132,7 +132,7 @@ struct ChangesTests {
             let before = try await bench.text("/changes?before=10000000")
             #expect(before.contains("2 min before") && before.contains("restart shortly before healer"))
             #expect(
-                before.contains("No answer from: deployments") && !before.contains("long ago")
+                before.contains("No response from: deployments") && !before.contains("long ago")
                     && !before.contains("afterwards"))
             #expect(try await bench.get("/changes?before=99999999999999999").status == 400)
         }

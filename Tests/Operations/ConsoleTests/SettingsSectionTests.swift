@@ -50,7 +50,7 @@ struct SettingsSectionTests {
                         == 4)
             }
             try await bench.post("publish", ["version": "1", "text": "limit: 3", "tags": "a, b"])
-            #expect(try await bench.get(file.link("file")).bodyText.contains("Gray release for tag a, tag b"))
+            #expect(try await bench.get(file.link("file")).bodyText.contains("Canary release for tag a, tag b"))
             try await bench.post("abort", ["version": "2"])
             try await bench.post("publish", ["version": "3", "text": "limit: 4", "percent": "10"])
             #expect(try bench.published == ConsoleBench.text)

@@ -11,7 +11,7 @@ import Testing
 @testable import ApusConsole
 
 struct TelemetryPagesTests {
-    private static let now: Int64 = 1_700_000_000_000_000_000
+    private static let now: Int64 = ConsoleBench.now
     private static let second: Int64 = 1_000_000_000
 
     private static func trace(_ number: UInt64) throws -> TraceContext.TraceID {
@@ -19,15 +19,7 @@ struct TelemetryPagesTests {
     }
 
     private func with(_ batch: TelemetryBatch, _ body: (ConsoleBench) async throws -> Void) async throws {
-        let folder = try TemporaryDirectory()
-        let telemetry = try TelemetryStore(folder: folder.file("data"), logger: ConsoleBench.logger) { Self.now }
-        try await telemetry.ingest(batch)
-        try await ConsoleBench.run(ConsoleSettings()) {
-            $0.telemetry = telemetry
-        } _: {
-            try await body($0)
-        }
-        withExtendedLifetime(folder) {}
+        try await ConsoleBench.run(with: batch, body)
     }
 
     private func span(
@@ -105,8 +97,9 @@ struct TelemetryPagesTests {
             let whole = try await bench.text("/traces/\(root.traceID)")
             #expect(
                 whole.contains(
-                    /order POST \/orders 100 ms.*Payment.Charge 50 ms Failed: no bank.*error payment the bank is away/))
-            #expect(!whole.contains("missing") && whole.contains("Changed just before"))
+                    /order POST \/orders 1 span, 1 failed 100 ms.*Payment.Charge 50 ms Failed: no bank.*error payment the bank is away/
+                ))
+            #expect(!whole.contains("missing") && whole.contains("Preceding changes"))
             #expect(try await bench.text("/traces?q=\(single.traceID)").contains("This trace was not sampled"))
             #expect(try await bench.text("/traces/\(orphan.traceID)").contains("Spans are missing"))
             #expect(try await bench.text("/traces/\(lost.traceID)").contains(/No span of this trace.*welcome/))
@@ -120,8 +113,8 @@ struct TelemetryPagesTests {
                         == found.map { "/traces/\(try Self.trace($0))" })
             }
             let errors = try await bench.text("/logs?level=warning")
-            #expect(errors.contains("the bank is away Trace Changes before") && !errors.contains("welcome"))
-            #expect(try await bench.text("/logs?service=user&q=bank").contains("No line matches."))
+            #expect(errors.contains(/the bank is away.*Changes before Trace/) && !errors.contains("welcome"))
+            #expect(try await bench.text("/logs?service=user&q=bank").contains("No log lines found"))
         }
     }
 
@@ -190,7 +183,7 @@ struct TelemetryPagesTests {
             for (target, status, text) in [
                 ("/overview", 200, "OTEL_EXPORTER_OTLP_ENDPOINT"), ("/routes/one?service=a&route=b", 200, "No data"),
                 ("/overview?last=3y", 400, "last must be one of"), ("/logs?level=loud", 400, "level must be one of"),
-                ("/traces?slower=-1", 400, "slower must be"), ("/traces?until=x", 400, "until must be"),
+                ("/traces?slower=-1", 400, "slower must be"), ("/traces?until=x", 400, "“To” must be"),
                 ("/traces/abc", 400, "32 hexadecimal digits"), ("/traces/\(try Self.trace(1))", 404, "not sampled"),
                 ("/query?query=rrate(up)", 422, "1:1: unknown function"), ("/query?query=up&until=0", 200, "No series"),
             ] {

@@ -37,7 +37,7 @@ struct ConsoleCommandTests {
         try await log("other", of: "cart", to: port)
         try await log("two", of: "order", to: port)
         try await first.end(9)
-        try await follower.wait(for: "is away")
+        try await follower.wait(for: "is unavailable")
         let second = try await start(port)
         try await log("three", of: "order", to: port)
         try await follower.wait(for: "order: three")
@@ -96,7 +96,9 @@ struct ConsoleCommandTests {
             (elsewhere + ["\(ports[0])"], 1, "in use"), (elsewhere + ["0", "--retention", "1s"], 64, "--retention"),
             (elsewhere + ["0", "--scrape", "etcd"], 64, "job=URL"), (["trace", "12"], 64, "32 hexadecimal digits"),
             (["logs", "--level", "loud"], 64, "not a log level"),
-            (["top", "--console", "\(ports[1])"], 1, "no answer from a console"),
+            (["logs", "--since", "2026-02-30"], 64, "a UTC time"),
+            (["trace", "--since", "1h", "--until", "2h"], 64, "later than --until"),
+            (["top", "--console", "\(ports[1])"], 1, "no response from a console"),
         ]
         for (words, status, reason) in cases {
             let outcome = try await ForeignProgram([apus] + words).outcome()

@@ -32,7 +32,9 @@ struct ShopConsoleTests {
         #expect(top.contains(/order +POST \/orders/) && top.contains(/gateway +order/) && !top.contains("apus-console"))
 
         // At the default log level, a declined order is logged and a successful one is not.
-        try await ForeignProgram(["sh", "-c", journey.replacing("4242424242424242", with: "4000000000000002").description]).run()
+        try await ForeignProgram([
+            "sh", "-c", journey.replacing("4242424242424242", with: "4000000000000002").description,
+        ]).run()
         try await eventually { try await ask("logs", "--text", "declined").contains("the saga was compensated") }
         #expect(try await !ask("logs").contains(order))
 

@@ -50,7 +50,7 @@ struct ShopHealingTests {
         ] {
             rest = rest[try #require(rest.firstRange(of: words), "\(words) in \(story)").upperBound...]
         }
-        #expect(changes.contains("takes back change 1"))
+        #expect(changes.contains("reverts change 1"))
         #expect(try await !curl("\(dashboard)/internal/settings").contains("deadlineMilliseconds"))
         try await eventually {
             (try? String(contentsOfFile: folder.file("told"), encoding: .utf8))?.contains("payment is well") == true

@@ -7,7 +7,7 @@ import Foundation
 struct ConsoleAccessOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "The console to ask.",
+            "The address of the console.",
             discussion: "Environment: APUS_CONSOLE. Default: http://127.0.0.1:\(ConsoleSettings.usualPort).",
             valueName: "address"))
     var console: String?
@@ -16,7 +16,7 @@ struct ConsoleAccessOptions: ParsableArguments {
             "A file with the console's token.", discussion: "Or the token itself in APUS_CONSOLE_TOKEN.",
             valueName: "path"))
     var tokenFile: String?
-    @Option(name: [.long, .customShort("o")], help: "How to print.")
+    @Option(name: [.long, .customShort("o")], help: "The output format.")
     var format = OutputFormat.text
 
     func client() throws -> ConsoleClient {

@@ -7,12 +7,13 @@ import ArgumentParser
 struct HealerOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "Run a healer: it tells what it would do, asks first, or acts.",
+            "Run a healer, which only notifies (tell), waits for approval (ask) or remediates (act).",
             discussion: "With --endpoints it can drain instances and roll settings back.", valueName: "tell|ask|act"))
     var heal: String?
-    @Option(help: ArgumentHelp("Its playbooks, in YAML.", discussion: "Default: the standard ones.", valueName: "file"))
+    @Option(
+        help: ArgumentHelp("A YAML file of playbooks.", discussion: "Default: the built-in ones.", valueName: "file"))
     var playbooks: String?
-    @Option(help: ArgumentHelp("Restart and scale through the `apus up` with this data folder.", valueName: "folder"))
+    @Option(help: ArgumentHelp("Restart and scale through the `apus up` with this data directory.", valueName: "path"))
     var supervisor: String?
     @Flag(help: "Restart and scale through Kubernetes: by KUBECONFIG, ~/.kube/config, or this pod's service account.")
     var kubernetes = false
@@ -27,7 +28,7 @@ struct HealerOptions: ParsableArguments {
         guard supervisor == nil || !kubernetes else {
             throw ValidationError("--supervisor: cannot be combined with --kubernetes")
         }
-        guard supervisor != "" else { throw ValidationError("--supervisor: the path of a folder is missing") }
+        guard supervisor != "" else { throw ValidationError("--supervisor: the path of a directory is missing") }
     }
 
     /// Nil without `--heal`.

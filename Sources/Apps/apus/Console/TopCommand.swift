@@ -6,14 +6,14 @@ struct TopCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "top", abstract: "Show request rate, errors and latency by route, and the service call graph.",
         discussion: """
-            Routes that fail come first. On a terminal it goes on until Ctrl-C; into a pipe or a file it prints once.
+            Failing routes come first. On a terminal it refreshes until Ctrl-C; into a pipe or a file it prints once.
 
-            Exit status: 1 if the console does not answer; 64 for an invalid flag.
+            Exit status: 1 if the console does not respond; 64 for an invalid flag.
             """)
 
     private static let interval = Duration.seconds(2)
 
-    @Option(help: ArgumentHelp("How far to look back.", valueName: "duration")) var window = "1m"
+    @Option(help: ArgumentHelp("The time window.", valueName: "duration")) var window = "1m"
     @Option(help: ArgumentHelp("Only this service.", valueName: "name")) var service: String?
     @Flag(help: "Print once on a terminal too.") var once = false
     @OptionGroup var access: ConsoleAccessOptions
@@ -34,7 +34,7 @@ struct TopCommand: AsyncParsableCommand {
             do {
                 lines = try await client.top(window: window, service: service, format: .text)
             } catch let error as ConsoleError where error.isTemporary {
-                lines = ["The console is away; waiting for it."]
+                lines = ["The console is unavailable; retrying."]
             }
         }
     }

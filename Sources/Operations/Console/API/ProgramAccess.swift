@@ -21,7 +21,8 @@ struct ProgramAccess: Sendable {
     func check(_ request: Request, _ context: ServiceContext, toSend: Bool = false) throws {
         // Where no token is asked for, a foreign site could point its own name at the console.
         guard gate.asks || browsers.isOurs(request.head.authority?.lowercased() ?? "") else {
-            throw Problem.forbidden("Without a token, the console answers only under localhost and its addresses.")
+            throw Problem.forbidden(
+                "Without a token, the console accepts only localhost and its IP addresses as host names.")
         }
         guard try admits(authorization: request.headers[.authorization], from: context.remoteAddress, toSend: toSend)
         else {

@@ -23,10 +23,10 @@ struct TelemetryAPI: Sendable {
         }
         get("traces/:id", on: router) { _, text in
             guard let id = TraceContext.TraceID(text.lowercased()) else {
-                throw Problem.badRequest("The ID of a trace has 32 hexadecimal digits.")
+                throw Problem.badRequest("A trace ID has 32 hexadecimal digits.")
             }
             guard let trace = try await store.trace(id) else {
-                throw Problem.notFound("The console has nothing of trace \(id): it was not sampled, or is too old.")
+                throw Problem.notFound("Trace \(id) was not found: it was not sampled, or has expired.")
             }
             return TraceReport(trace)
         }
@@ -46,7 +46,7 @@ struct TelemetryAPI: Sendable {
                     ?? .trace,
                 traceID: fields.value("trace", as: "32 hexadecimal digits") { TraceContext.TraceID($0.lowercased()) },
                 text: fields["text"] ?? "", time: time(fields), limit: limit(fields))
-            let cursor = try fields.value("after", as: "the cursor of an earlier answer") { LogCursor($0) }
+            let cursor = try fields.value("after", as: "the cursor of an earlier response") { LogCursor($0) }
             let page = try await store.logs(query, after: cursor)
             return LogReport(lines: page.lines.map(LineReport.init), cursor: page.cursor.description)
         }
@@ -67,8 +67,14 @@ struct TelemetryAPI: Sendable {
     }
 
     private func time(_ fields: QueryFields) throws -> ClosedRange<Int64> {
-        guard let since = try duration("since", in: fields) else { return 0 ... .max }
-        return store.nowUnixNanoseconds - Int64(since / .milliseconds(1)) * 1_000_000 ... .max
+        let now: Int64 = store.nowUnixNanoseconds / 1_000_000
+        let ends: [ClosedRange<Int64>?] = try ["since", "until"].map { name in
+            try fields.value(name, as: SearchTime.expected) { SearchTime.milliseconds($0, now: now) }
+        }
+        let start: Int64 = (ends[0]?.lowerBound ?? 0) * 1_000_000
+        let end: Int64 = ends[1].map { $0.upperBound * 1_000_000 + 999_999 } ?? .max
+        guard start <= end else { throw Problem.badRequest("since must not be later than until.", field: "since") }
+        return start...end
     }
 
     private func limit(_ fields: QueryFields) throws -> Int {

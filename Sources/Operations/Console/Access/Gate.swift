@@ -24,7 +24,7 @@ struct Visitor: Sendable {
 
     /// - Throws: `Problem` 429.
     func checkLockout() throws {
-        if let retryAfter { throw Problem.tooManyRequests("Too many wrong tokens.", retryAfter: retryAfter) }
+        if let retryAfter { throw Problem.tooManyRequests("Too many invalid tokens.", retryAfter: retryAfter) }
     }
 }
 

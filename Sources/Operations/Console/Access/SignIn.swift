@@ -48,7 +48,7 @@ struct SignIn {
         let why: HTML =
             !gate.asks
             ? "Protected namespaces need a token from <code>apus ctl config grant</code>."
-            : "This console needs a token. Ask whoever runs it."
+            : "This console requires a token. Ask its administrator."
         let name = HTML.input(
             "Your name, for the list of changes", name: "name", "maxlength='\(Gate.maximumNameLength)'")
         return ConsolePage(

@@ -36,7 +36,7 @@ struct AlertPage: Sendable {
                 """,
             content: """
                 \(changes.card(before: Date(unixMilliseconds: alert.activeAt)))\(try await traces(of: service, in: period))
-                <div class='beside'>\(HTML.card("While the rule held", chart))\(HTML.card("Details", details))</div>
+                <div class='beside'>\(HTML.card("Value of the expression", chart))\(HTML.card("Details", details))</div>
                 """)
     }
 
@@ -46,7 +46,7 @@ struct AlertPage: Sendable {
         query.onlyFailed = true
         let failed = try await telemetry.spans(query)
         let among = all.count < Self.spansSearched ? "" : ", among the latest \(Self.spansSearched) spans"
-        let (whose, none) = (service.map { " of \($0)" } ?? "", "None was recorded in this time.")
+        let (whose, none) = (service.map { " of \($0)" } ?? "", "No traces in this time range.")
         return """
             \(if: !failed.isEmpty, .card("Failed traces\(whose)", TracesSection.table(failed, limit: Self.shownTraces, whenEmpty: none)))
             \(HTML.card("Slowest traces\(whose)\(among)", TracesSection.table(all, slowestFirst: true, limit: Self.shownTraces, whenEmpty: none)))
@@ -61,14 +61,14 @@ struct AlertPage: Sendable {
             let lines = (own.isEmpty ? all : own).map {
                 Chart.Line(name: $0.labels.description, samples: $0.samples, tone: .bad)
             }
-            return Chart(period: period, lines: lines, marks: marks).html("The value of the rule")
+            return Chart(period: period, lines: lines, marks: marks).html("The value of the rule's expression")
         } catch {
             return .empty("No chart: \(error)")
         }
     }
 
     private var details: HTML {
-        let times = [("holds since", alert.activeAt), ("fired", alert.firedAt), ("resolved", alert.resolvedAt)]
+        let times = [("active since", alert.activeAt), ("fired", alert.firedAt), ("resolved", alert.resolvedAt)]
         var pairs: [(String, HTML)] = times.compactMap { name, time in time.map { (name, .time(unixMilliseconds: $0)) }
         }
         pairs += [

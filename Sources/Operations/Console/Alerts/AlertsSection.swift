@@ -22,7 +22,7 @@ struct AlertsSection: ConsoleSection {
             // One set of labels can fire many times; without `since`, or once that is forgotten, it is the latest.
             let all = (alerts.alerts + alerts.history).filter { $0.id == visit["id"] }
             guard let alert = all.first(where: { String($0.activeAt) == visit["since"] }) ?? all.first else {
-                throw Problem.notFound("There is no such alert. It may have ended before it fired.")
+                throw Problem.notFound("The alert was not found. It may have cleared while it was pending.")
             }
             return try await AlertPage(alert: alert, visit: visit, telemetry: telemetry, timeline: timeline).page()
         }
@@ -33,16 +33,18 @@ struct AlertsSection: ConsoleSection {
         let (active, resolved) = (alerts.alerts, Array(alerts.history.prefix(Self.shownResolved)))
         let failing = alerts.rules.count { $0.error != nil }
         let undelivered: [HTML] = alerts.deliveries.compactMap { delivery in
-            delivery.error.map { .notice("The last notice to \(delivery.receiver) was not delivered: \($0)", .bad) }
+            delivery.error.map {
+                .notice("The last notification to \(delivery.receiver) was not delivered: \($0)", .bad)
+            }
         }
         return ConsolePage(
-            title: tab.title, subtitle: "What fires, what is about to, and what has ended.",
+            title: tab.title, subtitle: "Firing, pending and resolved alerts.",
             tools: "\(HTML.button("Rules", to: Self.rulesPath))\(HTML.button("Silences", to: SilencePages.path))",
             refresh: .seconds(2),
             content: """
                 \(undelivered)\(if: failing > 0, .notice("Rules that cannot be evaluated: \(failing). See Rules.", .bad))
-                \(HTML.card("Now", Alert.table(active, whenEmpty: "Nothing is firing.")))
-                \(HTML.card("Lately", Alert.table(resolved, whenEmpty: "No alert has ended yet.")))
+                \(HTML.card("Active", Alert.table(active, whenEmpty: "No alerts are firing or pending.")))
+                \(HTML.card("Recently resolved", Alert.table(resolved, whenEmpty: "No alert has been resolved yet.")))
                 """)
     }
 
@@ -52,11 +54,11 @@ struct AlertsSection: ConsoleSection {
             .sorted { ($0.error == nil ? 0 : 1, $0.alertCount) > ($1.error == nil ? 0 : 1, $1.alertCount) }
         let table = HTML.table(["Rule", "State", "For", "Query"], rules, whenEmpty: "No rule matches.") { rule in
             let state: HTML =
-                rule.error.map { "\(HTML.badge("fails", .bad))<small class='long'>\($0)</small>" }
+                rule.error.map { "\(HTML.badge("error", .bad))<small class='long'>\($0)</small>" }
                 ?? (rule.alertCount > 0
                     ? .badge("\(rule.alertCount) active", .warning)
                     : rule.evaluatedAt == nil
-                        ? .badge("not run yet") : .badge(rule.isAlerting ? "quiet" : "records", .good))
+                        ? .badge("not evaluated yet") : .badge(rule.isAlerting ? "inactive" : "recording", .good))
             return [
                 "<b>\(rule.name)</b><br><small class='long'>\(rule.group), \(rule.origin)</small>", state,
                 rule.holdMilliseconds > 0 ? .number(PrometheusDuration.text(milliseconds: rule.holdMilliseconds)) : "",
@@ -83,7 +85,7 @@ extension Alert {
     }
 
     static func table(_ alerts: [Alert], whenEmpty: String) -> HTML {
-        .table(["Alert", "What", "Labels", "Since"], alerts, whenEmpty: whenEmpty) { alert in
+        .table(["Alert", "Summary", "Labels", "Since"], alerts, whenEmpty: whenEmpty) { alert in
             let link = path.with(["id": alert.id, "since": String(alert.activeAt)])
             let lasted = alert.resolvedAt.map { Figures.age(seconds: Double($0 - alert.activeAt) / 1e3) }
             return [

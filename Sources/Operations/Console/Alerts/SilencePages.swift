@@ -34,7 +34,7 @@ struct SilencePages: Sendable {
 
     private func add(_ visit: Visit) async throws {
         guard let length = PrometheusDuration.milliseconds(visit.trimmed("length")), length > 0 else {
-            throw Problem.unprocessable("The length must be a duration such as 30m, 2h or 1d.")
+            throw Problem.unprocessable("Enter a duration such as 30m, 2h or 1d.")
         }
         try await alerts.addSilence(
             AlertMatchers(parsing: visit["matchers"]), endsAt: Date().unixMilliseconds + length,
@@ -45,7 +45,7 @@ struct SilencePages: Sendable {
     private func page(_ visit: Visit) -> ConsolePage {
         let (now, active) = (Date().unixMilliseconds, alerts.alerts)
         let table = HTML.table(
-            ["Matchers", "State", "Until", "By", "Reason", ""], alerts.silences, whenEmpty: "There is none."
+            ["Matchers", "State", "Ends", "Created by", "Comment", ""], alerts.silences, whenEmpty: "No silences."
         ) { silence in
             let state = silence.state(at: now)
             let muted = active.count { $0.silencedBy.contains(silence.id) }
@@ -59,11 +59,11 @@ struct SilencePages: Sendable {
         let form: HTML = """
             <form class='row query' method='post' action='\(Self.path)'>
             \(HTML.input("Matchers, such as alertname=HighErrorRate, service=order", name: "matchers", value: visit["matchers"], "required"))
-            \(HTML.input("Length", name: "length", value: visit.optional("length") ?? "2h", "required"))
-            \(HTML.input("Reason", name: "comment", value: visit["comment"]))<button class='primary'>Silence</button></form>
+            \(HTML.input("Duration", name: "length", value: visit.optional("length") ?? "2h", "required"))
+            \(HTML.input("Comment", name: "comment", value: visit["comment"]))<button class='primary'>Silence</button></form>
             """
         return ConsolePage(
-            title: "Silences", subtitle: "A silenced alert is still shown here, but no receiver hears of it.",
+            title: "Silences", subtitle: "A silenced alert is still shown here, but sends no notifications.",
             content: "\(if: visit.mayChange, .card("New silence", form))\(HTML.card("Silences", table))")
     }
 }

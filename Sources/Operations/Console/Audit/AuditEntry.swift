@@ -9,7 +9,7 @@ public struct AuditEntry: Sendable {
         public var target: String
         public var label: String
 
-        public init(target: String, label: String = "Take back") {
+        public init(target: String, label: String = "Revert") {
             self.target = target
             self.label = label
         }

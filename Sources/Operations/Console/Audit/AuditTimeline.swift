@@ -69,8 +69,9 @@ extension AuditTimeline.Reading {
     /// - Parameter moment: each row says how long before it the change was made.
     func table(before moment: Date? = nil, whenEmpty: String) -> HTML {
         let warning = HTML.remark(
-            "No answer from: \(missing.joined(separator: ", ")). Changes may be missing.", .warning)
-        let table = HTML.table(["When", "What", "Change", "By", "Reason", ""], entries, whenEmpty: whenEmpty) { entry in
+            "No response from: \(missing.joined(separator: ", ")). Changes may be missing.", .warning)
+        let table = HTML.table(["Time", "Subject", "Change", "Author", "Reason", ""], entries, whenEmpty: whenEmpty) {
+            entry in
             let lead = moment.map { Figures.age(seconds: max(0, $0.timeIntervalSince(entry.time))) }
             let subject: HTML = entry.link.map { .link(entry.subject, to: $0) } ?? "\(entry.subject)"
             let (old, new): (HTML?, HTML?) = (
@@ -89,7 +90,7 @@ extension AuditTimeline.Reading {
     func card(before moment: Date) -> HTML {
         let span = Figures.age(seconds: AuditTimeline.shortlyBefore)
         return .card(
-            "Changed just before",
+            "Preceding changes",
             just(before: moment).table(before: moment, whenEmpty: "Nothing was changed in the \(span) before."))
     }
 }

@@ -16,15 +16,16 @@ struct ChangesSection: ConsoleSection {
             var reading = await timeline.read(for: visit.visitor)
             if let moment {
                 return ConsolePage(
-                    title: tab.title, subtitle: "What was changed before \(HTML.time(moment)).",
+                    title: tab.title, subtitle: "Changes before \(HTML.time(moment)).",
                     tools: .button("All changes", to: tab.path), content: reading.card(before: moment))
             }
             let whenEmpty = reading.entries.isEmpty ? "Nothing has been changed yet." : "No change matches the filter."
             reading.entries = visit.filter(reading.entries) { [$0.subject, $0.action, $0.author, $0.note] }
             return ConsolePage(
-                title: tab.title, subtitle: "What was done by whom, newest first.", tools: .filter(visit),
+                title: tab.title, subtitle: "The audit log of settings, files, grants and silences, newest first.",
+                tools: .filter(visit),
                 content: """
-                    \(if: visit["done"] == "take-back", .notice("The change is taken back.", .good))
+                    \(if: visit["done"] == "take-back", .notice("The change was reverted.", .good))
                     <section class='card'>\(reading.table(whenEmpty: whenEmpty))</section>
                     """)
         }

@@ -29,7 +29,7 @@ struct Chart {
 
     /// - Parameter title: for those who cannot see it.
     func html(_ title: String) -> HTML {
-        guard let scale else { return .empty("No data in this time.") }
+        guard let scale else { return .empty("No data in this time range.") }
         let legend: [HTML] = shown.enumerated().filter { !$1.name.isEmpty }.map {
             "<span class='\(colour($1, $0))'>\($1.name.shortened(to: 200))</span>"
         }
@@ -48,12 +48,16 @@ struct Chart {
         }
         let values = [scale.upperBound, scale.lowerBound / 2 + scale.upperBound / 2, scale.lowerBound].map(format)
         let (from, to) = (period.milliseconds.lowerBound, period.milliseconds.upperBound)
-        let times = [from, (from + to) / 2, to].map { Figures.clock(Date(unixMilliseconds: $0), length: 5) }
+        let times = [from, (from + to) / 2, to].map { (time: Int64) -> String in
+            let date: Date = Date(unixMilliseconds: time)
+            let day: String = period.length > .seconds(86_400) ? "\(date.ISO8601Format().dropFirst(5).prefix(5)) " : ""
+            return day + Figures.clock(date, length: 5)
+        }
         return """
             <figure class='chart'>\(HTML.axis("y", values))<svg role='img' aria-label='\(title)'>\(rules)\(marks)
             <svg viewBox='0 0 100 100' preserveAspectRatio='none'>\(paths(scale))</svg>\(dots)</svg>
             \(HTML.axis("x", [times[0], times[1], times[2] + " UTC"]))<figcaption>\(legend)
-            \(if: !dots.isEmpty, "<span class='c2'>a trace</span>")\(if: !marks.isEmpty, "<span class='warning'>a change</span>")
+            \(if: !dots.isEmpty, "<span class='c2'>exemplar</span>")\(if: !marks.isEmpty, "<span class='warning'>change</span>")
             \(if: lines.count > shown.count, "<small>and \(lines.count - shown.count) more, not drawn</small>")</figcaption></figure>
             """
     }

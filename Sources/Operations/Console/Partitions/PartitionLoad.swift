@@ -3,7 +3,7 @@ import ApusTelemetryStore
 
 /// The metrics of all partitions, combined over the processes that have owned them.
 struct PartitionLoad: Sendable {
-    static let columns: [String] = ["Slots", "Operations", "Longest wait in a move"]
+    static let columns: [String] = ["Slots", "Operations", "Longest wait in a migration"]
 
     private let period: Period
     private let matchesJob: Bool

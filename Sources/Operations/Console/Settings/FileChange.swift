@@ -12,8 +12,8 @@ enum FileChange: String, CaseIterable {
         case .draft: "The draft is saved. No service sees it until it is published."
         case .discard: "The draft is discarded."
         case .rollback: "Rolled back."
-        case .promote: "The gray release now applies to all."
-        case .abort: "The gray release is taken back."
+        case .promote: "The canary release now applies to all instances."
+        case .abort: "The canary release was aborted."
         }
     }
 }
@@ -44,7 +44,7 @@ extension FileVisit {
     private func requireDraftAsShown() async throws {
         let stored = try await visibleDraft()?.text
         guard stored?.split(whereSeparator: \.isNewline) == visit["text"].split(whereSeparator: \.isNewline) else {
-            throw ConfigRefusal(.conflict, "The draft has changed since it was shown. Look at it again.")
+            throw ConfigRefusal(.conflict, "The draft has changed since it was shown. Review it again.")
         }
     }
 

@@ -23,7 +23,7 @@ extension FileVisit {
     func versionPage() async throws -> ConsolePage {
         let number = try visit.number("to")
         let diff = HTML.diff(try await access.diff(path, from: max(0, number - 1), to: number))
-        return page("Version \(number)", content: .card("What changed from the version before", diff))
+        return page("Version \(number)", content: .card("Changes from the previous version", diff))
     }
 
     func rollbackPage() async throws -> ConsolePage {
@@ -42,13 +42,13 @@ extension FileVisit {
     }
 
     private var grayWarning: HTML? {
-        summary?.gray.map { .notice("This replaces the gray release for \($0).", .warning) }
+        summary?.gray.map { .notice("This replaces the canary release for \($0).", .warning) }
     }
 
     private static let grayInputs: HTML = """
-        <details><summary>Only for some instances (gray release)</summary><div class='row'>
-        \(HTML.input("Tags, with commas", name: "tags"))
-        \(HTML.input("Instances or addresses, with commas", name: "instances"))
-        \(HTML.input("Share, in percent", name: "percent", "type='number' min='1' max='100'"))</div></details>
+        <details><summary>Only for some instances (canary or gray release)</summary><div class='row'>
+        \(HTML.input("Tags, comma-separated", name: "tags"))
+        \(HTML.input("Instances or addresses, comma-separated", name: "instances"))
+        \(HTML.input("Percentage of instances", name: "percent", "type='number' min='1' max='100'"))</div></details>
         """
 }

@@ -44,15 +44,15 @@ extension FileVisit {
         let actions = form(
             to: "promote",
             """
-            <div class='row'><button class='primary'>Promote to all</button>\(button("Take back", to: "abort"))</div>
+            <div class='row'><button class='primary'>Promote to all</button>\(button("Abort", to: "abort"))</div>
             """)
-        return .card("Gray release for \(rule)", "\(diff)\(if: may(.publish), actions)")
+        return .card("Canary release for \(rule)", "\(diff)\(if: may(.publish), actions)")
     }
 
     private func draftCard() async throws -> HTML? {
         guard let draft = try await visibleDraft() else { return nil }
         let isCurrent = draft.baseVersion == version
-        let publish = summary?.gray == nil ? "Publish draft" : "Publish draft and end the gray release"
+        let publish = summary?.gray == nil ? "Publish draft" : "Publish draft and end the canary release"
         let actions: HTML = """
             <div class='row'>\(HTML.hidden("text", draft.text))
             \(if: may(.publish) && isCurrent, "\(Self.reasonInput)<button class='primary'>\(publish)</button>")

@@ -18,7 +18,7 @@ extension HTML {
 }
 
 extension ConfigRecord {
-    static let columns = ["Version", "Action", "By", "Reason", "When"]
+    static let columns = ["Version", "Action", "Author", "Reason", "Time"]
 
     var cells: [HTML] {
         [

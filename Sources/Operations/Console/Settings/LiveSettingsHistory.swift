@@ -63,11 +63,11 @@ struct LiveSettingsHistory: AuditSource {
         let versions = try await center.history().filter { $0.changes.contains { $0.key == key } }
         guard let change = versions.first(where: { $0.version == number })?.changes.first(where: { $0.key == key }),
             let entry = center.entry(for: key)
-        else { throw Problem.notFound("There is no such change, or it is no longer kept.") }
+        else { throw Problem.notFound("The change was not found. It may have expired.") }
         guard versions.first?.version == number, entry.storedText == change.new else {
-            throw Problem.conflict("\(key) has been changed again since. Look at the later change first.")
+            throw Problem.conflict("\(key) has been changed again since. Review the later change first.")
         }
-        let reason = "takes back change \(number)" + (reason.map { ": \($0)" } ?? "")
+        let reason = "reverts change \(number)" + (reason.map { ": \($0)" } ?? "")
         try await center.store(change.old, of: entry, note: SignedNote(reason: reason, author: author))
     }
 
@@ -155,6 +155,6 @@ extension Visit {
     func require(_ permissions: [ConfigPermission], in namespace: String) throws {
         guard !may(permissions, in: namespace) else { return }
         let what = permissions.map(\.rawValue).joined(separator: " and ")
-        throw Problem.forbidden("This needs the permission to \(what) in the namespace \(namespace).")
+        throw Problem.forbidden("This requires permission to \(what) in the namespace \(namespace).")
     }
 }

@@ -53,7 +53,7 @@ struct LiveSettingsPages {
             title: "\(center.namespace)/\(entry.key)",
             subtitle: "Now \(value(entry.value, of: entry)), by default \(value(entry.defaultValue, of: entry)).",
             content: """
-                \(if: visit["done"] == "set", .notice("Changed. Running services follow at once.", .good))
+                \(if: visit["done"] == "set", .notice("Changed. Running services apply it immediately.", .good))
                 \(if: mayChange, "<section class='card'>\(form)</section>")
                 \(HTML.card("History", reading.table(whenEmpty: "It has not been changed yet.")))
                 """)
@@ -64,7 +64,7 @@ struct LiveSettingsPages {
         try visit.require([.edit, .publish], in: center.scope.namespace)
         do {
             guard visit["revision"] == entry.revision.description else {
-                throw Problem.conflict("Somebody changed this setting meanwhile. Look at the history first.")
+                throw Problem.conflict("Somebody else changed this setting in the meantime. Review the history first.")
             }
             try await declared.write(
                 visit["reset"].isEmpty ? visit["value"] : nil, to: entry.key, in: center.namespace,

@@ -14,7 +14,8 @@ struct SettingsOverview {
             whenEmpty: all.isEmpty ? "There is no file that you may read." : "No file matches the filter.", cells: cells
         )
         return ConsolePage(
-            title: "Settings", subtitle: "Running services follow what is published here.", tools: .filter(visit),
+            title: "Settings", subtitle: "Running services apply published changes without a restart.",
+            tools: .filter(visit),
             content: """
                 \(try declared.map { try LiveSettingsPages(visit: visit, declared: $0).list() })
                 \(HTML.card("Files", files))\(try overrides(besides: declared))\(Self.newFile)
@@ -24,7 +25,7 @@ struct SettingsOverview {
     func audit() async throws -> ConsolePage {
         let namespace = visit["namespace"]
         let records = try await visit.access.audit(of: namespace, limit: HTML.maximumRows)
-        let table = HTML.table(["Subject"] + ConfigRecord.columns, records, whenEmpty: "Nothing has happened yet.") {
+        let table = HTML.table(["Subject"] + ConfigRecord.columns, records, whenEmpty: "The audit log is empty.") {
             ["<code>\($0.subject)</code>"] + $0.cells
         }
         return ConsolePage(
@@ -35,7 +36,7 @@ struct SettingsOverview {
     private func cells(_ file: ConfigSummary) -> [HTML] {
         let scope = file.path.scope
         let marks: HTML =
-            "\(if: file.isSecret, .badge("secret"))\(if: file.gray != nil, .badge("gray release", .warning))"
+            "\(if: file.isSecret, .badge("secret"))\(if: file.gray != nil, .badge("canary release", .warning))"
         return [
             "<a href='\(file.path.link("file"))'>\(file.path.name)</a> \(marks)", "<b>\(scope.application)</b>",
             "\(scope.environment)", "\(scope.namespace)", "\(file.version)", .time(unixMilliseconds: file.serial),

@@ -23,7 +23,7 @@ struct MetricsSection: ConsoleSection {
             var page = ConsolePage(
                 title: tab.title, subtitle: "A query over \(period.text).",
                 controls:
-                    "<form class='card row query'>\(field)\(period.fields)<button class='primary'>Run</button></form>",
+                    "<form class='card row query'>\(field)\(period.fields.html)<button class='primary'>Run</button></form>",
                 content: "")
             do {
                 page.content =

@@ -16,7 +16,8 @@ struct OverviewSection: ConsoleSection {
             graph.edges.sort { $0.calls.trouble > $1.calls.trouble }
             graph.nodes.sort { $0.calls.trouble > $1.calls.trouble }
             return ConsolePage(
-                title: tab.title, subtitle: "Who called whom in \(period.text).", tools: period.choices(at: tab.path),
+                title: tab.title, subtitle: "Services and their dependencies in \(period.text).",
+                tools: period.choices(at: tab.path),
                 refresh: period.refresh, content: "\(alerts?.firingCard())\(content(graph, period))\(losses())")
         }
     }
@@ -24,7 +25,7 @@ struct OverviewSection: ConsoleSection {
     private func content(_ graph: ServiceGraph, _ period: Period) -> HTML {
         guard !graph.nodes.isEmpty else {
             return """
-                <section class='card'><p class='empty'>No calls in this time. Services report here when
+                <section class='card'><p class='empty'>No requests in this time range. Services export here when
                 <code>OTEL_EXPORTER_OTLP_ENDPOINT</code> is the address of this console.</p></section>
                 """
         }
@@ -38,14 +39,14 @@ struct OverviewSection: ConsoleSection {
         }
         return """
             <div class='beside'>\(HTML.card("Service graph", GraphDrawing(graph: graph, link: link).html))
-            \(HTML.card("Services", services))</div>\(HTML.card("Calls, as the caller saw them", calls))
+            \(HTML.card("Services", services))</div>\(HTML.card("Calls, measured at the client", calls))
             """
     }
 
     /// What the pages cannot know about.
     private func losses() -> HTML {
         let silent = telemetry.processes.filter { !$0.isUp }
-        let processes = HTML.table(["Job", "Instance", "Last heard"], silent, whenEmpty: "") {
+        let processes = HTML.table(["Job", "Instance", "Last seen"], silent, whenEmpty: "") {
             [
                 "<b>\($0.job)</b>", "<code>\($0.instance)</code>",
                 .time(Date(unixNanoseconds: $0.lastHeardUnixNanoseconds)),
@@ -60,7 +61,7 @@ struct OverviewSection: ConsoleSection {
             ]
         }
         return """
-            \(if: !silent.isEmpty, .card("Processes that have fallen silent", processes))
+            \(if: !silent.isEmpty, .card("Instances that stopped reporting", processes))
             \(if: !drops.isEmpty, .card("Dropped by this console since it started", dropped))
             """
     }

@@ -1,76 +1,98 @@
 import ApusJSON
+import ApusObservability
 import ApusPromQL
 import ApusTelemetryStore
 import Foundation
 
-/// The time that a page looks at: the fields `last`, and `until` where it does not end now.
+/// The time range of a page. It ends at the field `until` or now, and begins at `since` or `last` before its end.
 struct Period: Sendable {
-    private static let lengths: [(name: String, seconds: Int64)] = [
+    static let lengths: [(name: String, seconds: Int64)] = [
         ("1m", 60), ("5m", 300), ("15m", 900), ("1h", 3_600), ("6h", 21_600), ("24h", 86_400),
     ]
     private static let steps: Int64 = 60
 
-    let name: String
+    let fields: PeriodFields
     /// Nil for now.
     let until: Date?
     /// Since 1970.
     let milliseconds: ClosedRange<Int64>
 
     init(_ visit: Visit, standard: String = "15m", in telemetry: TelemetryStore) throws {
-        let name = visit["last"].isEmpty ? standard : visit["last"]
-        guard let seconds = Self.lengths.first(where: { $0.name == name })?.seconds else {
+        try self.init(PeriodFields(visit, standard: standard), in: telemetry)
+    }
+
+    init(_ fields: PeriodFields, in telemetry: TelemetryStore) throws {
+        guard let seconds = Self.lengths.first(where: { $0.name == fields.last })?.seconds else {
             throw Problem.badRequest("last must be one of \(Self.lengths.map(\.name).joined(separator: ", ")).")
         }
-        self.init((name, seconds), until: try visit.moment("until"), in: telemetry)
+        let now: Int64 = telemetry.nowUnixNanoseconds / 1_000_000
+        func time(_ text: String, _ label: String) throws -> ClosedRange<Int64>? {
+            guard !text.isEmpty else { return nil }
+            if let time = Int64(text), (0...SearchTime.maxMilliseconds).contains(time) { return time...time }
+            guard let time = SearchTime.milliseconds(text, now: now) else {
+                throw Problem.badRequest("\(label) must be \(SearchTime.expected).")
+            }
+            return time
+        }
+        let end: Int64? = try time(fields.until, "“To”")?.upperBound
+        let start: Int64 = try time(fields.since, "“From”")?.lowerBound ?? (end ?? now) - seconds * 1_000
+        guard start <= end ?? now else {
+            let clock: String = Figures.clock(Date(unixMilliseconds: now))
+            throw Problem.badRequest(
+                end == nil ? "“From” is in the future: it is now \(clock) UTC." : "“From” must not be later than “To”.")
+        }
+        self.fields = fields
+        until = end.map(Date.init(unixMilliseconds:))
+        milliseconds = start...(end ?? now)
     }
 
-    /// The shortest that reaches back to `start`, in milliseconds since 1970; or else the longest.
+    /// Creates the shortest period that reaches back to `start`, in milliseconds since 1970, or else the longest.
     init(from start: Int64, until: Date?, in telemetry: TelemetryStore) {
-        let needed = (until?.unixMilliseconds ?? telemetry.nowUnixNanoseconds / 1_000_000) - start
-        self.init(
-            Self.lengths.first { $0.seconds * 1_000 >= needed } ?? Self.lengths[Self.lengths.count - 1], until: until,
-            in: telemetry)
-    }
-
-    private init(_ length: (name: String, seconds: Int64), until: Date?, in telemetry: TelemetryStore) {
-        (name, self.until) = (length.name, until)
-        let end = until?.unixMilliseconds ?? telemetry.nowUnixNanoseconds / 1_000_000
+        let end: Int64 = until?.unixMilliseconds ?? telemetry.nowUnixNanoseconds / 1_000_000
+        let length = Self.lengths.first { $0.seconds * 1_000 >= end - start } ?? Self.lengths[Self.lengths.count - 1]
+        fields = PeriodFields(last: length.name, until: until == nil ? "" : String(end))
+        self.until = until
         milliseconds = (end - length.seconds * 1_000)...end
     }
 
+    var name: String { fields.last }
     var length: Duration { .milliseconds(milliseconds.upperBound - milliseconds.lowerBound) }
-    var stepMilliseconds: Int64 { (milliseconds.upperBound - milliseconds.lowerBound) / Self.steps }
-    /// Until now, it includes what a clock that is ahead has stamped.
+    var stepMilliseconds: Int64 { max(1, (milliseconds.upperBound - milliseconds.lowerBound) / Self.steps) }
+    /// A period that ends now includes the records of senders whose clocks are ahead.
     var nanoseconds: ClosedRange<Int64> {
-        (milliseconds.lowerBound * 1_000_000)...(until == nil ? .max : milliseconds.upperBound * 1_000_000)
+        (milliseconds.lowerBound * 1_000_000)...(until == nil ? .max : milliseconds.upperBound * 1_000_000 + 999_999)
     }
     /// For `rate` in a chart: at least two samples of a target that is scraped every 15 s.
     var rateWindow: String { "\(max(30, 2 * stepMilliseconds / 1_000))s" }
-    /// Seldom enough for long periods, which cost more.
+    /// Long periods cost more, and are refreshed less often.
     var refresh: Duration? { until == nil ? max(.seconds(5), .milliseconds(stepMilliseconds / 6)) : nil }
 
+    /// Completes the phrase "in …".
     var text: HTML {
+        guard fields.since.isEmpty else {
+            let start: HTML = .time(Date(unixMilliseconds: milliseconds.lowerBound))
+            return "the range from \(start) to \(until.map(HTML.time) ?? "now")"
+        }
         let length = Figures.age(seconds: length / .seconds(1))
         return until.map { "the \(length) before \(HTML.time($0))" } ?? "the last \(length)"
     }
 
-    /// Links to the same page with other lengths.
+    /// Returns links to the same page with other lengths.
     func choices(at target: String) -> HTML {
         let links: [HTML] = Self.lengths.map {
             "<a href='\(target.with(["last": $0.name]))'\(if: $0.name == name, " aria-current='true'")>\($0.name)</a>"
         }
-        return "<div class='choices' role='group' aria-label='Period'>\(links)</div>"
+        return "<div class='choices' role='group' aria-label='Time range'>\(links)</div>"
     }
 
-    /// For a form.
-    var fields: HTML {
-        let length = HTML.select("Period", name: "last", Self.lengths.map { ($0.name, $0.name) }, chosen: name)
-        let end = until.map {
-            HTML.select(
-                "Until", name: "until", [(String($0.unixMilliseconds), Figures.clock($0)), ("", "now")],
-                chosen: String($0.unixMilliseconds))
-        }
-        return "\(length)\(end)"
+    /// Says that a search stopped at its limit, and links to the part of this period that it did not reach.
+    func continuation(before unixNanoseconds: Int64, of count: Int, _ noun: String, at target: String) -> HTML {
+        let end: Int64 = max(milliseconds.lowerBound, min(unixNanoseconds / 1_000_000, milliseconds.upperBound - 1))
+        let rest: String = target.with(["since": String(milliseconds.lowerBound), "until": String(end)])
+        return """
+            <div class='pager'><span>The search stopped after the latest \(count) matching \(noun).</span>
+            \(HTML.button("Search older \(noun)", to: rest))</div>
+            """
     }
 }
 
@@ -100,4 +122,7 @@ extension TelemetryStore {
 
 extension Visit {
     func optional(_ name: String) -> String? { self[name].isEmpty ? nil : self[name] }
+
+    /// The text in the search box, if it has the form of a trace ID.
+    var searchedTrace: TraceContext.TraceID? { TraceContext.TraceID(trimmed("q").lowercased()) }
 }

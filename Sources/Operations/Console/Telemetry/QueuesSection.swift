@@ -14,10 +14,10 @@ struct QueuesSection: ConsoleSection {
             let spans = try await telemetry.spans(
                 SpanQuery(text: "messaging.destination.name=", time: period.nanoseconds, limit: 200))
             let traces = TracesSection.table(
-                spans, limit: Self.recentMessages, whenEmpty: "None was recorded in this time.")
+                spans, limit: Self.recentMessages, whenEmpty: "No traces in this time range.")
             let groups = try await SerialWork.pages.perform { try self.groups(period) }
             return ConsolePage(
-                title: tab.title, subtitle: "What waits for each group of consumers.",
+                title: tab.title, subtitle: "The lag and dead letters of each consumer group.",
                 tools: period.choices(at: tab.path),
                 refresh: period.refresh,
                 content: "<section class='card'>\(groups)</section>\(HTML.card("Latest traces", traces))")
@@ -38,7 +38,7 @@ struct QueuesSection: ConsoleSection {
         let rows = lags.sorted { ($1.value, $0.key) < ($0.value, $1.key) }
         return .table(
             ["Topic and group", "Lag", "Dead letters", "Expired", "Reported by"], rows,
-            whenEmpty: "No broker reports a group."
+            whenEmpty: "No broker reports a consumer group."
         ) {
             group, lag in
             let chart = Chart(period: period, lines: [Chart.Line(name: "", samples: history[group] ?? [])]).small

@@ -28,7 +28,9 @@ struct RoutesSection: ConsoleSection {
         let series = RouteSeries(telemetry: telemetry, period: period, service: service)
         // With too many series for a query, the numbers are still there.
         let charts = [try? series.rates(), try? series.rates(onlyFailed: true), try? series.quantile(0.99)]
-        let table = HTML.table(["Route", "Rate", "Errors", "p99", "p50"], shown, whenEmpty: "No calls in this time.") {
+        let table = HTML.table(
+            ["Route", "Rate", "Errors", "p99", "p50"], shown, whenEmpty: "No requests in this time range."
+        ) {
             route in
             let key = RouteSeries.Key(service: route.service, route: route.route)
             let cells: [HTML] = zip(route.calls.cells, zip(charts, [HTML.Tone.accent, .bad, .accent])).map {
@@ -42,7 +44,7 @@ struct RoutesSection: ConsoleSection {
         }
         return ConsolePage(
             title: service.map { "Routes of \($0)" } ?? tab.title,
-            subtitle: "In \(period.text); the failing first, then the slowest.",
+            subtitle: "In \(period.text), sorted by errors and then by latency.",
             tools: period.choices(at: tab.path.with(["service": service ?? ""])), refresh: period.refresh,
             content: "<section class='card'>\(table)</section>")
     }
@@ -55,7 +57,9 @@ struct RoutesSection: ConsoleSection {
         let exemplars = Array(
             telemetry.exemplars(service: key.service, route: key.route, last: period.length).prefix(
                 Self.maximumExemplars))
-        let traces = HTML.table(["Trace", "Took", "When"], exemplars, whenEmpty: "No recorded trace in this time.") {
+        let traces = HTML.table(
+            ["Trace", "Duration", "Time"], exemplars, whenEmpty: "No exemplars in this time range."
+        ) {
             [
                 "<code>\(HTML.link($0.traceID.description, to: TracesSection.link(to: $0.traceID)))</code>",
                 .number(Figures.duration(seconds: $0.value)), .clock(Date(unixNanoseconds: $0.unixNanoseconds)),
@@ -74,12 +78,12 @@ struct RoutesSection: ConsoleSection {
                 \(HTML.button("Slowest traces", to: search.with(["show": "slowest"])))
                 \(HTML.button("Failed traces", to: search.with(["show": "failed"])))
                 """, refresh: period.refresh,
-            content: "\(calls.map(figures))\(charts)\(HTML.card("Traces behind these numbers", traces))")
+            content: "\(calls.map(figures))\(charts)\(HTML.card("Exemplars", traces))")
     }
 
     private func figures(_ calls: CallSummary) -> HTML {
         .figures([
-            .figure(Figures.rate(calls.callsPerSecond), "calls"),
+            .figure(Figures.rate(calls.callsPerSecond), "requests"),
             .figure(Figures.percent(calls.errorShare), "errors", calls.tone),
             .figure(Figures.duration(seconds: calls.p50Seconds), "p50"),
             .figure(Figures.duration(seconds: calls.p99Seconds), "p99", calls.timeTone),
@@ -106,8 +110,8 @@ struct RoutesSection: ConsoleSection {
         let time = Chart(
             period: period, lines: times, format: { Figures.duration(seconds: $0) }, dots: dots, marks: marks)
         return """
-            <div class='beside'>\(HTML.card("Rate and errors", rate.html("Calls a second")))
-            \(HTML.card("Time", time.html("Duration of calls")))</div>
+            <div class='beside'>\(HTML.card("Rate and errors", rate.html("Requests per second")))
+            \(HTML.card("Latency", time.html("Request duration")))</div>
             """
     }
 }

@@ -22,10 +22,10 @@ extension ConsoleClient {
             let rows = spans.map {
                 [
                     $0.time, $0.traceID, $0.service, $0.name, Figures.duration(seconds: $0.durationSeconds),
-                    $0.error ?? "-",
+                    $0.error?.headline(60) ?? "-",
                 ]
             }
-            let head = ["TIME", "TRACE", "SERVICE", "SPAN", "TOOK", "ERROR"]
+            let head = ["TIME", "TRACE", "SERVICE", "SPAN", "DURATION", "ERROR"]
             return rows.isEmpty ? ["No span matches."] : TerminalText.table([head] + rows, textColumns: 6)
         }
     }
@@ -35,9 +35,9 @@ extension ConsoleClient {
             trace.rows.first.map { ", \(Figures.duration(seconds: trace.durationSeconds)) from \($0.span.time)" } ?? ""
         var lines = ["Trace \(trace.id)\(start)".visible]
         if trace.rows.isEmpty || trace.rows.contains(where: { !$0.span.isSampled }) {
-            lines.append("It was not sampled: only what failed, was slow or was logged is here.")
+            lines.append("It was not sampled: only failed spans, slow spans and log lines were stored.")
         }
-        if trace.isTruncated { lines.append("It is too large to be shown whole.") }
+        if trace.isTruncated { lines.append("It is truncated, because it is too large.") }
         lines.append("")
         for row in trace.rows {
             let indent = String(repeating: "  ", count: min(max(row.depth, 0), deepestIndent))
@@ -45,23 +45,35 @@ extension ConsoleClient {
             let lead =
                 bar(row, in: trace) + String(repeating: " ", count: max(1, 10 - took.count)) + took + "  " + indent
             let remark = row.isOrphan && row.span.isSampled ? " (its parent is missing)" : ""
-            let attributes = showsAttributes ? TerminalText.pairs(row.span.attributes) : ""
-            lines.append(lead + "\(row.span.service): \(row.span.name)".visible + attributes + remark)
-            var notes: [String] = row.span.error.map { ["FAILED \($0.visible)"] } ?? []
-            if showsAttributes, let resource = row.span.resource, !resource.isEmpty {
-                notes.append("resource\(TerminalText.pairs(resource))")
-            }
-            notes += row.span.events.map { "event \($0.name.visible)\(TerminalText.pairs($0.attributes))" }
-            for link in row.span.links ?? [] {
-                notes.append("link \(link.traceID) \(link.spanID)".visible + TerminalText.pairs(link.attributes))
-            }
-            notes += row.logs.map {
-                "\($0.level.uppercased()) \($0.message)".visible + TerminalText.pairs($0.attributes)
-            }
-            lines += notes.map { String(repeating: " ", count: lead.count) + "> " + $0 }
+            let name: String = "\(row.span.service): \(row.span.name)".visible
+            let own: [String] = TerminalText.record(name, showsAttributes ? row.span.attributes : [:], suffix: remark)
+            lines.append(lead + own[0])
+            lines += (Array(own.dropFirst()) + notes(of: row)).map { String(repeating: " ", count: lead.count) + $0 }
         }
         if !trace.rows.isEmpty && !trace.logsWithoutSpan.isEmpty { lines.append("") }
-        return lines + trace.logsWithoutSpan.map(\.text)
+        lines += trace.logsWithoutSpan.flatMap { $0.text(showsResource: showsAttributes) }
+        return showsAttributes ? lines + resources(of: trace) : lines
+    }
+
+    private static func notes(of row: TraceReport.Row) -> [String] {
+        var lines: [String] = row.span.error.map { TerminalText.record("> FAILED \($0)") } ?? []
+        for event in row.span.events { lines += TerminalText.record("> event \(event.name)", event.attributes) }
+        for link in row.span.links ?? [] {
+            lines += TerminalText.record("> link \(link.traceID) span \(link.spanID)", link.attributes)
+        }
+        for log in row.logs {
+            lines += TerminalText.record("> \(log.level.uppercased()) \(log.message)", log.attributes)
+        }
+        return lines
+    }
+
+    /// Returns a line for each distinct resource, because all spans of a process share one.
+    private static func resources(of trace: TraceReport) -> [String] {
+        let lines: [String] = trace.rows.compactMap { row in
+            guard let resource = row.span.resource, !resource.isEmpty else { return nil }
+            return "Resource of \(row.span.service.visible):\(TerminalText.pairs(resource))"
+        }
+        return lines.isEmpty ? [] : [""] + Set(lines).sorted()
     }
 
     private static func bar(_ row: TraceReport.Row, in trace: TraceReport) -> String {

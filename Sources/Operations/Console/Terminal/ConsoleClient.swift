@@ -5,12 +5,14 @@ import Foundation
 import NIOCore
 import NIOHTTP1
 
-/// Asks the JSON API of a console.
+/// Queries the JSON API of a console.
 package struct ConsoleClient: Sendable {
     private static let maximumBytes = 256 << 20
     private static let timeout = Duration.seconds(20)
 
     let url: String
+    /// Whether `logs` adds the resource attributes to text and CSV. JSON always has them.
+    package var showsResource: Bool = false
     private let token: String?
 
     /// - Parameter address: a URL, `host:port`, or a port of this machine.
@@ -31,11 +33,14 @@ package struct ConsoleClient: Sendable {
         let detail = (try? JSONDecoder().decode([String: JSONValue].self, from: body))?["detail"]?.stringValue
         switch status {
         case 401: throw ConsoleError("the console at \(url) needs its token: use --token-file or APUS_CONSOLE_TOKEN")
-        case 504: throw ConsoleError("the search took too long; narrow it with --since or --service", isTemporary: true)
-        case 429, 500...: throw ConsoleError("the console at \(url) answered \(status)", isTemporary: true)
+        case 504:
+            throw ConsoleError(
+                "the search took too long; narrow it with --since, --until or --service", isTemporary: true)
+        case 429, 500...: throw ConsoleError("the console at \(url) responded with \(status)", isTemporary: true)
         case 404 where !path.hasPrefix("traces/"), 200:
-            throw ConsoleError("\(url) is no console with telemetry; `apus console` starts one")
-        default: throw ConsoleError(detail?.visible ?? "\(url) is no console with telemetry: it answered \(status)")
+            throw ConsoleError("\(url) is not a console with telemetry; `apus console` starts one")
+        default:
+            throw ConsoleError(detail?.visible ?? "\(url) is not a console with telemetry: it responded with \(status)")
         }
     }
 
@@ -51,7 +56,7 @@ package struct ConsoleClient: Sendable {
         } catch {
             try Task.checkCancellation()
             throw ConsoleError(
-                "no answer from a console at \(url); start one with `apus console`, or name it with --console",
+                "no response from a console at \(url); start one with `apus console`, or give its address with --console",
                 isTemporary: true)
         }
     }

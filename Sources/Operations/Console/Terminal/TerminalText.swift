@@ -33,6 +33,17 @@ enum TerminalText {
             return " \(key)=\(isPlain ? value : "\"\(value.replacingOccurrences(of: "\"", with: "\\\""))\"")".visible
         }.joined()
     }
+
+    /// Returns a line with a text and its attributes. Further lines of the text, and values of several lines, such as
+    /// stack traces, follow behind a bar, so that none can pass for another record.
+    static func record(_ text: String, _ attributes: [String: String] = [:], suffix: String = "") -> [String] {
+        let lines: [String] = text.lines
+        let blocks: [String: String] = attributes.filter { $0.value.lineCount > 1 }
+        let first: String = (lines.first ?? "").visible + pairs(attributes.filter { blocks[$0.key] == nil }) + suffix
+        let rest: [String] =
+            Array(lines.dropFirst()) + blocks.sorted { $0.key < $1.key }.flatMap { ["\($0.key):"] + $0.value.lines }
+        return [first] + rest.map { "  | " + $0.replacing("\t", with: "    ").visible }
+    }
 }
 
 extension String {

@@ -38,6 +38,7 @@ extension ConsoleAssets {
         td > *, .badge { baseline-source: first; }
         td time:not(.number) { display: inline-block; min-width: 6.5em; white-space: normal; }
         .lead { display: block; }
+        .lead:empty { display: none; }
         [hidden] { display: none; }
         .skip { position: absolute; top: -50px; left: 8px; padding: 8px 14px; background: var(--card); }
         .skip:focus { top: 8px; }
@@ -59,7 +60,9 @@ extension ConsoleAssets {
         .heading { margin: 26px 0 18px; overflow-wrap: anywhere; }
         .heading p { margin: 2px 0 0; color: var(--muted); }
         .tools { display: flex; flex-wrap: wrap; align-items: center; gap: 8px; }
-        .choices { display: flex; }
+        .choices { display: flex; flex-wrap: wrap; align-items: baseline; overflow-wrap: anywhere; }
+        .choices b { margin-right: 8px; }
+        .views { display: flex; flex-wrap: wrap; gap: 4px 32px; margin: 0 0 12px; }
         .choices a { padding: 7px 10px; border-radius: 7px; color: var(--muted); }
         .choices [aria-current] { background: var(--card); color: var(--text); box-shadow: inset 0 0 0 1px var(--line); }
         h1 { margin: 0; font-size: 23px; }
@@ -115,8 +118,13 @@ extension ConsoleAssets {
         summary { padding: 12px 16px; color: var(--accent); cursor: pointer; }
         details .row { padding-top: 0; }
         label { display: grid; flex: 1 1 130px; gap: 4px; color: var(--muted); font-size: 12px; }
-        .query label:first-child { flex: 12 1 300px; }
-        .query input { font-family: ui-monospace, monospace; }
+        label:has(.date) { flex-basis: 150px; }
+        .date { padding-inline: 10px 4px; }
+        label:has(.wide) { flex: 2 1 200px; }
+        .break { flex-basis: 100%; margin-top: -12px; }
+        ::placeholder { color: var(--muted); }
+        .query label:first-child { flex-basis: 100%; }
+        .query [name="query"] { font-family: ui-monospace, monospace; }
         input, select, button, .button { padding: 7px 13px; border: 1px solid var(--line); border-radius: 7px; }
         input, select, button, .button { min-width: 0; background: var(--card); color: var(--text); font: 14px/1.4 system-ui; }
         label > :is(input, select) { width: 100%; height: 36px; padding-block: 0; line-height: normal; }
@@ -149,24 +157,60 @@ extension ConsoleAssets {
         .bad > * > .edge, .warning > * > .edge { stroke-width: 2.2; }
         .arrow, .bar rect { fill: var(--tone); }
 
+        .pager, .toolbar { display: flex; flex-wrap: wrap; align-items: center; gap: 8px; overflow-wrap: anywhere; }
+        .pager { margin: 0 0 18px; color: var(--muted); }
+        :is(.pager, .toolbar) > :first-child { margin-right: auto; }
+        .toolbar { padding: 11px 16px; border-bottom: 1px solid var(--line); }
+        .actions { display: flex; flex-wrap: wrap; gap: 4px 16px; }
+        .card.empty { margin-bottom: 18px; }
+        .card.empty b { color: var(--text); font-size: 16px; }
+        .card.empty p { max-width: 46em; margin: 8px auto 0; }
+        .card.empty a, .record p a, .toolbar > :first-child a { text-decoration: underline; }
+
+        .waterfall { --step: 14px; overflow: hidden; }
+        .node { position: relative; --indent: calc(30px + var(--depth) * var(--step)); }
+        .d0 { --depth: 0; } .d1 { --depth: 1; } .d2 { --depth: 2; } .d3 { --depth: 3; } .d4 { --depth: 4; }
+        .d5 { --depth: 5; } .d6 { --depth: 6; } .d7 { --depth: 7; } .d8 { --depth: 8; } .d9 { --depth: 9; }
+        .d10 { --depth: 10; } .d11 { --depth: 11; } .d12 { --depth: 12; }
         .span > summary, .ruler { display: grid; grid-template-columns: 45% 1fr 70px; align-items: center; gap: 0 12px; }
-        .span > summary, .ruler { padding: 6px 16px; color: inherit; overflow-wrap: anywhere; }
-        .span > summary:hover, .span[open] { background: var(--page); }
+        .span > summary, .ruler { padding: 5px 16px 5px 0; color: inherit; overflow-wrap: anywhere; }
+        .span > summary > :is(:first-child, .remark) { padding-left: var(--indent); }
+        .span > summary:hover, .span[open], .log:has(> [open]) { background: var(--page); }
         .span .number { text-align: right; }
+        .span .remark { grid-column: 1 / -1; font-size: 13px; }
         .ruler .axis { grid-column: 2; padding-block: 4px; }
         .bar { width: 100%; height: 12px; overflow: visible; }
         .service { color: var(--muted); }
-        .d1 { padding-left: 12px; } .d2 { padding-left: 24px; } .d3 { padding-left: 36px; }
-        .d4 { padding-left: 48px; } .d5 { padding-left: 60px; } .d6 { padding-left: 72px; }
-        .span .remark { grid-column: 1 / -1; font-size: 13px; }
+        .fold, .log > details, .record details { border: 0; }
+        .fold > summary { position: absolute; top: 1px; left: calc(var(--indent) - 26px); display: grid; place-items: center; }
+        .fold > summary { width: 24px; height: 31px; padding: 0; }
+        .fold > summary::before, .log > details > summary::before { content: ""; width: 7px; height: 7px; rotate: -45deg; }
+        .fold > summary::before, .log > details > summary::before { border: solid var(--accent); border-width: 0 2px 2px 0; }
+        .fold[open] > summary::before, .log > [open] > summary::before { rotate: 45deg; }
+        :is(.span, .fold, .log > details) > summary::-webkit-details-marker { display: none; }
+        .waterfall :focus-visible { outline-offset: -2px; }
+        .node:has(> .fold[open], > .more.plain, > .more.bad) > .span .inside { display: none; }
+        .more { display: block; padding: 6px 16px 6px calc(var(--indent, 2px) + 14px); border-top: 1px solid var(--line); }
+        .more.bad { color: var(--tone); }
+
         .pairs { display: grid; grid-template-columns: fit-content(40%) 1fr; gap: 2px 16px; margin: 0; padding: 12px 16px; }
         .pairs { align-items: baseline; overflow-wrap: anywhere; }
-        .log { display: flex; flex-wrap: wrap; align-items: baseline; gap: 0 10px; padding: 7px 16px; }
-        .log { border-top: 1px solid var(--line); }
+        .pairs :is(dd:has(pre), dt:has(+ dd > pre)) { grid-column: 1 / -1; }
+        pre { margin: 2px 0 6px; padding: 8px 10px; border: 1px solid var(--line); border-radius: 7px; background: var(--card); }
+        pre { font: 12px/1.5 ui-monospace, monospace; white-space: pre-wrap; overflow-wrap: anywhere; }
+        .record { padding: 0 16px 8px var(--indent, 33px); overflow-wrap: anywhere; }
+        .record :is(.pairs, summary, p) { margin: 0; padding: 4px 0; }
+        .log { position: relative; border-top: 1px solid var(--line); }
         .log:first-child { border-top: 0; }
-        .log .long { flex: 1 1 320px; }
-        .log a { font-size: 13px; white-space: nowrap; }
-        .waterfall .log { border-top: 0; box-shadow: inset 3px 0 var(--tone); background: color-mix(in srgb, var(--tone) 5%, transparent); }
+        .log > details > summary { display: flex; align-items: baseline; gap: 0 10px; padding: 6px 64px 6px 16px; color: inherit; }
+        .log > details > summary::before, .log summary > :not(.brief) { flex: none; }
+        .log summary > b { min-width: 8em; max-width: 14em; overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
+        .log summary > .badge { min-width: 68px; text-align: center; }
+        .brief { display: -webkit-box; -webkit-box-orient: vertical; -webkit-line-clamp: 2; overflow: hidden; overflow-wrap: anywhere; }
+        .log > a { position: absolute; top: 4px; right: 12px; padding: 4px; font-size: 13px; }
+        .node > .log { border-top: 0; box-shadow: inset 3px 0 var(--tone); background: color-mix(in srgb, var(--tone) 5%, transparent); }
+        .node > .log > details > summary { padding-left: var(--indent); }
+        .log:has(> [href^="/changes"]) > details > summary { padding-right: 124px; }
 
         @media (max-width: 700px) {
           nav { order: 1; flex-basis: 100%; gap: 0 16px; }
@@ -188,6 +232,19 @@ extension ConsoleAssets {
           .span > summary, .ruler { grid-template-columns: 1fr 64px; }
           .span > summary > :first-child { grid-column: 1 / -1; }
           .ruler .axis { grid-column: 1; }
+          .span .bar, .ruler .axis { width: calc(100% - 16px); margin-left: 16px; }
+          .waterfall { --step: 8px; }
+          .record { padding-inline: 12px; }
+          .break { display: none; }
+          label:has(> [name="last"], > [name="reset"]) { flex-basis: 100%; }
+          .tools form:has([type="search"]) { flex: 1 1 120px; }
+          .tools [type="search"] { width: 100%; }
+          .log > details > summary { flex-wrap: wrap; gap: 2px 8px; padding-right: 12px; }
+          .log summary > b { min-width: 0; max-width: max(5em, 100% - 225px); }
+          .log summary > .badge { min-width: 0; }
+          .brief { flex-basis: 100%; }
+          .log:has(> [href^="/changes"]) > details > summary { padding-right: 12px; }
+          .log > [href^="/changes"] { position: static; display: block; padding: 0 0 6px var(--indent, 16px); }
         }
         """
 }

@@ -39,7 +39,13 @@ enum ConsoleAssets {
           setTimeout(follow, pause.dataset.milliseconds);
         }
         pause.hidden = false;
-        pause.onclick = () => { pause.textContent = (isPaused = !isPaused) ? "Resume" : "Pause"; };
+        function setPaused(value) {
+          pause.textContent = (isPaused = value) ? "Resume" : "Pause";
+          if (!isPaused) document.querySelectorAll(".log [open]").forEach(line => line.open = false);
+        }
+        pause.onclick = () => setPaused(!isPaused);
+        // New log lines would replace the one that is being read.
+        document.addEventListener("toggle", event => event.target.matches(".log > [open]") && setPaused(true), true);
         setTimeout(follow, pause.dataset.milliseconds);
         """
 }

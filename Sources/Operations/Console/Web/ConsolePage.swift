@@ -26,6 +26,17 @@ public struct ConsolePage: Sendable {
         (self.title, self.subtitle, self.tools, self.controls) = (title, subtitle, tools, controls)
         (self.refresh, self.content, self.status) = (refresh, content, status)
     }
+
+    /// Returns the page after `fill` has changed it. An expected error is shown below the controls, which keep their input.
+    func completed(by fill: (inout ConsolePage) async throws -> Void) async throws -> ConsolePage {
+        var page: ConsolePage = self
+        do {
+            try await fill(&page)
+            return page
+        } catch {
+            return try PageFailure(error).shown(on: page)
+        }
+    }
 }
 
 /// An error that a page can explain.
@@ -44,7 +55,7 @@ struct PageFailure {
         case let problem as Problem: (status, message) = (problem.status, problem.detail ?? problem.title)
         case let error as CoordinationError where error.code == .conflict: (status, message) = (409, error.message)
         case let error as CoordinationError:
-            let outcome = error.mayHaveHappened ? " The change may have been made: look at the history." : ""
+            let outcome = error.mayHaveHappened ? " The change may have been applied: check the history." : ""
             (status, message) = (503, "The store failed: \(error.message).\(outcome)")
         case let error as QueryError: (status, message) = (error.code == .source ? 503 : 422, error.description)
         case let error as AlertingError:

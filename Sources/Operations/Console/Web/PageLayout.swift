@@ -27,7 +27,7 @@ struct PageLayout: Sendable {
             <html lang='en'><head><meta charset='utf-8'>
             <meta name='viewport' content='width=device-width, initial-scale=1'>
             <title>\(page.title) · \(name)</title>\(head)</head>
-            <body><a class='skip' href='#main'>Skip to the content</a>
+            <body><a class='skip' href='#main'>Skip to content</a>
             <header><a class='brand' href='/'>\(ConsoleAssets.icon)\(name)</a>
             <nav aria-label='Sections'>\(links)</nav>\(account)</header>
             <main id='main'><div class='heading'><div><h1>\(page.title)</h1><p>\(page.subtitle)</p></div>
@@ -43,6 +43,6 @@ struct PageLayout: Sendable {
 
     private static let staleNotice = HTML.notice("This page cannot be refreshed, and may be out of date.", .warning)
     private static let unguardedNotice = HTML.notice(
-        "This console is open to other machines and asks nobody who they are. "
+        "This console is reachable from other machines without authentication. "
             + "To require a token, run: apus ctl config grant NAME edit,publish -n '*'", .warning)
 }

@@ -37,7 +37,7 @@ public struct PageRoutes {
 
     func addHomeAndAssets() {
         on(.get, "/") { [layout] _ in .redirect(layout.tabs.first?.path ?? SignIn.path) }
-        get("/**") { _ in throw Problem.notFound("The console has no such page.") }
+        get("/**") { _ in throw Problem.notFound("Page not found.") }
         for (path, type, text) in ConsoleAssets.all {
             router.get(RouterPath(path)) { _, _ in Response(text: text.text, type: type) }
         }
@@ -61,7 +61,7 @@ public struct PageRoutes {
             let visit = try await Visit(request, context, from: visitor)
             let outcome = try await Self.outcome(changes: method == .post) {
                 guard method == .get || visitor.mayChange || isDoor else {
-                    throw Problem.forbidden("Changes need the permission to edit in the namespace \(Gate.namespace).")
+                    throw Problem.forbidden("Changes require permission to edit in the namespace \(Gate.namespace).")
                 }
                 return try await handle(visit)
             }
@@ -81,7 +81,7 @@ public struct PageRoutes {
         do {
             return try await Deadline.within(timeout, handle)
         } catch is ResilienceError {
-            let late = CoordinationError(.timeout, "it did not answer in time", mayHaveHappened: changes)
+            let late = CoordinationError(.timeout, "it did not respond in time", mayHaveHappened: changes)
             return .page(try PageFailure(late).page)
         } catch {
             return .page(try PageFailure(error).page)

@@ -1,6 +1,7 @@
 import ApusObservability
 import ApusTelemetryStore
 import Foundation
+import TestSupport
 import Testing
 
 @testable import ApusConsole
@@ -28,7 +29,41 @@ struct TerminalTests {
             let missing = await #expect(throws: ConsoleError.self) {
                 try await bench.client.trace(String(repeating: "1", count: 32), showsAttributes: false, format: .text)
             }
-            #expect(missing?.description.contains("has nothing of trace") == true)
+            #expect(missing?.description.contains("was not found") == true)
+        }
+    }
+
+    @Test func `stack traces, links and resources are printed, and searches take dates`() async throws {
+        try await APIBench.run { bench in
+            var span: SpanRecord = bench.span("GET /pay")
+            let stack: [TelemetryAttribute] = [.init("exception.stacktrace", "Traceback:\n\tin pay\nKeyError\n")]
+            span.events = [.init(name: "exception", unixNanoseconds: 0, attributes: stack)]
+            span.links = [.init(traceID: span.traceID, spanID: span.spanID)]
+            span.resource = [.init("service.version", "1.4")]
+            var line: LogRecord = bench.line("first\r\nsecond")
+            line.resource = span.resource
+            try await bench.store.ingest(TelemetryBatch(spans: [span], logs: [line]))
+            let lines: [String] = try await bench.client.trace("\(span.traceID)", showsAttributes: true, format: .text)
+            let expected: [String] = [
+                "> event exception", "| exception.stacktrace:", "| Traceback:", "|     in pay", "| KeyError",
+                "> link \(span.traceID) span \(span.spanID)", "> WARNING first", "| second", "",
+                "Resource of order: service.version=1.4",
+            ]
+            #expect(lines.dropFirst(3).map { $0.trimmingCharacters(in: .whitespaces) } == expected)
+
+            let day: String = String(Timestamp.text(unixMilliseconds: line.unixNanoseconds / 1_000_000).prefix(10))
+            var client: ConsoleClient = try bench.client
+            client.showsResource = true
+            var logs: [String] = []
+            for until in [day, "1h"] {
+                try await client.logs(
+                    ["since": "2020-01-01", "until": until], follows: false, format: .text, print: { logs += $0 },
+                    remark: { _ in })
+            }
+            #expect(logs.count == 2 && logs[0].contains("order: first service.version=1.4") && logs[1] == "  | second")
+            #expect(try await client.spans(["until": "2020-01-01 10:00"], format: .json).isEmpty)
+            #expect(try await client.spans(["since": "2020-01-01 10:00"], format: .json).count == 1)
+            #expect(try await bench.send("GET /api/spans?since=1h&until=2h").status == 400)
         }
     }
 

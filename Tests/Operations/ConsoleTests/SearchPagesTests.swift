@@ -1,0 +1,86 @@
+import ApusObservability
+import ApusTelemetryStore
+import TestSupport
+import Testing
+
+@testable import ApusConsole
+
+struct SearchPagesTests {
+    @Test func `a time is UTC unless it has an offset, and a date covers its day`() {
+        let now: Int64 = ConsoleBench.now / 1_000_000
+        let cases: [(text: String, before: Int64)] = [
+            ("2023-11-14 22:13:20", 0), ("2023-11-14 22:13:20 UTC", 0), ("2023-11-14t22:13:19.5z", 500), ("now", 0),
+            ("2023-11-14T23:13+01:00", 20_000), ("2023-11-14T16:43:20-0530", 0), ("1.5s", 1_500), ("2d", 172_800_000),
+            ("0001-01-01 00:00", now),
+        ]
+        for (text, before) in cases {
+            #expect(SearchTime.milliseconds(text, now: now) == (now - before)...(now - before), "\(text)")
+        }
+        #expect(SearchTime.milliseconds("1970-01-02", now: now) == 86_400_000...172_799_999)
+        for text in ["", "30", "2023-02-29", "2023-11-14 24:00", "2023-11-14 10:00 CET", "14.11.2023", "-1h"] {
+            #expect(SearchTime.milliseconds(text, now: now) == nil, "\(text)")
+        }
+    }
+
+    @Test(arguments: ["/traces", "/logs"])
+    func `a search covers an absolute range`(path: String) async throws {
+        let hours: [Int64] = [0, 5, 30]
+        let batch: TelemetryBatch = TelemetryBatch(
+            spans: hours.map { Recorded.span("age-\($0)", trace: UInt64($0 + 1), hoursAgo: $0) },
+            logs: hours.map { Recorded.line("age-\($0)", hoursAgo: $0) })
+        let cases: [(query: String, found: [Int64])] = [
+            ("since=2023-11-13&until=2023-11-13", [30]), ("since=2023-11-14&last=1m", [0, 5]),
+            ("since=2023-11-14+17:13&until=2023-11-14+17:13:01", [5]), ("until=2023-11-14T19:20%2B02:00", [5]),
+            ("since=2023-11-13&until=2023-11-13&reset=1m", [0]),
+        ]
+        try await ConsoleBench.run(with: batch) { bench in
+            for (query, found) in cases {
+                let text: String = try await bench.text("\(path)?\(query)")
+                #expect(hours.filter { text.contains("age-\($0)") } == found, "\(query)")
+            }
+            #expect(try await bench.text("\(path)?since=2023-11-13").contains("from 2023-11-13 00:00:00 UTC to now"))
+            #expect(try await bench.text("\(path)?since=2023-11-15", status: 400).contains("it is now 22:13:20 UTC"))
+            let invalid: RawResponse = try await bench.get("\(path)?since=yesterday")
+            #expect(invalid.status == 400 && invalid.bodyText.contains("value='yesterday'"), "the form keeps its input")
+        }
+    }
+
+    @Test(arguments: ["/traces?q=item", "/logs?q=item"])
+    func `the pages of a search have every result once, even if all have the same time`(first: String) async throws {
+        let numbers: [UInt64] = Array(1...120)
+        let batch: TelemetryBatch = TelemetryBatch(
+            spans: numbers.map { Recorded.span("item-\($0)", trace: $0) },
+            logs: numbers.map { Recorded.line("item-\($0)") })
+        try await ConsoleBench.run(with: batch) { bench in
+            var pages: [Set<Substring>] = []
+            var next: String? = first
+            while let page = next, pages.count < 4 {
+                pages.append(Set(try await bench.text(page).split(separator: " ").filter { $0.hasPrefix("item-") }))
+                next = try await bench.link("Next", on: page)
+            }
+            #expect(pages.map(\.count) == [50, 50, 20] && Set(pages.joined()).count == 120)
+        }
+    }
+
+    @Test(arguments: ["/traces", "/logs"])
+    func `an empty search says why, and links to one with results`(path: String) async throws {
+        try await ConsoleBench.run(with: TelemetryBatch()) { bench in
+            let text: String = try await bench.text(path)
+            #expect(text.contains("none were received") && text.contains(path == "/logs" ? "log level" : "sample"))
+        }
+        let batch: TelemetryBatch = TelemetryBatch(
+            spans: [
+                Recorded.span("early", hoursAgo: 5), Recorded.span("late", trace: 2), Recorded.span("x", hoursAgo: 99),
+            ],
+            logs: [Recorded.line("early", hoursAgo: 5), Recorded.line("late"), Recorded.line("x", hoursAgo: 99)])
+        try await ConsoleBench.run(with: batch) { bench in
+            let text: String = try await bench.text("\(path)?q=early")
+            #expect(text.contains("The latest match is from 2023-11-14 17:13:00 UTC") && text.contains("too_old"))
+            for (label, found) in [("Show it", "order early"), ("Clear the filters", "order late")] {
+                let target: String = try #require(try await bench.link(label, on: "\(path)?q=early"))
+                #expect(try await bench.text(target).contains(found))
+            }
+            #expect(try await bench.text("\(path)?until=2023-11-01").contains("retention"))
+        }
+    }
+}
