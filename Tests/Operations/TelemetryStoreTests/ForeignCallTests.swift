@@ -90,6 +90,19 @@ struct ForeignCallTests {
         #expect(bench.store.exemplars(service: "stock", route: "GET /stock", last: .seconds(60)).count == 1)
     }
 
+    @Test func `the rate of a service depends neither on its interval nor on other services`() async throws {
+        let served: SpanRecord = span(1, "traced", .server, ["http.method": "GET"])
+        try await bench.store.ingest(TelemetryBatch(spans: [served]))
+        try await bench.push()
+        for count in [0, 120] as [UInt64] {
+            let value = MetricRecord.Value.histogram(bounds: [100], counts: [count, 0], sum: 0)
+            try await bench.push(bench.metric("http_server_duration_milliseconds", [:], value, job: "web"))
+            bench.advance(seconds: 55)
+        }
+        let rates: [Double] = bench.store.routes(last: .seconds(300)).map(\.calls.callsPerSecond)
+        #expect(rates == [0.008, 2])
+    }
+
     @Test func `the metrics of a service take the place of its spans`() async throws {
         let served: SpanRecord = span(1, "web", .server, ["http.method": "GET", "http.route": "/a"])
         try await bench.store.ingest(TelemetryBatch(spans: [served]))

@@ -28,8 +28,9 @@ struct CallStream {
     /// The gateway counts in one metric and times in another.
     let countsCalls: Bool
 
-    /// For another SDK: of the streams that count the same calls, only those with the lowest rank are used.
-    private(set) var source: (calls: [String], rank: Int)?
+    /// For another SDK: of the streams that count the same calls, only those with the lowest rank are used. Idle
+    /// streams may have no samples, so the time until `delay` milliseconds ago counts as measured.
+    private(set) var source: (calls: [String], rank: Int, delay: Int64)?
 
     init?(_ key: StreamKey) {
         let rank: Int? = Self.conventions.firstIndex { convention in
@@ -49,7 +50,10 @@ struct CallStream {
         bounds = given.map { $0 / Double(convention.unitsPerSecond) }
         isError = Self.failures[rank].contains { $0.matches(labels[$0.name]) }
         countsCalls = true
-        source = ([key.service, convention.protocolName ?? labels["protocol"], isServed ? "server" : "client"], rank)
+        let calls: [String] = [
+            key.service, convention.protocolName ?? labels["protocol"], isServed ? "server" : "client",
+        ]
+        source = (calls, rank, convention.protocolName == nil ? 0 : ProcessState.firstTimeout)
         if isServed {
             route = convention.route { labels[$0] }
         } else {

@@ -69,13 +69,15 @@ extension TelemetryStore {
         all.removeAll { $0.call.source.map { ranks[$0.calls] != $0.rank } ?? false }
 
         // Processes export at different moments, which must not stretch the window; one that followed another must.
-        // A sender with a long interval stretches only its own.
-        var longest: [[String]: Int64] = [:]
-        var (first, last) = (Int64.max, Int64.min)
+        // Other SDKs have intervals of their own, so each of their services is measured alone.
+        var covered: [[String]: (first: Int64, last: Int64, longest: Int64)] = [:]
         for (call, _, times) in all {
             let sender: [String] = call.source?.calls ?? []
-            longest[sender] = max(longest[sender] ?? 1000, times.upperBound - times.lowerBound)
-            (first, last) = (min(first, times.lowerBound), max(last, times.upperBound))
+            let known = covered[sender] ?? (.max, call.source.map { now - $0.delay } ?? .min, 1000)
+            covered[sender] = (
+                min(known.first, times.lowerBound), max(known.last, times.upperBound),
+                max(known.longest, times.upperBound - times.lowerBound)
+            )
         }
         return all.map { call, columns, _ in
             var call: CallStream = call
@@ -85,8 +87,10 @@ extension TelemetryStore {
                 let name: Substring? = host.count == 1 || host.contains("svc") ? host.first : nil
                 call.peer = services[peer] ?? name.flatMap { services[String($0)] } ?? peer
             }
-            let covered: Int64 = max(longest[call.source?.calls ?? []] ?? 0, min(last - first, milliseconds(window)))
-            return (call, columns, Double(covered) / 1000)
+            let times = covered[call.source?.calls ?? []] ?? (now, now, 1000)
+            return (
+                call, columns, Double(max(times.longest, min(times.last - times.first, milliseconds(window)))) / 1000
+            )
         }
     }
 }

@@ -42,7 +42,7 @@ struct OTLPDataModelTests {
             #expect(try last("took_seconds_count", in: bench) == ["{} 1002.0", "{} 1002.0"])
             let median: String = try await bench.promtool(
                 "instant", "histogram_quantile(0.5, sum by (le) (took_seconds_bucket))")
-            #expect(median.contains("=> 0.49") || median.contains("=> 0.50"), "\(median)")
+            #expect(median.contains("=> 0.5 "), "\(median)")
             let version: String = try await bench.promtool("instant", #"target_info{service_version="1.2.3"}"#)
             #expect(version.contains(#"job="shop/grpc""#) && version.contains(#"job="shop/http""#))
             #expect(

@@ -1,6 +1,7 @@
 import ApusGRPC
 import ApusOTLP
 import ApusObservability
+import ApusPromQL
 import ApusRPC
 import ApusTelemetryStore
 import Foundation
@@ -86,6 +87,44 @@ struct OTLPReceiverTests {
         try await APIBench.run { bench in
             let answer = try await bench.send("GET /api/logs", host: "elsewhere.test")
             #expect(answer.status == 403)
+        }
+    }
+
+    @Test func `a console runs without a gRPC port that is in use, if it does not require it`() async throws {
+        try await APIBench.run { other in
+            var settings = ConsoleSettings()
+            settings.grpcPort = other.port
+            settings.requiresGRPC = false
+            try await APIBench.run(settings) { bench in
+                await #expect(throws: (any Error).self) { try await bench.server.boundGRPCPort }
+                let response = try await bench.post("/v1/logs", [])
+                #expect(response.status == 200)
+            }
+        }
+    }
+
+    @Test func `the charts of a route have the series of other SDKs, in seconds`() async throws {
+        try await APIBench.run { bench in
+            let now: Int64 = bench.store.nowUnixNanoseconds
+            let labels: [MetricRecord.Label] = [
+                .init("http_method", "GET"), .init("http_status_code", "500"), .init("http_target", "/a"),
+            ]
+            let records: [MetricRecord] = [0, 60].map { (count: UInt64) in
+                var record = MetricRecord(
+                    origin: TelemetryOrigin(service: "web"), name: "http_server_duration_milliseconds", labels: labels,
+                    value: .histogram(bounds: [100], counts: [count, 0], sum: 0),
+                    unixNanoseconds: now - (70 - Int64(count)) * 1_000_000_000)
+                record.namespace = "shop"
+                return record
+            }
+            try await bench.store.ingest(TelemetryBatch(metrics: records))
+            let period = Period(from: now / 1_000_000 - 200_000, until: nil, in: bench.store)
+            let key = RouteSeries.Key(service: "web", route: "GET /a")
+            for service in ["web", nil] {
+                let series = RouteSeries(telemetry: bench.store, period: period, service: service)
+                #expect(try series.quantile(0.5)[key]?.last?.value == 0.05)
+                #expect(try series.rates(onlyFailed: true)[key]?.isEmpty == false)
+            }
         }
     }
 
