@@ -381,6 +381,7 @@ house.platform(
     on: [
         "Primitives", "Resilience", "KV", "PromQL", "Observability", "Coordination", "Hosting", "Config",
         "TelemetryStore", "Alerting", "Text", "GRPC", "OTLP", "HTTP", "JSON", "Net", "Runtime", "Placement", "CSV",
+        "RPC", "Transactions",
     ], using: [.asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .nioCore, .nioHTTP1])
 house.platform(
     "Healer",
@@ -737,7 +738,7 @@ house.tests(
     "App",
     on: [
         "App", "Config", "Coordination", "Messaging", "Postgres", "Primitives", "RPC", "Runtime", "SQL", "Security",
-        "Testing", "Channels", "KV", "Placement",
+        "Testing", "Channels", "KV", "Placement", "Console", "TelemetryStore",
     ], support: ["TestSupport"], using: [.argumentParser, .crypto, .httpTypes, .lifecycle, .logging, .nioCore])
 
 house.enter("Tests/System")

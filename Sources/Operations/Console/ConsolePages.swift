@@ -1,5 +1,6 @@
 import ApusCoordination
 import ApusHosting
+import ApusRPC
 import Hummingbird
 import Logging
 import ServiceLifecycle
@@ -18,21 +19,26 @@ struct ConsolePages {
             settings: settings, config: sources.config, isPlain: sources.telemetry == nil && additions.sections.isEmpty)
         hostNames = settings.hostNames.union([settings.host])
         let timeline = AuditTimeline(sources, logger: logger)
+        let directory: ServiceDirectory? = sources.store.map { ServiceDirectory(store: $0, logger: logger) }
         var sections: [any ConsoleSection] = []
         if let telemetry = sources.telemetry {
+            var runs: RunClient?
+            if let store = sources.store, let directory {
+                let client = ServiceClient(directory: directory, settings: additions.clientSettings, logger: logger)
+                runs = RunClient(store: store, directory: directory, client: client)
+            }
             sections += [
                 OverviewSection(telemetry: telemetry, alerts: sources.alerts),
                 RoutesSection(telemetry: telemetry, timeline: timeline),
                 TracesSection(telemetry: telemetry, timeline: timeline), LogsSection(telemetry: telemetry),
-                MetricsSection(telemetry: telemetry), SagasSection(telemetry: telemetry),
+                MetricsSection(telemetry: telemetry), SagasSection(telemetry: telemetry, client: runs),
                 QueuesSection(telemetry: telemetry),
             ]
             if let alerts = sources.alerts {
                 sections.insert(AlertsSection(alerts: alerts, telemetry: telemetry, timeline: timeline), at: 1)
             }
         }
-        if let store = sources.store {
-            let directory = ServiceDirectory(store: store, logger: logger)
+        if let store = sources.store, let directory {
             services = [directory]
             sections.append(InstancesSection(directory: directory))
             sections.append(PartitionsSection(store: store, directory: directory, telemetry: sources.telemetry))
@@ -59,6 +65,7 @@ extension AuditTimeline {
         let own: [(any AuditSource)?] = [
             LiveSettingsHistory(sources, logger: logger), sources.config.map(FileHistory.init),
             sources.alerts.map(SilenceHistory.init),
+            sources.telemetry == nil ? nil : sources.store.map(RunActionLog.init),
         ]
         self.init(sources: own.compactMap(\.self) + sources.additions.auditSources)
     }

@@ -86,6 +86,8 @@ public struct SagaStep<State: Codable & Sendable>: Sendable {
     var confirm: (name: String, body: Body)?
     /// Of a confirm: the name of its try.
     var branch: String?
+    /// Of a wait for a signal: throws if this JSON is not its payload.
+    var checkSignal: (@Sendable ([UInt8]) throws -> Void)?
 
     /// - Parameters:
     ///   - retry: the number of attempts of the action (three by default), and the delays. An attempt that a restart

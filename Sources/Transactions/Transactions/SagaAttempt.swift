@@ -88,7 +88,8 @@ final class SagaAttempt: Sendable {
         } failure: { outcome in
             switch outcome {
             case .failed(let message, _), .notSent(let message, _), .unreadable(let message): message
-            case .succeeded, .aborted, .waits: nil
+            case .aborted(let reason, _): "aborted: \(reason)"
+            case .succeeded, .waits: nil
             }
         } facts: {
             SpanFacts(

@@ -64,24 +64,48 @@ extension SagaCoordinator {
         try await intervene(.resolved, step: step, of: id, by: person, reason: reason, body)
     }
 
+    /// Runs `writes` in the transaction that resolves a step through this coordinator, by `resolve` or in the console.
+    ///
+    /// Use it for the changes to the coordinator's database that the step itself would have made. If it throws, the step is not
+    /// resolved.
+    public func onResolve(
+        _ writes: @escaping @Sendable (_ step: String, _ sagaID: String, any SQLConnection) throws -> Void
+    ) {
+        observers.withLock { $0.append(Observer(resolved: writes)) }
+    }
+
     private func intervene(
         _ kind: SagaIntervention.Kind, step: String, of id: String, by person: String, reason: String,
         _ body: @escaping @Sendable (any SQLConnection) throws -> Void
     ) async throws {
         try SagaStepRecord.Intervention.validate(person: person, reason: reason)
         let intervention = SagaStepRecord.Intervention(kind: kind, by: person, reason: reason, at: clock.now())
-        let name = try await store.database.transaction { connection in
+        let name = try await store.database.transaction { [self] connection in
             var record = try SagaStore.record(id, in: connection)
             try record.apply(intervention, to: step)
             try SagaStore.overrule(record, at: intervention.at, in: connection)
+            if kind == .resolved { try resolved(step, of: id, in: connection) }
             try body(connection)
             return record.name
         }
+        let action = RunAction(kind == .retried ? .retry : .resolve, step: step)
+        intervened(RunIntervention(action: action, by: person, reason: reason, at: intervention.at), in: id, of: name)
+    }
+
+    func resolved(_ step: String, of id: String, in connection: any SQLConnection) throws {
+        for observer in observers.withLock({ $0 }) { try observer.resolved?(step, id, connection) }
+    }
+
+    /// Reports an intervention that has been committed.
+    func intervened(_ intervention: RunIntervention, in id: String, of name: String) {
+        let kind: RunAction.Kind = intervention.action.kind
+        let step: String = intervention.action.step ?? ""
         metrics.intervened(name, step: step, kind: kind)
         logger.warning(
-            "a saga step was \(kind.rawValue) by hand",
+            "a saga\(step.isEmpty ? "" : " step") was \(kind.pastTense) by hand",
             metadata: [
-                "saga": "\(name)", "saga_id": "\(id)", "step": "\(step)", "by": "\(person)", "reason": "\(reason)",
+                "saga": "\(name)", "saga_id": "\(id)", "step": "\(step)", "by": "\(intervention.by)",
+                "reason": "\(intervention.reason)",
             ])
         wake()
     }

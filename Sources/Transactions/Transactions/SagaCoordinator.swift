@@ -75,6 +75,7 @@ public final class SagaCoordinator: Service {
     struct Observer {
         var ended: (@Sendable (SagaStatus) -> Void)?
         var overdue: (@Sendable (SagaStatus, SagaStepStatus) -> Void)?
+        var resolved: (@Sendable (String, String, any SQLConnection) throws -> Void)?
     }
 
     /// - Parameters:

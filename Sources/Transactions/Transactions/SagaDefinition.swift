@@ -14,6 +14,7 @@ final class SagaDefinition: Sendable {
         let timeout: Duration
         let classify: @Sendable (any Error) -> RetryDecision
         let body: Body
+        let checkSignal: (@Sendable ([UInt8]) throws -> Void)?
         let metrics: SagaMetrics.Step
 
         init<State>(_ step: SagaStep<State>, of saga: String, body: @escaping Body) {
@@ -21,6 +22,7 @@ final class SagaDefinition: Sendable {
             timeout = step.timeout
             classify = step.classify
             self.body = body
+            checkSignal = step.checkSignal
             metrics = SagaMetrics.Step(saga: saga, step: step.name)
         }
     }

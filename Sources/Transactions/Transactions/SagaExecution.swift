@@ -77,6 +77,8 @@ final class SagaExecution {
         let span = saga.begun.map { $0.trace?.child() ?? .root() } ?? traces.span(of: id)
         let hasEnded = await span.run {
             await supervise()
+        } failure: { _ in
+            machine.record.failure
         } facts: {
             SpanFacts("saga \(saga.record.name)", .internal, saga.attributes)
         }

@@ -135,7 +135,11 @@ struct SagaMachine: Sendable {
         for index in unheard.indices {
             let (work, outcome) = unheard[index]
             if case .unreadable(let message) = outcome { damage = message }
-            if case .succeeded = outcome {} else { maySkip = false }
+            if case .succeeded = outcome {
+            } else {
+                maySkip = false
+                record.steps[work.index].note(outcome, of: work, at: now)
+            }
             finish(work, outcome, at: now, using: &random)
         }
         unheard.removeAll(keepingCapacity: true)

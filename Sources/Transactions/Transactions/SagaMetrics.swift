@@ -77,10 +77,10 @@ struct SagaMetrics: Sendable {
         ).increment()
     }
 
-    func intervened(_ saga: String, step: String, kind: SagaIntervention.Kind) {
+    func intervened(_ saga: String, step: String, kind: RunAction.Kind) {
         Counter(
             label: "apus_saga_interventions_total",
-            dimensions: [("saga", saga), ("step", step), ("kind", kind.rawValue)]
+            dimensions: [("saga", saga), ("step", step), ("kind", kind.pastTense)]
         ).increment()
     }
 

@@ -61,7 +61,7 @@ private enum CompactSteps {
 
     static func canHold(_ step: SagaStepRecord) -> Bool {
         step.error == nil && step.retryAt == nil && step.overdueAt == nil && step.intervention == nil
-            && step.failures == nil
+            && step.failures == nil && step.failedAttempts == nil
             && !step.name.utf8.contains { $0 == stepSeparator || $0 == fieldSeparator || $0 == 0 }
     }
 

@@ -45,6 +45,8 @@ struct SagaStepRecord: Hashable, Sendable, Codable {
     var intervention: Intervention?
     /// The failures of the action, until it ends.
     var failures: StepFailures?
+    /// The history of the action and the compensation; nil unless an attempt has failed.
+    var failedAttempts: [FailedAttempts]?
 
     init(name: String, hasCompensation: Bool) {
         self.name = name
@@ -93,6 +95,7 @@ extension [SagaStepRecord] {
             add(#","overdueAt":"#, step.overdueAt?.description)
             add(#","intervention":"#, try step.intervention.map { SagaStore.text(try SagaState.encode($0)) })
             add(#","failures":"#, try step.failures.map { SagaStore.text(try SagaState.encode($0)) })
+            add(#","failedAttempts":"#, try step.failedAttempts.map { SagaStore.text(try SagaState.encode($0)) })
             json += "}"
         }
         return json + "]"

@@ -38,7 +38,7 @@ extension SagaStep {
         receive: @escaping @Sendable (inout State, Payload) throws -> Void,
         onTimeout: (@Sendable (inout State) throws -> Void)? = nil
     ) -> SagaStep {
-        waiting(signal.name, as: .signal) { state, waiting in
+        var step: SagaStep = waiting(signal.name, as: .signal) { state, waiting in
             if let json = waiting.signal, !json.isEmpty {
                 let payload: Payload
                 do {
@@ -54,6 +54,8 @@ extension SagaStep {
             guard let onTimeout else { throw SagaAbort("the signal did not come in time") }
             try onTimeout(&state)
         }
+        step.checkSignal = { _ = try SagaState.decode($0) as Payload }
+        return step
     }
 
     private static func timer(_ name: String, end: @escaping @Sendable (State, SagaContext.Waiting) -> Int64)

@@ -9,12 +9,13 @@ extension SagaStore {
         return try SagaRecord(row)
     }
 
-    /// Writes the steps whoever has the claim, which ends it, and makes the saga due.
-    static func overrule(_ record: SagaRecord, at now: Int64, in connection: any SQLConnection) throws {
+    /// Writes the progress whoever has the claim, which ends it, and makes the saga due at `due`.
+    static func overrule(_ record: SagaRecord, at due: Int64, in connection: any SQLConnection) throws {
         try connection.execute(
             """
-            UPDATE apus_sagas SET steps = \(record.steps.json()), overdue_at_ms = \(record.overdueAt), owner = NULL,
-                run = NULL, due_at_ms = \(now)
+            UPDATE apus_sagas SET phase = \(record.phase.rawValue), stuck_phase = \(record.stuckPhase?.rawValue),
+                error = \(record.error), steps = \(record.steps.json()), overdue_at_ms = \(record.overdueAt),
+                owner = NULL, run = NULL, due_at_ms = \(due)
             WHERE id = \(record.id)
             """)
     }
@@ -23,32 +24,36 @@ extension SagaStore {
     ///
     /// - Returns: false if it was there already. One on which the saga is stuck is replaced.
     func insert(signal name: String, _ payload: [UInt8], for id: String, at now: Int64) async throws -> Bool {
-        try await database.transaction { connection in
-            let record = try Self.record(id, in: connection)
-            guard let step = record.steps.first(where: { $0.name == name && $0.role == .signal }) else {
-                throw SagaError(.notFound, "the saga \(id) has no step that waits for the signal \(name)")
-            }
-            let inserted = try connection.execute(
-                """
-                INSERT INTO apus_saga_signals (saga_id, name, payload) VALUES (\(id), \(name), \(Self.text(payload)))
-                ON CONFLICT DO NOTHING
-                """)
-            let tooLate = SagaError(.wrongPhase, "the saga \(id) no longer waits for the signal \(name)")
-            guard inserted == 1 else {
-                if try Self.signal(name, for: id, in: connection)?.isEmpty == true { throw tooLate }
-                guard record.stuckPhase == .running, record.error?.hasPrefix(SagaState.unreadableSignal(name)) == true
-                else { return false }
-                try Self.replace(signal: name, payload, for: id, at: now, in: connection)
-                return true
-            }
-            guard record.stuckPhase ?? record.phase == .running, step.phase == .pending || step.phase == .running else {
-                throw tooLate
-            }
-            if record.phase == .running, step.awaitsSignal {
-                try connection.execute("UPDATE apus_sagas SET due_at_ms = \(now) WHERE id = \(id) AND owner IS NULL")
-            }
+        try await database.transaction { try Self.insert(signal: name, payload, for: id, at: now, in: $0) }
+    }
+
+    static func insert(
+        signal name: String, _ payload: [UInt8], for id: String, at now: Int64, in connection: any SQLConnection
+    ) throws -> Bool {
+        let record = try Self.record(id, in: connection)
+        guard let step = record.steps.first(where: { $0.name == name && $0.role == .signal }) else {
+            throw SagaError(.notFound, "the saga \(id) has no step that waits for the signal \(name)")
+        }
+        let inserted = try connection.execute(
+            """
+            INSERT INTO apus_saga_signals (saga_id, name, payload) VALUES (\(id), \(name), \(text(payload)))
+            ON CONFLICT DO NOTHING
+            """)
+        let tooLate = SagaError(.wrongPhase, "the saga \(id) no longer waits for the signal \(name)")
+        guard inserted == 1 else {
+            if try signal(name, for: id, in: connection)?.isEmpty == true { throw tooLate }
+            guard record.stuckPhase == .running, record.error?.hasPrefix(SagaState.unreadableSignal(name)) == true
+            else { return false }
+            try replace(signal: name, payload, for: id, at: now, in: connection)
             return true
         }
+        guard record.stuckPhase ?? record.phase == .running, step.phase == .pending || step.phase == .running else {
+            throw tooLate
+        }
+        if record.phase == .running, step.awaitsSignal {
+            try connection.execute("UPDATE apus_sagas SET due_at_ms = \(now) WHERE id = \(id) AND owner IS NULL")
+        }
+        return true
     }
 
     /// Empty once the wait for it has timed out.

@@ -77,13 +77,16 @@ struct AccessTests {
         try await withTelemetry(ConsoleSettings(hostNames: ["console.test"])) { bench in
             #expect(try await bench.post("publish", ["version": "1", "text": "a: 1"]).status == 401)
             try await bench.signIn("billing", [.read], in: "finance")
-            #expect(try await bench.get("/logs").status == 401)
+            for page in ["/logs", "/sagas/runs"] { #expect(try await bench.get(page).status == 401) }
             #expect(
                 try await bench.post(to: "/sign-in", ["token": bench.token]).bodyText.contains("billing has no grant"))
 
             try await bench.signIn("ada", [.read], in: "console")
             #expect(try await bench.get("/logs").status == 200)
             #expect(try await bench.post("publish", ["version": "1", "text": "a: 1"]).status == 403)
+            let cancel: String = "/sagas/run/action?service=order&kind=saga&id=1&action=cancel"
+            #expect(try await bench.get(cancel).status == 403)
+            #expect(try await bench.post(to: cancel, ["reason": "none"]).status == 403)
             try await bench.admin.revoke("ada", in: "console")
             #expect(try await bench.get("/logs").status == 401)
             #expect(try bench.published == ConsoleBench.text)

@@ -154,5 +154,30 @@ extension RecordingTests {
             #expect(Set(batch.spans.map(\.traceID)).count == 1, "polls begin no traces")
             #expect("\(batch.spans)".contains("INSERT INTO apus_outbox") && !"\(batch.spans)".contains("secret"))
         }
+
+        @Test func `the span of a compensated saga or a failed workflow has an error`() async throws {
+            let database = try SQLiteDatabase.inMemory()
+            try await database.migrate(SagaCoordinator.migrations + WorkflowWorker.migrations)
+            let saga = Saga<Int>("order", steps: [SagaStep("charge") { _, _ in throw SagaAbort("declined") }])
+            let workflow = Workflow("parcel") { (_: Int, _) -> Int in throw WorkflowAbort("lost") }
+            let coordinator = SagaCoordinator(database: database, owner: "one")
+            let worker = try WorkflowWorker(database: database, owner: "one")
+            coordinator.register(saga)
+            worker.register(workflow)
+            let batch = try await recorded(Self.all) {
+                try await running([coordinator, worker]) {
+                    try await coordinator.start(saga, id: "7", state: 0)
+                    try await worker.start(workflow, id: "7", input: 0)
+                    try await eventually { try await coordinator.status(of: "7")?.phase == .compensated }
+                    try await eventually { try await worker.status(of: "7")?.phase == .failed }
+                }
+            }
+            let errors: [String] = batch.spans.compactMap { span in span.error.map { "\(span.name) \($0)" } }
+            let expected: [String] = [
+                "action charge aborted: declined", "saga order compensated: charge: declined",
+                "workflow parcel failed: lost",
+            ]
+            #expect(errors.sorted() == expected)
+        }
     }
 }

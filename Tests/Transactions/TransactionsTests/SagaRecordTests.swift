@@ -13,8 +13,9 @@ import Testing
         full.intervention = .init(kind: .resolved, by: text, reason: text, at: 8)
         full.failures = StepFailures()
         _ = full.failures?.record(wasNotSent: true, hasDeadline: false, at: 9)
+        full.failedAttempts = [].adding(1, error: text, at: 10)
         #expect(
-            Mirror(reflecting: full).children.count == 16, "a new member belongs into json(), compactText(), and here")
+            Mirror(reflecting: full).children.count == 17, "a new member belongs into json(), compactText(), and here")
         for steps in [[], [full, SagaStepRecord(name: "next", hasCompensation: false)]] {
             #expect(try SagaState.decode(Array(steps.json().utf8)) == steps)
         }
@@ -39,6 +40,7 @@ import Testing
             case 2: step.overdueAt = 2
             case 3: step.intervention = .init(kind: .retried, by: "Ada", reason: "", at: 3)
             case 4: step.failures = StepFailures()
+            case 5: step.failedAttempts = [].adding(1, error: "broken", at: 4)
             default: break
             }
             return step

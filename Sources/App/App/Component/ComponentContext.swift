@@ -19,6 +19,8 @@ public final class ComponentContext: @unchecked Sendable {
         package var handlers: [EventHandler] = []
         package var services: [any Service] = []
         package var coordinator: SagaCoordinator?
+        /// The coordinators and workers that are not among `services` themselves.
+        var runEngines: [any RunEngine] = []
         var exposedRoutes: [AppDescription.Route] = []
         var internalRoutes: [(Router<ServiceContext>) throws -> Void] = []
         var internalMiddleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] = []

@@ -152,11 +152,15 @@ public struct AppRuntime: Sendable {
         hostLogger.logLevel = settings.hostLogLevel ?? logger.logLevel
         var hostSettings = context.hostSettings
         hostSettings.configCenter = context.config ?? hostSettings.configCenter
+        let runs: RunRoutes? = RunRoutes(context)
+        let own: [any Service] = try services(of: context) + (runs.map { [$0.announcement] } ?? [])
         let host = try ServiceHost(
             instance.component, id: instance.id, store: store, settings: hostSettings, health: context.health,
             logger: hostLogger,
-            services: services(of: context), rpc: RPCService.merged(context.parts.methods).map(\.internalOnly)
+            services: own, rpc: RPCService.merged(context.parts.methods).map(\.internalOnly)
         ) { router in
+            // The application's middleware, which may require a user, applies only to later routes.
+            runs?.add(to: router)
             for middleware in context.parts.internalMiddleware { router.add(middleware: middleware) }
             router.add(middleware: DatabaseProblems(logger: logger))
             for add in context.parts.internalRoutes { try add(router) }

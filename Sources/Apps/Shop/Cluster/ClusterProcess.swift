@@ -1,4 +1,5 @@
 import ApusApp
+import ApusConsole
 import ApusCoordination
 import ApusDeployment
 import ApusEtcd
@@ -40,14 +41,24 @@ enum ClusterProcess {
         let supervisor = try LocalSupervisor(
             plan.servicePlans(directory: directory, hasEventLog: common.hasEventLog), folder: common.data.path,
             allowsChaos: settings.allowsChaos, onEvent: { write("\($0)") })
+        var additions: ConsoleAdditions = ConsoleAdditions()
+        var identity: [any Service] = []
+        if consolePort != nil, let mesh = try common.openMesh(store: store, logger: logger),
+            let member = common.consoleMember(of: mesh)
+        {
+            additions.clientSettings.join(member)
+            identity = mesh.services + [member]
+        }
         let console = try consolePort.map {
-            try common.openConsole(port: $0, store: store, deployment: supervisor, logger: logger)
+            try common.openConsole(port: $0, store: store, additions: additions, deployment: supervisor, logger: logger)
         }
         try folder.record(directories: directories, files: files)
         let opening = ClusterOpening(
             plan: plan, settings: common, directory: directory, supervisor: supervisor, console: console,
             credentials: credentials)
         var services: [any Service] = [store, directory] + (console?.services ?? []) + [supervisor]
+        // It stops before the control plane, which the supervisor runs.
+        services += identity
         if let healer = console?.healer { services.append(healer) }
         try await runUntilSignal(
             services + [opening.service], shutdownTimeout: shutdownLimit, cancellationTimeout: .seconds(10),

@@ -47,6 +47,13 @@ extension RunSettings {
         }
     }
 
+    /// Returns the identity with which this process's console calls the services, if it has a console and its own authority.
+    func consoleMember(of mesh: LocalMesh?) -> MeshMember? {
+        // An outside authority's proof is valid only for the instance.
+        guard console != nil, let mesh, !mesh.services.isEmpty else { return nil }
+        return mesh.member("console")
+    }
+
     /// Returns nil without `--mesh`. The processes of a cluster share one certificate, also on an outside control plane.
     func meshCredentials(isCluster: Bool = false) throws -> MeshCredentials? {
         guard isInMesh else { return nil }

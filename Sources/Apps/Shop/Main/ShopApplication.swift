@@ -26,6 +26,7 @@ struct ShopApplication: Sendable {
     private let caches: ShopCaches
     private let mesh: LocalMesh?
     private let gatewayMember: MeshMember?
+    private let consoleMember: MeshMember?
     private let site: LocalSite?
     private let door: SiteDoor?
     private let partitionServices: [any Service]
@@ -53,6 +54,7 @@ struct ShopApplication: Sendable {
         self.mesh = mesh
         credentials = try settings.meshCredentials()
         gatewayMember = settings.parts.contains(.gateway) ? mesh?.member(ShopPart.gateway.rawValue) : nil
+        consoleMember = settings.consoleMember(of: mesh)
         let clients: ShopClients = ShopClients(of: opened, controls: controls)
         let choice = try await settings.site?.settingLegacyHandshake(from: data, store: store, logger: logger)
         site = choice.map { LocalSite($0.name, of: $0.map, logger: logger) }
@@ -92,6 +94,7 @@ struct ShopApplication: Sendable {
         partitionServices = builder.partitionServices(of: opened, clients: clients, logger: logger)
         var runtime = opened
         var additions = ConsoleAdditions(settings: controls.settings)
+        if let consoleMember { additions.clientSettings.join(consoleMember) }
         for part in ShopPart.services where !opened.isPartitioned(part.rawValue) {
             for instance in settings.componentInstances(of: part) {
                 try await builder.add(instance, of: part, to: &runtime, clients: clients) { platform in
@@ -115,6 +118,7 @@ struct ShopApplication: Sendable {
     var services: [any Service] {
         var services: [any Service] = runtime.sharedServices + controls.services + caches.services
         services += (mesh?.services ?? []) + (gatewayMember.map { [$0] } ?? [])
+        if let consoleMember { services.append(consoleMember) }
         if let site { services.append(site.network) }
         services += runtime.hosts as [any Service]
         services += partitionServices

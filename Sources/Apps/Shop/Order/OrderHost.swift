@@ -34,6 +34,7 @@ enum OrderHost {
         if let shards { services.append(shards.set) }
         for service in desk.services {
             service.coordinator.register(RefundSaga.definition(service, client: platform.client, copies: sites?.copies))
+            platform.app.showInConsole(service.coordinator)
             let relay = OutboxRelay(
                 from: service.store.database,
                 interval: platform.partition == nil ? relayInterval : partitionRelayInterval, logger: platform.logger

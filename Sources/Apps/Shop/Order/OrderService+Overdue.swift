@@ -27,7 +27,7 @@ extension OrderService {
     /// - Returns: the order afterwards.
     /// - Throws: `Problem`: 404, 409 unless the step is being undone or confirmed, 422, 503.
     func intervene(_ asked: Intervention) async throws -> RecentOrder {
-        let (id, now) = (asked.orderID, clock.milliseconds)
+        let id: String = asked.orderID
         guard Identifiers.isRecordID(id) else { throw Self.unknownOrder }
         let pass: PartitionPass? = try await store.pass(forOrder: id)
         defer { pass?.end() }
@@ -36,14 +36,7 @@ extension OrderService {
             case .retried:
                 try await coordinator.retry(step: asked.step, of: id, by: asked.by, reason: asked.reason)
             case .resolved:
-                try await coordinator.resolve(step: asked.step, of: id, by: asked.by, reason: asked.reason) {
-                    // These two steps would also have ended the order, and nobody can do that by hand.
-                    switch OrderSaga.Step(rawValue: asked.step) {
-                    case .create: try OrderStore.cancel(id, reason: OrderSteps.unknownReason, at: now, in: $0)
-                    case .confirm: try OrderStore.confirm([.init(id: id, time: now)], in: $0)
-                    case .reserve, .charge, nil: break
-                    }
-                }
+                try await coordinator.resolve(step: asked.step, of: id, by: asked.by, reason: asked.reason)
             }
         } catch let error as SagaError {
             let detail = error.message.prefix(1).uppercased() + error.message.dropFirst() + "."
@@ -55,6 +48,15 @@ extension OrderService {
         }
         guard let order = try await store.order(id) else { throw Self.unknownOrder }
         return RecentOrder(order, saga: try await coordinator.status(of: id))
+    }
+
+    /// Ends the order if the resolved step would have ended it, because an operator cannot do that by hand.
+    static func endOrder(_ id: String, resolving step: String, at now: Int64, in connection: any SQLConnection) throws {
+        switch OrderSaga.Step(rawValue: step) {
+        case .create: try OrderStore.cancel(id, reason: OrderSteps.unknownReason, at: now, in: connection)
+        case .confirm: try OrderStore.confirm([.init(id: id, time: now)], in: connection)
+        case .reserve, .charge, nil: break
+        }
     }
 }
 

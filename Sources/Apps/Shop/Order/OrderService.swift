@@ -34,6 +34,7 @@ final class OrderService: Sendable {
         self.settings = settings
         self.shards = shards
         starter = coordinator.batchedStart(saga, key: { $0.order.userID }, OrderStore.accept)
+        coordinator.onResolve { try Self.endOrder($1, resolving: $0, at: clock.milliseconds, in: $2) }
     }
 
     struct Placement: Sendable {

@@ -1,22 +1,35 @@
 import ApusObservability
 import ApusPromQL
 import ApusTelemetryStore
+import ApusTransactions
 
-/// Sagas and workflows, from their metrics and spans.
+/// Sagas and workflows: their runs from the components, and their totals from metrics and spans.
 struct SagasSection: ConsoleSection {
+    static let path: String = "/sagas"
     private static let recentRuns = 10
+    private static let noRuns: HTML = .notice(
+        "To list and operate single runs, start the console with the control plane's --endpoints.", .plain)
 
-    let tab = ConsoleTab(title: "Sagas", path: "/sagas")
+    let tab = ConsoleTab(title: "Sagas", path: path)
     let telemetry: TelemetryStore
+    /// Nil in a console without a control plane.
+    let client: RunClient?
 
     func addRoutes(to routes: PageRoutes) {
         routes.get(tab.path) { visit in
             let period = try Period(visit, in: telemetry)
+            async let preview = client.map(RunListPage.init)?.preview(visit)
             let parts = [try await part("saga", "Sagas", period), try await part("workflow", "Workflows", period)]
+            let runs: (form: HTML, card: HTML) = try await preview ?? ("", Self.noRuns)
             return ConsolePage(
-                title: "Sagas and workflows", subtitle: "In \(period.text).", tools: period.choices(at: tab.path),
-                refresh: period.refresh, content: "\(parts)")
+                title: "Sagas and workflows", subtitle: "The latest runs, and the totals of \(period.text).",
+                tools: period.choices(at: tab.path), controls: runs.form, refresh: period.refresh,
+                content: "\(runs.card)\(parts)")
         }
+        guard let client else { return }
+        RunListPage(client: client).addRoutes(to: routes)
+        RunPage(client: client, telemetry: telemetry).addRoutes(to: routes)
+        RunActionPage(client: client, log: RunActionLog(store: client.store)).addRoutes(to: routes)
     }
 
     /// - Parameter kind: in the names of the metrics, their label, and the attributes of the spans.
@@ -43,13 +56,26 @@ struct SagasSection: ConsoleSection {
             value, kind in
             HTML.figure(Figures.count(value ?? 0), kind.0, value ?? 0 > 0 ? kind.1 : .plain)
         }
-        let lines = ended.map { Chart.Line(name: "\($0.labels[kind]) \($0.labels["outcome"])", samples: $0.samples) }
+        let outcomes: [HTML] = try telemetry.instant(
+            "sum by (outcome) (increase(apus_\(kind)_total[\(period.name)])) > 0", in: period
+        ).sorted { $0.labels < $1.labels }.map {
+            HTML.figure(Figures.count($0.value), $0.labels["outcome"], Self.tone(of: $0.labels["outcome"]) ?? .plain)
+        }
+        let lines: [Chart.Line] = ended.map {
+            let outcome: String = $0.labels["outcome"]
+            return Chart.Line(name: "\($0.labels[kind]) \(outcome)", samples: $0.samples, tone: Self.tone(of: outcome))
+        }
         return """
-            <h2 class='over'>\(heading)</h2>\(HTML.figures(figures))
+            <h2 class='over'>\(heading)</h2>\(HTML.figures(figures))\(if: !outcomes.isEmpty, .figures(outcomes))
             \(HTML.card("Ended", Chart(period: period, lines: lines, format: Figures.rate).html("\(heading) that ended, a second")))
             \(HTML.card("Steps", try steps(kind, period)))
             \(HTML.card("Latest traces", TracesSection.table(spans, limit: Self.recentRuns, whenEmpty: "None was recorded in this time.")))
             """
+    }
+
+    /// Returns nil for a success, so that the lines of different sagas keep different colours.
+    private static func tone(of outcome: String) -> HTML.Tone? {
+        RunStatus(rawValue: outcome).flatMap { $0 == .succeeded ? nil : $0.tone }
     }
 
     private func steps(_ kind: String, _ period: Period) throws -> HTML {

@@ -72,7 +72,7 @@ extension SagaStore {
 
 extension SagaGate {
     /// A damaged state counts as empty, so that it does not keep other sagas from being claimed.
-    fileprivate func key(of row: SQLRow) throws -> String? {
+    func key(of row: SQLRow) throws -> String? {
         let state: String = (try? row.decode("state", as: String.self)) ?? ""
         return key(of: try row.decode("id"), state: Array(state.utf8))
     }

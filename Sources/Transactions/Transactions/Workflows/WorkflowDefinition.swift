@@ -21,6 +21,16 @@ struct WorkflowDefinition: Sendable {
     struct Pass: Sendable {
         let ending: Ending
         let unsaved: WorkflowProgress
+
+        /// The error for which the run has failed, is stuck, or waits for another attempt.
+        var failure: String? {
+            switch ending {
+            case .failed(let error): "failed: \(error)"
+            case .stuck(let reason): "stuck: \(SagaState.message(reason))"
+            case .runaway: "stuck: \(WorkflowExecution.runaway)"
+            case .completed, .startsOver, .parked, .yields, .abandoned: unsaved.pending?.error
+            }
+        }
     }
 
     let name: String

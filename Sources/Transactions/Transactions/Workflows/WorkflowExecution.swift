@@ -29,7 +29,9 @@ struct WorkflowExecution: Sendable {
     /// - Parameter claimed: no later than the claim was made.
     func run(_ definition: WorkflowDefinition, claimed: MonotonicTime) async {
         await withTaskGroup(of: Void.self) { group in
-            group.addTask { await traced("workflow \(claim.workflow)") { await advance(definition) } }
+            group.addTask {
+                _ = await traced("workflow \(claim.workflow)", failure: { $0 }, { await advance(definition) })
+            }
             group.addTask { await keepClaim(since: claimed) }
             await group.next()
             group.cancelAll()
@@ -37,10 +39,12 @@ struct WorkflowExecution: Sendable {
     }
 
     /// Runs `body` as a span. Each pass over a run is a trace, which the run's id finds.
-    func traced<Value>(_ name: @autoclosure () -> String, _ body: () async throws -> Value) async rethrows -> Value {
+    func traced<Value>(
+        _ name: @autoclosure () -> String, failure: (Value) -> String? = { _ in nil }, _ body: () async throws -> Value
+    ) async rethrows -> Value {
         guard TelemetryRecorder.isOn else { return try await body() }
         return try await TraceContext.next().run(
-            body,
+            body, failure: failure,
             facts: {
                 SpanFacts(name(), .internal, [.init("workflow.name", claim.workflow), .init("workflow.id", claim.id)])
             })
@@ -88,11 +92,15 @@ struct WorkflowExecution: Sendable {
         }
     }
 
-    private func advance(_ definition: WorkflowDefinition) async {
+    /// Returns the error of the span, or nil if the pass has met none.
+    private func advance(_ definition: WorkflowDefinition) async -> String? {
         do {
-            try await settle(await definition.play(try await worker.history(of: claim.id), in: self))
+            let pass = await definition.play(try await worker.history(of: claim.id), in: self)
+            try await settle(pass)
+            return pass.failure
         } catch is WorkflowStore.ClaimLost {
             logger.notice("the workflow was taken over by another worker, or cancelled")
+            return "taken over by another worker, or cancelled"
         } catch {
             if !Task.isCancelled { logger.warning("cannot go on with the workflow", metadata: ["error": "\(error)"]) }
             let damage = (error as? WorkflowError).map { SagaState.message($0.message) }
@@ -103,6 +111,7 @@ struct WorkflowExecution: Sendable {
             _ = await Task {
                 try await worker.store.release(claim, until: worker.moment(after: pause), stuckBecause: damage)
             }.result
+            return Task.isCancelled ? "interrupted" : SagaState.message(of: error)
         }
     }
 

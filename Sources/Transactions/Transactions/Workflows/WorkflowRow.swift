@@ -71,6 +71,7 @@ struct WorkflowRow {
 
     func startOver(input: String) throws -> Turn {
         try connection.execute("DELETE FROM apus_workflow_events WHERE run = \(id)")
+        try deleteFailedAttempts()
         try connection.execute(
             "UPDATE apus_workflows SET generation = generation + 1, input = \(input) WHERE id = \(id)")
         try disownChildren()
@@ -91,17 +92,22 @@ struct WorkflowRow {
         guard try waitingSignals() < maxWaiting else {
             throw WorkflowError(.overloaded, "the run \(id) has \(maxWaiting) signals that it has not taken yet")
         }
+        let number: Int64 = try nextSignalNumber()
+        try connection.execute(
+            """
+            INSERT INTO apus_workflow_signals (run, number, name, idempotency_key, payload, sent_at_ms)
+            VALUES (\(id), \(number), \(name), \(key), \(payload), \(now))
+            """)
+        try wake(id, awaiting: "signal \(name)")
+        return true
+    }
+
+    func nextSignalNumber() throws -> Int64 {
         // Updating the run makes two senders conflict, instead of choosing the same number.
         try connection.execute("UPDATE apus_workflows SET token = token WHERE id = \(id)")
         let last: Int64? = try connection.queryValue(
             "SELECT COALESCE(MAX(number), 0) FROM apus_workflow_signals WHERE run = \(id)")
-        try connection.execute(
-            """
-            INSERT INTO apus_workflow_signals (run, number, name, idempotency_key, payload, sent_at_ms)
-            VALUES (\(id), \((last ?? 0) + 1), \(name), \(key), \(payload), \(now))
-            """)
-        try wake(id, awaiting: "signal \(name)")
-        return true
+        return (last ?? 0) + 1
     }
 
     /// A signal that was sent after `until` is left for a later wait, however late a worker looks.

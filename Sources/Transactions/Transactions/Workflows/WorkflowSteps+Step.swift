@@ -125,8 +125,14 @@ extension WorkflowSteps {
         let due = execution.worker.moment(after: delay)
         progress.pending?.since = execution.worker.clock.now()
         progress.pending?.until = due
-        progress.pending?.error = SagaState.message(of: error)
-        try await commit(in: execution) { try $0.park(until: due) }
+        let message: String = SagaState.message(of: error)
+        progress.pending?.error = message
+        let attempt: Int = progress.pending?.attempts ?? 1
+        let event: Int = progress.position + progress.events.count + 1
+        try await commit(in: execution) { row in
+            try row.noteFailure(of: attempt, error: message, event: event)
+            return try row.park(until: due)
+        }
     }
 
     private func failure(of name: String, _ text: String) -> Event {

@@ -109,7 +109,7 @@ extension WorkflowWorker {
         try await store.database.read { try self.row(id, $0).history() }
     }
 
-    private func row(_ id: String, _ connection: any SQLConnection) -> WorkflowRow {
+    func row(_ id: String, _ connection: any SQLConnection) -> WorkflowRow {
         WorkflowRow(id: id, connection: connection, now: clock.now())
     }
 }

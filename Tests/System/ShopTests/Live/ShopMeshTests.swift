@@ -37,6 +37,11 @@ extension LiveTests {
             #expect(
                 try await Customer.call(.shared, .GET, String(query), token: token.trimmingCharacters(in: .newlines))
                     .status == 200)
+            let runs: String = query.replacing("/api/v1/query?query=up", with: "/sagas/runs").description
+            try await eventually {
+                try await Customer.call(.shared, .GET, runs, token: token.trimmingCharacters(in: .newlines)).text
+                    .contains("/sagas/run?service=order")
+            }
 
             try await shop.kill()
             let file = "\(shop.data)/mesh/policy.yaml"

@@ -1,0 +1,99 @@
+import ApusCoordination
+import ApusKV
+import ApusPrimitives
+import ApusSecurity
+import HTTPTypes
+import ServiceLifecycle
+
+/// The routes of a private port through which the console reads and operates the sagas and workflows of a component.
+///
+/// A caller needs the component's token, which only those can read who may read the control plane.
+struct RunRoutes: Sendable {
+    private static let tokenField: HTTPField.Name = HTTPField.Name(RunAPI.tokenHeader)!
+
+    private let engines: [any RunEngine]
+    private let store: any CoordinationStore
+    private let key: Bytes
+    private let logger: Logger
+
+    /// Returns nil for a component without sagas and workflows.
+    init?(_ context: ComponentContext) {
+        var seen: Set<ObjectIdentifier> = []
+        let all: [any RunEngine] = context.parts.runEngines + context.parts.services.compactMap { $0 as? any RunEngine }
+        guard !all.isEmpty else { return nil }
+        engines = all.filter { seen.insert(ObjectIdentifier($0)).inserted }
+        store = context.store
+        key = Bytes(RunAPI.componentPrefix + context.instance.component)
+        logger = context.logger
+    }
+
+    /// Creates the token, and again for a store that was restored from a backup.
+    ///
+    /// It has no lease, so that the console misses the runs of a component whose instances are all gone.
+    var announcement: any Service {
+        PeriodicWork(name: "announcing the sagas to the console", pause: { .seconds(60) }, logger: logger) {
+            if try await store.get(key) == nil { _ = try await store.putIfAbsent(key, Bytes(Secrets.newToken())) }
+        }
+    }
+
+    func add(to router: Router<ServiceContext>) {
+        let routes = router.group().add(middleware: DatabaseProblems(logger: logger))
+        routes.post(RouterPath(RunAPI.listPath)) { request, context -> Response in
+            let query: RunQuery = try await input(of: request, context)
+            var pages: [RunListing] = []
+            for engine in engines where query.kind == nil || query.kind == engine.runKind {
+                pages.append(try await engine.runs(matching: query))
+            }
+            return try Response.json(RunListing(merging: pages, for: query))
+        }
+        routes.post(RouterPath(RunAPI.detailPath)) { request, context -> Response in
+            let found = try await find(input(of: request, context))
+            return try Response.json(found.map { [$0.detail] } ?? [])
+        }
+        routes.post(RouterPath(RunAPI.actionPath)) { request, context -> Response in
+            try await perform(input(of: request, context))
+            return .noContent
+        }
+    }
+
+    private func input<Input: Decodable & Sendable>(of request: Request, _ context: ServiceContext) async throws
+        -> Input
+    {
+        let given: String = request.headers[Self.tokenField] ?? ""
+        // Comparing digests keeps the timing independent of the token.
+        guard !given.isEmpty, let token = try await store.get(key)?.value.text,
+            Secrets.digest(given) == Secrets.digest(token)
+        else { throw Problem.forbidden("Send the value of \(key.text) in the header \(RunAPI.tokenHeader).") }
+        return try await request.decode(as: Input.self, context: context)
+    }
+
+    private func find(_ run: RunReference) async throws -> (engine: any RunEngine, detail: RunDetail)? {
+        for engine in engines where engine.runKind == run.kind {
+            if let detail = try await engine.run(withID: run.id) { return (engine, detail) }
+        }
+        return nil
+    }
+
+    private func perform(_ request: RunRequest) async throws {
+        guard let found = try await find(request.run) else {
+            throw Problem.notFound("The run has been purged, or has moved to another partition.")
+        }
+        do {
+            try await found.engine.perform(request)
+        } catch let error as SagaError {
+            let status: Int = error.code == .notFound ? 404 : error.code == .wrongPhase ? 409 : 422
+            throw Problem(
+                status: status, detail: error.message.prefix(1).uppercased() + error.message.dropFirst() + ".")
+        }
+    }
+}
+
+extension ComponentContext {
+    /// Lets the console list and operate the sagas of a coordinator that runs inside another service.
+    ///
+    /// The console finds those of `saga(_:)` by itself, and so it does a coordinator that is passed to `run(_:)` directly.
+    public func showInConsole(_ coordinator: SagaCoordinator) { declare { $0.runEngines.append(coordinator) } }
+
+    /// Lets the console list and operate the workflows of a worker that is not passed to `run(_:)` directly.
+    public func showInConsole(_ worker: WorkflowWorker) { declare { $0.runEngines.append(worker) } }
+}

@@ -1,0 +1,46 @@
+import ApusCoordination
+import ApusKV
+import ApusPrimitives
+import ApusTransactions
+import Foundation
+
+/// The latest actions on runs, for the timeline of changes. They are kept in the control plane, and so outlive the runs.
+struct RunActionLog: AuditSource {
+    private struct Record: Codable {
+        let time: Int64
+        let author: String
+        let action: String
+        let subject: String
+        let reason: String
+        let service: String
+        let partition: Int?
+        let run: RunReference
+    }
+
+    static let maxRecords: Int = 500
+    private static let prefix: String = "apus/runs/actions/"
+
+    let name: String = "sagas and workflows"
+    let store: any CoordinationStore
+
+    /// Records a request once, and deletes the oldest records beyond `maxRecords`.
+    func add(_ request: RunRequest, at place: RunPlace) async throws {
+        let record = Record(
+            time: Date().unixMilliseconds, author: request.by, action: request.action.kind.rawValue,
+            subject: "\(place.source.service) \(place.title)" + (request.action.step.map { ", \($0)" } ?? ""),
+            reason: request.reason, service: place.source.service, partition: place.source.partition, run: place.run)
+        _ = try await store.putIfAbsent(Bytes(Self.prefix + request.requestID), Bytes(try JSONEncoder().encode(record)))
+        let newest = RangeRequest(.prefix(Bytes(Self.prefix)), sortOrder: .descend, sortTarget: .mod, keysOnly: true)
+        for old in try await store.range(newest).kvs.dropFirst(Self.maxRecords) { _ = try await store.delete(old.key) }
+    }
+
+    func entries() async throws -> [AuditEntry] {
+        try await store.list(prefix: Bytes(Self.prefix)).kvs.map { entry in
+            let record: Record = try JSONDecoder().decode(Record.self, from: Data(entry.value.array))
+            let place = RunPlace(source: .init(service: record.service, partition: record.partition), run: record.run)
+            return AuditEntry(
+                time: Date(unixMilliseconds: record.time), author: record.author, action: record.action,
+                subject: record.subject, note: record.reason, link: place.link())
+        }
+    }
+}

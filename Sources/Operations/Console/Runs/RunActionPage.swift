@@ -1,0 +1,106 @@
+import ApusCoordination
+import ApusJSON
+import ApusTransactions
+import Crypto
+import Foundation
+
+/// The form with which an operator retries, resolves, signals or cancels a run.
+struct RunActionPage: Sendable {
+    private static let path: String = RunPage.path + "/action"
+
+    let client: RunClient
+    let log: RunActionLog
+
+    static func link(to action: RunAction, at place: RunPlace) -> String {
+        place.link(path).with(["action": action.kind.rawValue, "step": action.step ?? ""])
+    }
+
+    func addRoutes(to routes: PageRoutes) {
+        routes.get(Self.path) { visit in
+            guard visit.mayChange else {
+                throw Problem.forbidden("Changes need the permission to edit in the namespace \(Gate.namespace).")
+            }
+            return try form(visit, nonce: UUID().uuidString)
+        }
+        routes.post(Self.path) { visit in
+            let form: ConsolePage = try form(visit, nonce: visit["nonce"])
+            do {
+                return .redirect(try await perform(visit))
+            } catch {
+                return .page(try PageFailure(error).shown(on: form))
+            }
+        }
+    }
+
+    /// Returns the link to the run.
+    private func perform(_ visit: Visit) async throws -> String {
+        let place = try RunPlace(visit)
+        let action: RunAction = try Self.action(of: visit)
+        let reason: String = visit.trimmed("reason")
+        guard !reason.isEmpty else { throw Problem.unprocessable("Give a reason.") }
+        // The same form has the same ID, and one that was edited after a submission is a new request.
+        let fields: [String] = [
+            visit["nonce"], Self.link(to: action, at: place), visit["payload"], reason, visit.author,
+        ]
+        let digest = Gate.digest(fields.map(\.percentEncoded).joined(separator: " "))
+        let request = RunRequest(
+            requestID: digest.prefix(16).map { String(format: "%02x", $0) }.joined(), run: place.run, action: action,
+            payload: visit["payload"], by: visit.author, reason: reason)
+        try await client.perform(request, at: place.source)
+        do {
+            try await log.add(request, at: place)
+        } catch let error as CoordinationError {
+            throw Problem.badGateway(
+                "The run was \(action.kind.pastTense), but that is not listed under Changes: \(error.message). "
+                    + "Submit this form again to list it.")
+        }
+        return place.link().with(["done": action.kind.rawValue])
+    }
+
+    private static func action(of visit: Visit) throws -> RunAction {
+        guard let kind: RunAction.Kind = try visit.choice("action") else {
+            throw Problem.badRequest("The action is missing.")
+        }
+        return RunAction(kind, step: kind == .resolve || kind == .signal ? try visit.identifier("step") : nil)
+    }
+
+    private func form(_ visit: Visit, nonce: String) throws -> ConsolePage {
+        let place = try RunPlace(visit)
+        let action: RunAction = try Self.action(of: visit)
+        let payload: HTML = .input("Payload, as JSON", name: "payload", value: visit["payload"], "required")
+        return ConsolePage(
+            title: action.label, subtitle: "The \(place.title) in the service \(place.source.name).",
+            tools: .button("Back to the run", to: place.link()),
+            content: """
+                <section class='card'>\(HTML.remark(Self.effect(of: action.kind, on: place.run.kind), .plain))
+                <form class='row' method='post' action='\(Self.link(to: action, at: place))'>\(HTML.hidden("nonce", nonce))
+                \(if: action.kind == .signal, payload)
+                \(HTML.input("Reason", name: "reason", value: visit["reason"], "required maxlength='500'"))
+                <button class='primary'>\(action.label)</button></form>
+                \(HTML.remark("It is recorded with your name: \(visit.author).", .plain))</section>
+                """)
+    }
+
+    private static func effect(of action: RunAction.Kind, on kind: RunKind) -> String {
+        switch (action, kind) {
+        case (.retry, _): "The next attempt starts now instead of after its backoff. A stuck run is resumed."
+        case (.resolve, _):
+            "The step counts as done and is not attempted again. Do its work by hand first: this cannot be undone."
+        case (.signal, _): "The run receives the signal as if the application had sent it."
+        case (.cancel, .saga): "The saga stops, and every step that may have taken effect is compensated."
+        case (.cancel, .workflow):
+            "The run ends immediately. None of its code runs, so nothing is undone, and its children continue."
+        }
+    }
+}
+
+extension RunAction {
+    var label: String {
+        switch kind {
+        case .retry: "Retry now"
+        case .resolve: "Resolve \(step ?? "")"
+        case .signal: "Send \(step ?? "")"
+        case .cancel: "Cancel the run"
+        }
+    }
+}

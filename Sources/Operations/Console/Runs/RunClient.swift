@@ -1,0 +1,165 @@
+import ApusCoordination
+import ApusJSON
+import ApusKV
+import ApusObservability
+import ApusPlacement
+import ApusPrimitives
+import ApusRPC
+import ApusResilience
+import ApusTransactions
+
+/// Reads and operates the sagas and workflows of all components, through their private ports.
+struct RunClient: Sendable {
+    /// The database of a component or of one of its partitions. All instances of it give the same responses.
+    struct Source: Sendable {
+        let service: String
+        let partition: Int?
+
+        var name: String { service + (partition.map { ", partition \($0)" } ?? "") }
+    }
+
+    struct Findings: Sendable {
+        var listing: RunListing
+        /// The components that have runs, sorted.
+        var services: [String] = []
+        /// One sentence for each source whose runs are missing.
+        var gaps: [String] = []
+    }
+
+    /// Two of them fit into the time of a page.
+    private static let timeout: Duration = .seconds(3)
+
+    let store: any CoordinationStore
+    let directory: ServiceDirectory
+    let client: ServiceClient
+
+    /// Queries all sources concurrently, or those of one component.
+    func list(_ query: RunQuery, of service: String?) async throws -> Findings {
+        var result = Findings(listing: RunListing(merging: [], for: query))
+        let tokens: [(service: String, token: String)]
+        do {
+            tokens = try await Deadline.within(Self.timeout) {
+                try await directory.waitUntilReady()
+                return try await store.list(prefix: Bytes(RunAPI.componentPrefix)).kvs.map {
+                    (String($0.key.text.trimmingPrefix(RunAPI.componentPrefix)), $0.value.text)
+                }
+            }
+        } catch {
+            try Task.checkCancellation()
+            result.gaps = ["The control plane is unavailable, so no runs can be listed."]
+            return result
+        }
+        result.services = tokens.map(\.service)
+        var pages: [(name: String, listing: RunListing)] = []
+        await withTaskGroup(of: (Source, Result<RunListing, any Error>).self) { group in
+            for (name, token) in tokens where service == nil || service == name {
+                for source in sources(of: name, gaps: &result.gaps) {
+                    group.addTask {
+                        do {
+                            let response = try await post(query, to: RunAPI.listPath, of: source, token: token)
+                            return (source, .success(try response.decode(RunListing.self)))
+                        } catch {
+                            return (source, .failure(error))
+                        }
+                    }
+                }
+            }
+            for await (source, outcome) in group {
+                switch outcome {
+                case .success(let listing): pages.append((source.name, listing.from(source)))
+                case .failure(let error): result.gaps.append(Self.gap(source.name, Self.reason(for: error)))
+                }
+            }
+        }
+        result.listing = RunListing(merging: pages.sorted { $0.name < $1.name }.map(\.listing), for: query)
+        result.gaps.sort()
+        return result
+    }
+
+    /// Returns nil if the source does not have the run.
+    func detail(at place: RunPlace) async throws -> RunDetail? {
+        let token: String = try await token(of: place.source)
+        do {
+            return try await post(place.run, to: RunAPI.detailPath, of: place.source, token: token)
+                .decode([RunDetail].self).first
+        } catch {
+            throw Problem.badGateway("The run cannot be read from \(place.source.name): \(Self.reason(for: error))")
+        }
+    }
+
+    /// - Throws: `Problem`: 404, 409 or 422 if the action was rejected, and 502 if its outcome is unknown.
+    func perform(_ request: RunRequest, at source: Source) async throws {
+        let token: String = try await token(of: source)
+        do {
+            _ = try await post(request, to: RunAPI.actionPath, of: source, token: token)
+        } catch let problem as Problem where [404, 409, 422].contains(problem.status) {
+            throw problem
+        } catch {
+            throw Problem.badGateway(
+                "\(source.name) has not confirmed the action: \(Self.reason(for: error)) "
+                    + "It may have taken effect, and it is safe to submit this form again.")
+        }
+    }
+
+    private func token(of source: Source) async throws -> String {
+        guard let entry = try await store.get(Bytes(RunAPI.componentPrefix + source.service)) else {
+            throw Problem.notFound("No component \(source.service) has sagas or workflows.")
+        }
+        return entry.value.text
+    }
+
+    private func sources(of service: String, gaps: inout [String]) -> [Source] {
+        guard directory.allInstances(of: service).contains(where: \.isAvailable) else {
+            gaps.append(Self.gap(service, "It has no available instance."))
+            return []
+        }
+        guard let partitioned = PartitionedService(service, in: directory) else {
+            return [Source(service: service, partition: nil)]
+        }
+        let unserved: Int = partitioned.unservedSlots.ranges.joined().count
+        if unserved > 0 {
+            gaps.append(Self.gap(service, "No partition serves \(unserved) of its \(PartitionRoute.slotCount) slots."))
+        }
+        return Set(partitioned.members.filter(\.isServing).map(\.label.number)).sorted().map {
+            Source(service: service, partition: $0)
+        }
+    }
+
+    private func post(_ body: some Encodable, to path: String, of source: Source, token: String) async throws
+        -> ServiceResponse
+    {
+        var request = ServiceRequest(
+            "POST", path, headers: [("content-type", "application/json"), (RunAPI.tokenHeader, token)],
+            body: try JSONCoding.encode(body), timeout: Self.timeout)
+        request.effect = .idempotent
+        // The calls are not sampled, or a page that refreshes itself would bury the application's traces.
+        let response: ServiceResponse = try await TraceContext.$current.withValue(.single()) {
+            try await PartitionRoute.$current.withValue(source.partition.map { .partition($0) }) {
+                try await client.send(request, to: source.service)
+            }
+        }
+        if let problem = response.problem { throw problem }
+        return response
+    }
+
+    private static func gap(_ source: String, _ reason: String) -> String { "Runs of \(source) are missing. \(reason)" }
+
+    private static func reason(for error: any Error) -> String {
+        (error as? Problem).map { $0.detail ?? "\($0.title)." } ?? "The call was interrupted."
+    }
+}
+
+extension RunListing {
+    fileprivate func from(_ source: RunClient.Source) -> RunListing {
+        func placed(_ run: RunSummary) -> RunSummary {
+            var run: RunSummary = run
+            run.service = source.service
+            run.partition = source.partition
+            return run
+        }
+        var listing: RunListing = self
+        listing.runs = runs.map(placed)
+        listing.exactMatches = exactMatches.map(placed)
+        return listing
+    }
+}

@@ -1,0 +1,115 @@
+import ApusJSON
+import ApusObservability
+import ApusTelemetryStore
+import ApusTransactions
+
+/// One saga or workflow run, with its steps, its history and its traces.
+struct RunPage: Sendable {
+    static let path: String = SagasSection.path + "/run"
+    private static let tracesPath: String = path + "/traces"
+    private static let maxSpans: Int = 2_000
+    /// The page itself looks for a trace only this long after the start, because a search reads all spans of its period.
+    private static let firstTraceMilliseconds: Int64 = 15_000
+    /// The clocks of the run and of its spans may differ.
+    private static let slackMilliseconds: Int64 = 2_000
+
+    let client: RunClient
+    let telemetry: TelemetryStore
+
+    func addRoutes(to routes: PageRoutes) {
+        routes.get(Self.path) { try await page($0) }
+        routes.get(Self.tracesPath) { visit in
+            let place = try RunPlace(visit)
+            guard let run = try await client.detail(at: place) else { return Self.missing(place) }
+            let spans: [SpanRecord] = try await spans(of: run.summary, until: run.summary.endedAt)
+            let table: HTML = TracesSection.table(
+                spans,
+                whenEmpty: "There is none. It was not sampled, is older than what is kept, or has not arrived yet.")
+            return ConsolePage(
+                title: "Traces of the \(place.title)", subtitle: "A run that waits or is resumed can have several.",
+                tools: .button("Back to the run", to: place.link()), content: "<section class='card'>\(table)</section>"
+            )
+        }
+    }
+
+    static func missing(_ place: RunPlace) -> ConsolePage {
+        let text: String = "\(place.source.name) has no \(place.title). It may have been purged, or have moved."
+        return ConsolePage(
+            title: "Not Found", tools: .button("Search everywhere", to: RunListPage.path.with(["q": place.run.id])),
+            content: .notice(text, .bad), status: 404)
+    }
+
+    private func page(_ visit: Visit) async throws -> ConsolePage {
+        let place = try RunPlace(visit)
+        guard let run = try await client.detail(at: place) else { return Self.missing(place) }
+        let summary: RunSummary = run.summary
+        let firstEnd: Int64 = min(summary.endedAt ?? .max, summary.startedAt &+ Self.firstTraceMilliseconds)
+        let first: SpanRecord? = try await spans(of: summary, until: firstEnd).min {
+            $0.startUnixNanoseconds < $1.startUnixNanoseconds
+        }
+        var buttons: [HTML] = (visit.mayChange ? run.actions : []).map {
+            .button($0.label, to: RunActionPage.link(to: $0, at: place))
+        }
+        if let first { buttons.append(.button("First trace", to: TracesSection.link(to: first.traceID))) }
+        buttons.append(.button("All traces", to: place.link(Self.tracesPath)))
+        let done: RunAction.Kind? = try visit.choice("done")
+        let isConfirmed: Bool = done != nil && run.interventions.last?.action.kind == done
+        let cards: [HTML] = [
+            .card("Summary", "\(Self.facts(of: run, at: place))<div class='row'>\(buttons)</div>"),
+            .card("Steps", Self.steps(of: run)), .card("History", RunHistory(run).table),
+        ]
+        return ConsolePage(
+            title: summary.reference.id,
+            subtitle:
+                "A run of the \(summary.reference.kind.rawValue) <b>\(summary.name)</b> in the service \(place.source.name).",
+            tools: .button("All runs", to: RunListPage.path), refresh: summary.status.isUnfinished ? .seconds(1) : nil,
+            content: "\(if: isConfirmed, .notice("The run was \(done?.pastTense ?? "").", .accent))\(cards)")
+    }
+
+    private func spans(of run: RunSummary, until end: Int64?) async throws -> [SpanRecord] {
+        func nanoseconds(_ milliseconds: Int64) -> Int64 { min(max(milliseconds, 0), .max / 1_000_000) * 1_000_000 }
+        let start: Int64 = nanoseconds(run.startedAt &- Self.slackMilliseconds)
+        let last: Int64 = end.map { nanoseconds($0 &+ Self.slackMilliseconds) } ?? .max
+        let key: String = "\(run.reference.kind.rawValue).id"
+        let query = SpanQuery(text: "\(key)=\(run.reference.id)", time: start...max(start, last), limit: Self.maxSpans)
+        // The search also finds longer IDs.
+        return try await telemetry.spans(query).filter { $0.attributes[key: key]?.description == run.reference.id }
+    }
+
+    private static func facts(of run: RunDetail, at place: RunPlace) -> HTML {
+        let summary: RunSummary = run.summary
+        var pairs: [(String, HTML)] = [("Status", summary.status.badge)]
+        if let step = summary.step { pairs.append(("Step", "\(step)")) }
+        if let error = summary.error { pairs.append(("Error", "<span class='long'>\(error)</span>")) }
+        if let cause = run.cause, cause != summary.error {
+            pairs.append(("Cause", "<span class='long'>\(cause)</span>"))
+        }
+        pairs.append(("Started", .instant(summary.startedAt)))
+        if let end = summary.endedAt { pairs.append(("Ended", .instant(end))) }
+        if let owner = run.owner { pairs.append(("Instance", "<code>\(owner)</code>")) }
+        if let parent = run.parent {
+            let link: String = RunPlace(source: place.source, run: RunReference(kind: .workflow, id: parent)).link()
+            pairs.append(("Parent", .link(parent, to: link)))
+        }
+        return .pairs(pairs)
+    }
+
+    private static func steps(of run: RunDetail) -> HTML {
+        let columns: [String] = ["Step", "Status", "Attempts", "Waits until", "Last error"]
+        let table: HTML = .table(columns, run.steps, whenEmpty: "No step has begun.") { step in
+            let undoing: HTML = " <small>and \(step.compensationAttempts) to compensate</small>"
+            let role: String = step.role == step.name ? "" : step.role ?? ""
+            let status: RunStatus = run.summary.status == .stuck && step.status.isUnfinished ? .stuck : step.status
+            let isWait: Bool = step.role == "timer" || step.role == "signal"
+            let hasAttempts: Bool = !isWait && step.attempts + step.compensationAttempts > 0
+            return [
+                "<span class='long'><b>\(step.name)</b> <small>\(role)</small></span>", status.badge,
+                hasAttempts ? "\(step.attempts)\(if: step.compensationAttempts > 0, undoing)" : "",
+                step.dueAt.map { HTML.instant($0) } ?? "",
+                step.error.map { "<span class='long'>\($0)</span>" as HTML } ?? "",
+            ]
+        }
+        return
+            "\(if: run.omittedSteps > 0, .remark("The first \(run.omittedSteps) steps are left out.", .plain))\(table)"
+    }
+}

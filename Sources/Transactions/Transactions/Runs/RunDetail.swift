@@ -1,0 +1,32 @@
+/// A run with its history. Times are in milliseconds since 1970.
+package struct RunDetail: Sendable, Codable {
+    package struct Step: Sendable, Codable {
+        package let name: String
+        /// Such as `timer` or `confirm`; nil for an ordinary step.
+        package let role: String?
+        package let status: RunStatus
+        package var attempts: Int = 0
+        package var compensationAttempts: Int = 0
+        package var startedAt: Int64?
+        package var endedAt: Int64?
+        /// The time of the next attempt, or the end of a wait.
+        package var dueAt: Int64?
+        package var error: String?
+        package var failedAttempts: [FailedAttempts] = []
+    }
+
+    package let summary: RunSummary
+    /// The instance that is executing the run.
+    package let owner: String?
+    /// The ID of the workflow run that has started this one.
+    package var parent: String?
+    /// The error for which a saga is compensated.
+    package var cause: String?
+    package var steps: [Step]
+    /// The number of earlier steps that `steps` leaves out.
+    package var omittedSteps: Int = 0
+    /// The past actions of operators, oldest first.
+    package var interventions: [RunIntervention]
+    /// The actions that are possible now.
+    package var actions: [RunAction]
+}

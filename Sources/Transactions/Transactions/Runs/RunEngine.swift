@@ -1,0 +1,42 @@
+/// The sagas or the workflows of one database, as an operator sees them. A run is one saga, or one run of a workflow.
+package protocol RunEngine: AnyObject, Sendable {
+    var runKind: RunKind { get }
+
+    func runs(matching query: RunQuery) async throws -> RunListing
+
+    /// Returns nil if the run is not in this database.
+    func run(withID id: String) async throws -> RunDetail?
+
+    /// Commits an action together with its record, unless its `requestID` has been committed before.
+    ///
+    /// - Throws: `SagaError` if it is rejected, for workflows too; `SQLError`.
+    func perform(_ request: RunRequest) async throws
+}
+
+package enum RunKind: String, Sendable, Codable, CaseIterable {
+    case saga, workflow
+}
+
+/// The names on which the console and the components agree.
+package enum RunAPI {
+    /// A `RunQuery` returns a `RunListing`.
+    package static let listPath: String = "/internal/apus/runs/list"
+    /// A `RunReference` returns an array with one `RunDetail`, or none.
+    package static let detailPath: String = "/internal/apus/runs/detail"
+    /// A `RunRequest` returns no content.
+    package static let actionPath: String = "/internal/apus/runs/action"
+    /// It is not `Authorization`, which a host verifies as the token of a user.
+    package static let tokenHeader: String = "apus-operator-token"
+    /// The control plane has the token of each component that has runs under this prefix and its name.
+    package static let componentPrefix: String = "apus/runs/components/"
+}
+
+package struct RunReference: Hashable, Sendable, Codable {
+    package let kind: RunKind
+    package let id: String
+
+    package init(kind: RunKind, id: String) {
+        self.kind = kind
+        self.id = id
+    }
+}

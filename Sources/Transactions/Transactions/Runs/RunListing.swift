@@ -1,0 +1,25 @@
+/// One page of the result of a `RunQuery`.
+package struct RunListing: Sendable, Codable {
+    /// The registered sagas and workflows, sorted.
+    package var names: [String]
+    /// The runs whose whole ID is the text of the query, however old they are. Only the first page has them.
+    package var exactMatches: [RunSummary] = []
+    /// Newest first.
+    package var runs: [RunSummary] = []
+    /// The position at which the search has stopped; nil if there are no older runs.
+    package var next: RunPosition?
+}
+
+extension RunListing {
+    /// Merges the pages of several databases. The result ends where the first of them ends, so that paging skips no run.
+    package init(merging pages: [RunListing], for query: RunQuery) {
+        self.init(names: Set(pages.flatMap(\.names)).sorted(), exactMatches: pages.flatMap(\.exactMatches))
+        let end: RunPosition? = pages.compactMap(\.next).max()
+        let all: [RunSummary] = pages.flatMap(\.runs).filter { run in end.map { run.position >= $0 } ?? true }
+            .sorted { $0.position > $1.position }
+        let last: RunPosition? = all.prefix(query.clampedLimit).last?.position
+        // Runs of different databases can have the same position, and must then be on the same page.
+        runs = all.filter { run in last.map { run.position >= $0 } ?? true }
+        next = runs.count < all.count ? last : end
+    }
+}

@@ -1,0 +1,90 @@
+import ApusSQL
+
+/// A search for runs, newest first. A run must meet every condition that is set.
+package struct RunQuery: Sendable, Codable {
+    static let maxLimit: Int = 200
+    /// The most rows that one search passes over, unless it is for unfinished runs.
+    static let maxScannedRows: Int = 50_000
+    /// The most unfinished runs that one search decodes to find their status.
+    static let maxDecodedRows: Int = 1_000
+
+    /// A part of the ID. The case of ASCII letters does not matter.
+    package var text: String?
+    package var name: String?
+    package var kind: RunKind?
+    package var status: RunStatus?
+    package var isUnfinishedOnly: Bool = false
+    /// The `RunListing.next` of the previous page.
+    package var before: RunPosition?
+    /// 1 to 200; other values are clamped.
+    package var limit: Int
+
+    package init(limit: Int) {
+        self.limit = limit
+    }
+
+    var wantsUnfinished: Bool { isUnfinishedOnly || status?.isUnfinished == true }
+
+    /// Searches the table of sagas or that of workflows, which have the same names for the columns used here.
+    ///
+    /// - Parameters:
+    ///   - condition: holds for at least the rows of the wanted status.
+    ///   - summary: returns nil for a row that is not to be listed.
+    func search(
+        _ table: SQLQuery, columns: SQLQuery, where condition: SQLQuery, names: [String],
+        in connection: any SQLConnection, summary: (SQLRow) throws -> RunSummary?
+    ) throws -> RunListing {
+        func matching(_ rows: [SQLRow]) throws -> [RunSummary] {
+            try rows.compactMap(summary).filter { run in
+                (status == nil || run.status == status) && (name == nil || run.name == name)
+                    && (!isUnfinishedOnly || run.status.isUnfinished)
+            }
+        }
+        var listing = RunListing(names: names)
+        if let text, before == nil {
+            // An application's sagas are stored as NAME/ID.
+            let ids: [String] = [text] + names.map { "\($0)/\(text)" }
+            listing.exactMatches = try matching(
+                connection.query("SELECT \(columns) FROM \(table) WHERE id IN (\(list: ids)) ORDER BY id"))
+        }
+        var range: SQLQuery = "1 = 1"
+        if let before {
+            range =
+                "created_at_ms <= \(before.startedAt) AND (created_at_ms < \(before.startedAt) OR id < \(before.id))"
+        }
+        if !wantsUnfinished,
+            let oldest: Int64 = try connection.queryValue(
+                """
+                SELECT created_at_ms FROM \(table) WHERE \(range)
+                ORDER BY created_at_ms DESC LIMIT 1 OFFSET \(Self.maxScannedRows)
+                """)
+        {
+            range = "\(range) AND created_at_ms >= \(oldest)"
+            listing.next = RunPosition(startedAt: oldest, id: "")
+        }
+        let hasName: SQLQuery = name.map { "name = \($0)" } ?? "1 = 1"
+        let hasText: SQLQuery = text.map { "lower(id) LIKE \(Self.pattern(containing: $0)) ESCAPE '!'" } ?? "1 = 1"
+        let count: Int = status?.isUnfinished == true ? Self.maxDecodedRows : clampedLimit + 1
+        let rows: [SQLRow] = try connection.query(
+            """
+            SELECT \(columns) FROM \(table) WHERE \(range) AND \(hasName) AND \(hasText) AND \(condition)
+            ORDER BY created_at_ms DESC, id DESC LIMIT \(count)
+            """)
+        if rows.count == count, let last = rows.last {
+            listing.next = try RunPosition(startedAt: last.decode("created_at_ms"), id: last.decode("id"))
+        }
+        listing.runs = try matching(rows)
+        return RunListing(merging: [listing], for: self)
+    }
+
+    var clampedLimit: Int { min(max(limit, 1), Self.maxLimit) }
+
+    private static func pattern(containing text: String) -> String {
+        var pattern: String = "%"
+        for scalar in text.unicodeScalars {
+            if ["%", "_", "!"].contains(scalar) { pattern += "!" }
+            pattern += scalar.isASCII ? String(scalar).lowercased() : String(scalar)
+        }
+        return pattern + "%"
+    }
+}

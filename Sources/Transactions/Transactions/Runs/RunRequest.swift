@@ -1,0 +1,82 @@
+/// Something that an operator can do to a run.
+package struct RunAction: Hashable, Sendable, Codable {
+    package enum Kind: String, Sendable, Codable {
+        case retry, resolve, signal, cancel
+
+        package var pastTense: String {
+            switch self {
+            case .retry: "retried"
+            case .resolve: "resolved"
+            case .signal: "signalled"
+            case .cancel: "cancelled"
+            }
+        }
+    }
+
+    package let kind: Kind
+    /// The step to resolve, or the name of the signal.
+    package let step: String?
+
+    package init(_ kind: Kind, step: String? = nil) {
+        self.kind = kind
+        self.step = step
+    }
+}
+
+/// An operator's request for an action.
+package struct RunRequest: Sendable, Codable {
+    static let maxRequestIDBytes: Int = 128
+
+    /// A request that is repeated with the same ID has no further effect.
+    package let requestID: String
+    package let run: RunReference
+    package let action: RunAction
+    /// The JSON of a signal.
+    package let payload: String
+    package let by: String
+    package let reason: String
+
+    package init(requestID: String, run: RunReference, action: RunAction, payload: String, by: String, reason: String) {
+        self.requestID = requestID
+        self.run = run
+        self.action = action
+        self.payload = payload
+        self.by = by
+        self.reason = reason
+    }
+
+    /// The key of its `RunIntervention`.
+    var key: String { RunIntervention.keyPrefix + requestID }
+
+    /// - Throws: `invalidArgument`.
+    func validate(maxPayloadBytes: Int) throws(SagaError) {
+        try SagaStepRecord.Intervention.validate(person: by, reason: reason)
+        guard (1...Self.maxRequestIDBytes).contains(requestID.utf8.count) else {
+            throw SagaError(.invalidArgument, "the request ID must have 1 to \(Self.maxRequestIDBytes) bytes")
+        }
+        guard payload.utf8.count <= maxPayloadBytes else {
+            throw SagaError(
+                .invalidArgument, "the payload has \(payload.utf8.count) bytes, and may have \(maxPayloadBytes)")
+        }
+    }
+
+    func intervention(at now: Int64) -> RunIntervention {
+        RunIntervention(action: action, by: by, reason: reason, at: now)
+    }
+}
+
+/// The record of an operator's action.
+///
+/// It is a row in the table of the run's signals, under a name for which no step waits. It therefore moves and is purged with the
+/// run, needs no migration, and is not overwritten by the instance that executes the run.
+package struct RunIntervention: Hashable, Sendable, Codable {
+    static let keyPrefix: String = "apus.intervention/"
+    /// For each run; beyond that, the oldest record is deleted.
+    static let maxKept: Int = 100
+
+    package let action: RunAction
+    package let by: String
+    package let reason: String
+    /// In milliseconds since 1970.
+    package let at: Int64
+}

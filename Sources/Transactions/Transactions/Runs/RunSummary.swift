@@ -1,0 +1,46 @@
+/// A run as a row of a list. Times are in milliseconds since 1970.
+package struct RunSummary: Hashable, Sendable, Codable {
+    package let reference: RunReference
+    package let name: String
+    package let status: RunStatus
+    /// The step that the run is executing or waiting for.
+    package let step: String?
+    /// The error that holds the run up now, or else the one that ended it.
+    package let error: String?
+    package let startedAt: Int64
+    package let endedAt: Int64?
+    /// The component and the partition that have the run. The caller fills them in.
+    package var service: String = ""
+    package var partition: Int?
+
+    package var position: RunPosition { RunPosition(startedAt: startedAt, id: reference.id) }
+}
+
+/// The status of a run or of a step.
+package enum RunStatus: String, Sendable, Codable, CaseIterable {
+    case running, waiting, retrying, compensating, overdue, stuck
+    case succeeded, compensated, failed, cancelled
+    /// Only steps have these two.
+    case pending, skipped
+
+    package var isUnfinished: Bool {
+        [.running, .waiting, .retrying, .compensating, .overdue, .stuck].contains(self)
+    }
+}
+
+/// A place in the order in which runs have started.
+package struct RunPosition: Comparable, Hashable, Sendable, Codable {
+    package let startedAt: Int64
+    package let id: String
+
+    package init(startedAt: Int64, id: String) {
+        self.startedAt = startedAt
+        self.id = id
+    }
+
+    /// Compares IDs by their bytes, as both databases do.
+    package static func < (left: RunPosition, right: RunPosition) -> Bool {
+        left.startedAt == right.startedAt
+            ? left.id.utf8.lexicographicallyPrecedes(right.id.utf8) : left.startedAt < right.startedAt
+    }
+}

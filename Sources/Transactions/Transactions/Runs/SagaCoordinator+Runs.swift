@@ -1,0 +1,165 @@
+import ApusPrimitives
+import ApusSQL
+
+extension SagaCoordinator: RunEngine {
+    package var runKind: RunKind { .saga }
+
+    package func runs(matching query: RunQuery) async throws -> RunListing {
+        let names: [String] = names
+        // Each half has an index.
+        let isUnfinished: SQLQuery = """
+            id IN (
+                SELECT id FROM apus_sagas WHERE due_at_ms < \(SagaStore.never) AND ended_at_ms IS NULL
+                UNION ALL SELECT id FROM apus_sagas WHERE phase = 'stuck')
+            """
+        let hasStatus: SQLQuery =
+            switch query.status {
+            case nil: "1 = 1"
+            case .running, .waiting: "phase = 'running'"
+            case .retrying: "phase = 'running' AND steps LIKE \(#"%"error"%"#)"
+            case .overdue: "overdue_at_ms IS NOT NULL"
+            case .stuck: "(phase = 'stuck' OR name NOT IN (\(list: names)))"
+            case let status?: "phase = \(status.rawValue)"
+            }
+        let condition: SQLQuery = query.wantsUnfinished ? "\(isUnfinished) AND \(hasStatus)" : hasStatus
+        return try await store.database.read { [self] connection in
+            let state: SQLQuery = store.gate?.isMoving == true ? ", state" : ""
+            return try query.search(
+                "apus_sagas",
+                columns: "id, name, phase, steps, error, owner, token, due_at_ms, created_at_ms, ended_at_ms\(state)",
+                where: condition, names: names, in: connection
+            ) { row in
+                try row["state"] != nil && isCopy(row) ? nil : detail(of: row, known: Set(names)).summary
+            }
+        }
+    }
+
+    package func run(withID id: String) async throws -> RunDetail? {
+        try await store.database.read { [self] connection in
+            guard let row = try connection.queryOne("SELECT * FROM apus_sagas WHERE id = \(id)"), try !isCopy(row)
+            else { return nil }
+            var detail: RunDetail = try detail(of: row, known: Set(names))
+            let recorded: [RunIntervention] = try Self.interventions(in: id, connection).map(\.record)
+            // The steps also have the last intervention that was made through the API or the command line.
+            let others: [RunIntervention] = detail.interventions.filter { other in
+                !recorded.contains { $0.at == other.at && $0.by == other.by }
+            }
+            detail.interventions = (recorded + others).sorted { $0.at < $1.at }
+            if let record = try? SagaRecord(row), let definition = definitions.withLock({ $0[record.name] }) {
+                detail.actions = record.possibleActions(plans: definition.plans)
+            }
+            return detail
+        }
+    }
+
+    package func perform(_ request: RunRequest) async throws {
+        try request.validate(maxPayloadBytes: Self.maxSignalBytes)
+        let id: String = request.run.id
+        var pass: (any SagaPass)?
+        if let gate = store.gate,
+            let row = try await store.database.query("SELECT id, state FROM apus_sagas WHERE id = \(id)").first
+        {
+            pass = gate.enter(try gate.key(of: row))
+            guard pass != nil else { throw SagaError(.wrongPhase, "the saga \(id) is moving to another partition") }
+        }
+        defer { pass?.end() }
+        let name: String? = try await store.database.transaction { [self] in try commit(request, in: $0) }
+        guard let name else { return }
+        intervened(request.intervention(at: clock.now()), in: id, of: name)
+    }
+
+    /// Returns the name of the saga, or nil for a repetition.
+    private func commit(_ request: RunRequest, in connection: any SQLConnection) throws -> String? {
+        let id: String = request.run.id
+        let step: String = request.action.step ?? ""
+        var record: SagaRecord = try SagaStore.record(id, in: connection)
+        let earlier: [(key: String, record: RunIntervention)] = try Self.interventions(in: id, connection)
+        guard !earlier.contains(where: { $0.key == request.key }) else { return nil }
+        guard let definition = definitions.withLock({ [name = record.name] in $0[name] }) else {
+            throw SagaError(.wrongPhase, "no saga \(record.name) is registered")
+        }
+        let intervention: RunIntervention = request.intervention(at: clock.now())
+        try record.apply(intervention, plans: definition.plans)
+        switch request.action.kind {
+        case .signal:
+            let payload: [UInt8] = Array(request.payload.utf8)
+            do {
+                try definition.actions[step]?.checkSignal?(payload)
+            } catch {
+                throw SagaError(
+                    .invalidArgument, "the payload does not fit the signal: \(SagaState.message(of: error))")
+            }
+            guard try SagaStore.insert(signal: step, payload, for: id, at: intervention.at, in: connection) else {
+                throw SagaError(.wrongPhase, "the saga \(id) has already received the signal \(step)")
+            }
+        case .cancel:
+            // A compensation must not overtake an attempt in flight, so it waits for the claim as a takeover does.
+            let expiry: Int64? = try connection.queryValue(
+                "SELECT due_at_ms FROM apus_sagas WHERE id = \(id) AND owner IS NOT NULL")
+            try SagaStore.overrule(record, at: expiry ?? intervention.at, in: connection)
+        case .retry, .resolve:
+            try SagaStore.overrule(record, at: intervention.at, in: connection)
+            if request.action.kind == .resolve { try resolved(step, of: id, in: connection) }
+        }
+        for (key, _) in earlier.dropLast(RunIntervention.maxKept - 1) {
+            try connection.execute("DELETE FROM apus_saga_signals WHERE saga_id = \(id) AND name = \(key)")
+        }
+        let json: String = SagaStore.text(try SagaState.encode(intervention))
+        try connection.execute(
+            "INSERT INTO apus_saga_signals (saga_id, name, payload) VALUES (\(id), \(request.key), \(json))")
+        return record.name
+    }
+
+    /// Returns the records of `perform`, oldest first.
+    private static func interventions(in id: String, _ connection: any SQLConnection) throws
+        -> [(key: String, record: RunIntervention)]
+    {
+        let rows: [SQLRow] = try connection.query(
+            """
+            SELECT name, payload FROM apus_saga_signals
+            WHERE saga_id = \(id) AND name LIKE \(RunIntervention.keyPrefix + "%") ORDER BY name
+            """)
+        let all: [(key: String, record: RunIntervention)] = try rows.map {
+            try ($0.decode("name"), WorkflowCoding<RunIntervention>().decode($0.decode("payload")))
+        }
+        return all.sorted { $0.record.at < $1.record.at }
+    }
+
+    /// Returns whether a resharding is copying this saga, and another partition has the original.
+    private func isCopy(_ row: SQLRow) throws -> Bool {
+        guard let gate = store.gate, gate.isMoving else { return false }
+        let pass: (any SagaPass)? = gate.enter(try gate.key(of: row))
+        pass?.end()
+        return pass == nil
+    }
+
+    private func detail(of row: SQLRow, known: Set<String>) throws -> RunDetail {
+        let saga = try SagaStatus(row, known: known, at: clock.now())
+        let records: [SagaStepRecord] = (try? [SagaStepRecord](stored: row.decode("steps"))) ?? []
+        let steps: [RunDetail.Step] = records.map(RunDetail.Step.init)
+        let urgency: [RunStatus] = [.overdue, .compensating, .retrying, .running, .waiting]
+        let current: RunDetail.Step? = urgency.compactMap { status in steps.first { $0.status == status } }.first
+        let status: RunStatus =
+            switch saga.phase {
+            case .running: current?.status ?? .running
+            case .compensating: current?.status == .overdue ? .overdue : .compensating
+            case .succeeded: .succeeded
+            case .compensated: .compensated
+            case .stuck: .stuck
+            }
+        let summary = try RunSummary(
+            reference: RunReference(kind: .saga, id: saga.id), name: saga.name, status: status, step: current?.name,
+            error: status == .stuck ? saga.error : current?.error ?? saga.error, startedAt: row.decode("created_at_ms"),
+            endedAt: row.decode("ended_at_ms"))
+        let interventions: [RunIntervention] = records.compactMap { step in
+            step.intervention.map {
+                RunIntervention(
+                    action: RunAction($0.kind == .retried ? .retry : .resolve, step: step.name), by: $0.by,
+                    reason: $0.reason, at: $0.at)
+            }
+        }
+        return RunDetail(
+            summary: summary, owner: saga.owner, cause: saga.error, steps: steps, interventions: interventions,
+            actions: [])
+    }
+}

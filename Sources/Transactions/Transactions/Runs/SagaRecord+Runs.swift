@@ -1,0 +1,124 @@
+import ApusResilience
+
+extension SagaRecord {
+    /// The error of a cancelled saga. Applications may show it to their users, so it has neither the operator nor the reason.
+    private static let cancellation: String = "cancelled by an operator"
+
+    /// Changes the record for an operator's action. A signal is only checked, because it is stored in a table of its own.
+    ///
+    /// - Throws: `notFound` or `wrongPhase` if the action is not possible now.
+    mutating func apply(_ request: RunIntervention, plans: [String: SagaMachine.Plan]) throws(SagaError) {
+        guard !phase.isFinal else { throw SagaError(.wrongPhase, "the saga \(id) has ended: it is \(phase.rawValue)") }
+        let step: String = request.action.step ?? ""
+        switch request.action.kind {
+        case .retry where phase == .stuck:
+            guard let stuckPhase else { throw SagaError(.wrongPhase, "the row of the saga \(id) is damaged") }
+            phase = stuckPhase
+            self.stuckPhase = nil
+            error = nil
+        case .retry:
+            try retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
+        case .resolve:
+            try apply(.init(kind: .resolved, by: request.by, reason: request.reason, at: request.at), to: step)
+        case .signal:
+            let isAwaited: Bool = steps.contains {
+                $0.name == step && $0.role == .signal && ($0.phase == .pending || $0.phase == .running)
+            }
+            guard isAwaited, stuckPhase ?? phase == .running else {
+                throw SagaError(.wrongPhase, "the saga \(id) is not waiting for the signal \(step)")
+            }
+        case .cancel:
+            try cancel(plans: plans, at: request.at)
+        }
+    }
+
+    /// Returns the actions that `apply` accepts.
+    func possibleActions(plans: [String: SagaMachine.Plan]) -> [RunAction] {
+        let perStep: [RunAction] = steps.flatMap {
+            [RunAction(.signal, step: $0.name), .init(.resolve, step: $0.name)]
+        }
+        return ([RunAction(.retry)] + perStep + [RunAction(.cancel)]).filter { action in
+            var copy: SagaRecord = self
+            return (try? copy.apply(RunIntervention(action: action, by: "", reason: "", at: 0), plans: plans)) != nil
+        }
+    }
+
+    /// Fails the open steps with an unknown outcome, as if their last attempts had timed out.
+    private mutating func cancel(plans: [String: SagaMachine.Plan], at now: Int64) throws(SagaError) {
+        guard phase == .running else {
+            throw SagaError(.wrongPhase, "the saga \(id) cannot be cancelled: it is \(phase.rawValue)")
+        }
+        let open: [Int] = openSteps
+        for (index, step) in steps.enumerated() where step.phase == .succeeded || open.contains(index) {
+            guard let plan = plans[step.name], !plan.isPointOfNoReturn else {
+                throw SagaError(.wrongPhase, "the saga \(id) cannot be cancelled: the step \(step.name) must complete")
+            }
+            guard step.hasCompensation || step.role != nil || step.phase != .running || step.retryAt != nil else {
+                throw SagaError(.wrongPhase, "the step \(step.name) is running and cannot be undone; try again")
+            }
+        }
+        for index in open where steps[index].phase == .running || steps[index].hasCompensation {
+            steps[index].isUncertain = true
+            steps[index].end(.failed, at: now)
+            steps[index].error = Self.cancellation
+        }
+        phase = .compensating
+        error = "\(open.first.map { steps[$0].name } ?? name): \(Self.cancellation)"
+    }
+
+    /// The error with which the span of an execution ends; nil unless something has gone wrong.
+    var failure: String? {
+        switch phase {
+        case .succeeded: nil
+        case .running: steps.first { $0.runStatus == .retrying || $0.runStatus == .overdue }?.error
+        case .compensating, .compensated, .stuck: "\(phase.rawValue): \(error ?? "unknown")"
+        }
+    }
+}
+
+extension SagaMachine.Plan {
+    /// Whether the definition never gives up on the step, and cannot undo it.
+    fileprivate var isPointOfNoReturn: Bool {
+        role == .confirm || role == nil && !hasCompensation && retry.maxAttempts == .max && deadline == nil
+    }
+}
+
+extension SagaStepRecord {
+    var runStatus: RunStatus {
+        if mustEnd, overdueAt != nil { return .overdue }
+        switch phase {
+        case .pending: return .pending
+        // A wait resets the attempts, and leaves its reason in `error`.
+        case .running where attempts == 0: return .waiting
+        case .running: return error != nil && (retryAt != nil || attempts > 1) ? .retrying : .running
+        case .succeeded: return .succeeded
+        case .failed: return isMarked ? .pending : .failed
+        case .compensating: return .compensating
+        case .compensated: return .compensated
+        case .skipped: return .skipped
+        }
+    }
+
+    /// Adds a failed attempt to the history. Other outcomes leave the record as it is.
+    mutating func note(_ outcome: SagaMachine.Outcome, of work: SagaMachine.Work, at now: Int64) {
+        switch outcome {
+        case .failed(let message, _), .notSent(let message, _), .aborted(let message, _):
+            failedAttempts = (failedAttempts ?? []).adding(
+                work.attempt, isCompensation: work.isCompensation, error: message, at: now)
+        case .succeeded, .waits, .unreadable: break
+        }
+    }
+}
+
+extension RunDetail.Step {
+    init(_ step: SagaStepRecord) {
+        let status: RunStatus = step.runStatus
+        self.init(
+            name: step.name, role: step.role?.rawValue, status: status, attempts: step.attempts,
+            compensationAttempts: step.compensationAttempts, startedAt: step.startedAt,
+            endedAt: status.isUnfinished ? nil : step.endedAt,
+            // The wait for a signal is stored with an end even if it has no timeout.
+            dueAt: step.awaitsSignal ? nil : step.retryAt,
+            error: [.running, .waiting].contains(status) ? nil : step.error, failedAttempts: step.failedAttempts ?? [])
+    }
+}
