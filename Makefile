@@ -35,7 +35,7 @@ TSAN_SECONDS ?= 20
 # The package that benchmarks measure.
 UNPACKED = $(or $(PACKAGE),.build/unpacked)
 
-.PHONY: unpacked help install run run-cluster flash-sale profile-orders package check release-check test prove prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-dns bench-edge bench-gateway bench-growth bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-scale bench-sql bench-shards bench-sites bench-transactions smoke soak format lint tidy clean
+.PHONY: unpacked help install run run-cluster flash-sale profile-orders package check release-check test prove prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-dns bench-edge bench-gateway bench-growth bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-scale bench-sql bench-shards bench-sites bench-telemetry bench-transactions smoke soak format lint tidy clean
 
 help:
 	@echo 'Run:'
@@ -61,7 +61,7 @@ help:
 	@echo '  attack              inject faults into three members of the control plane, as root;  ATTACK_SECONDS=300 SEED=1'
 	@echo 'Measure:'
 	@echo '  bench               compare with the peers on this machine; bench-NAME runs one of cache, channels, dns, gateway,'
-	@echo '                      grpc, kv, log, mesh, messages, orders, raft, resilience, rpc, shards, sql and transactions;  PACKAGE=DIRECTORY'
+	@echo '                      grpc, kv, log, mesh, messages, orders, raft, resilience, rpc, shards, sql, telemetry and transactions;  PACKAGE=DIRECTORY'
 	@echo '  bench-anomaly       score the anomaly detectors on the Numenta Anomaly Benchmark;  NAB=DIRECTORY'
 	@echo '  bench-edge          take a fleet through updates and failures;  EDGE_NODES=5000 EDGE_SECONDS=600 CONFIGURATION=debug'
 	@echo '  bench-growth        memory, start time, audit and disk of the shop at 50,000 and 500,000 orders;  PACKAGE=DIRECTORY'
@@ -164,7 +164,7 @@ tsan:
 	timeout 300 "$$stress" $(TSAN_SECONDS)
 
 bench: bench-cache bench-channels bench-dns bench-gateway bench-grpc bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql \
-	bench-shards bench-transactions
+	bench-shards bench-telemetry bench-transactions
 
 # NAB names a clone of numenta/NAB, or a folder with its data/, windows.json and profiles.json. Only the cores are built.
 bench-anomaly:
@@ -202,6 +202,11 @@ unpacked: $(if $(PACKAGE),,package)
 bench-gateway: unpacked
 	@scripts/prepare bench
 	Benchmarks/Traffic/gateway/run.py --apus "$(UNPACKED)/bin/apus"
+
+# The console's ingestion, beside Prometheus.
+bench-telemetry: unpacked
+	@scripts/prepare bench
+	Benchmarks/Operations/telemetry/run.py --apus "$(UNPACKED)/bin/apus"
 
 # Fails if a figure grows with the orders.
 bench-growth: unpacked

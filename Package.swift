@@ -481,7 +481,7 @@ house.app(
         "Gateway", "GatewayConfig", "Raft", "Agreement", "Patterns", "Alerting", "OTLP", "TelemetryStore", "Anomaly",
         "Deployment", "Kubernetes", "Healing", "Healer", "Security", "Identity", "Authorization", "Mesh", "Sidecar",
         "SQL", "Postgres", "Sharding", "Consistency", "SiteHealth", "Sites", "DNS", "Edge", "Storage", "Documents",
-        "Net", "Runtime", "App", "Traffic", "CSV",
+        "Net", "Runtime", "App", "Traffic", "CSV", "PromQL",
     ],
     using: [
         .argumentParser, .crypto, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf, .swiftASN1, .x509,

@@ -59,7 +59,8 @@ public struct ConsoleServer: Service {
         ) { router in
             receiver?.addRoutes(to: router)
             if let store = sources.telemetry {
-                PrometheusAPI(store: store, access: access).addRoutes(to: router)
+                PrometheusAPI(store: store, alerts: sources.alerts, access: access).addRoutes(to: router)
+                RemoteWriteReceiver(store: store, access: access).addRoutes(to: router)
                 TelemetryAPI(store: store, access: access).addRoutes(to: router)
             }
             pages.addRoutes(to: router)

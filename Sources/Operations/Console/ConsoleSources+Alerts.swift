@@ -1,6 +1,7 @@
 public import ApusAlerting
 import ApusConfig
 import ApusObservability
+import ApusPromQL
 import ApusTelemetryStore
 import Foundation
 public import Logging
@@ -15,6 +16,8 @@ extension ConsoleSources {
         logger: Logger
     ) throws {
         guard let telemetry else { throw ConsoleError("alerts need a console with telemetry") }
+        var settings: AlertSettings = settings
+        settings.promQLVersion = telemetry.queryEngine.version
         let timeline = AuditTimeline(self, logger: logger.lateBound)
         alerts = try AlertService(
             rules: rules, routing: routing, source: telemetry, folder: folder, settings: settings, logger: logger,

@@ -2,7 +2,7 @@
 public struct TelemetryStatistics: Hashable, Sendable, Codable {
     /// Records that were not kept. The store's metric `apus_console_dropped_total` has the same labels.
     public struct Drop: Hashable, Sendable, Codable {
-        /// `spans`, `logs` or `samples`, or `requests` for OTLP requests that could not be decoded.
+        /// `spans`, `logs`, `samples`, `exemplars` or `metadata`, or `requests` for requests that could not be decoded.
         public var signal: String
         /// `behind`, `disk`, `too_old`, `future`, `out_of_order`, `duplicate`, `too_many_series`, `malformed` or
         /// `too_large`; or `truncated` for records that were kept without a part that was too long.

@@ -24,23 +24,31 @@ extension TelemetryStore {
     ///
     /// - Parameter signal: `spans`, `logs` or `samples`, under which the losses of decoding the batch are counted.
     package func accept(_ batch: TelemetryBatch, of signal: String?) async throws(TelemetryStoreError) -> IngestReport {
-        let isTaken = contents.withLock {
-            guard $0.waitingRecords == 0 || $0.waitingRecords + batch.count <= settings.maximumWaitingRecords else {
-                return false
-            }
-            $0.waitingRecords += batch.count
-            return true
-        }
-        guard isTaken else { throw TelemetryStoreError(.behind, "the store is behind with writing") }
-        defer { contents.withLock { $0.waitingRecords -= batch.count } }
-        guard var report = await writing.perform({ self.write(batch) }) else {
-            throw TelemetryStoreError(.closed, "the store has stopped")
-        }
+        var report: IngestReport = try await admit(batch.count) { self.write(batch) }
         if let signal {
             report.add(batch.unsupported, of: signal, .malformed)
             report.add(batch.truncated, of: signal, .truncated)
         }
         record(report)
+        return report
+    }
+
+    /// Runs a write of `count` records in its turn, unless too many are waiting.
+    func admit(_ count: Int, _ write: @escaping @Sendable () -> IngestReport?) async throws(TelemetryStoreError)
+        -> IngestReport
+    {
+        let isTaken = contents.withLock {
+            guard $0.waitingRecords == 0 || $0.waitingRecords + count <= settings.maximumWaitingRecords else {
+                return false
+            }
+            $0.waitingRecords += count
+            return true
+        }
+        guard isTaken else { throw TelemetryStoreError(.behind, "the store is behind with writing") }
+        defer { contents.withLock { $0.waitingRecords -= count } }
+        guard let report = await writing.perform(write) else {
+            throw TelemetryStoreError(.closed, "the store has stopped")
+        }
         return report
     }
 
@@ -97,6 +105,7 @@ extension TelemetryStore {
 
     func expire(now: Int64) {
         metrics.withLock { $0.table.expire(now: now / 1_000_000, horizon: (now - retentionNanoseconds) / 1_000_000) }
+        catalog.withLock { $0.expire(before: (now - retentionNanoseconds) / 1_000_000) }
         let services = files.withLock { files -> Set<String> in
             files?.expire(now: now)
             return files.map { $0.spans.services.union($0.logs.services) } ?? []
@@ -106,12 +115,13 @@ extension TelemetryStore {
     }
 
     /// - Returns: what was not kept, which the caller counts; nil if the store is closed.
-    private func write(_ batch: TelemetryBatch) -> IngestReport? {
+    func write(_ batch: TelemetryBatch) -> IngestReport? {
         let now = nowUnixNanoseconds
         var report = IngestReport()
         let spans = entries(batch.spans, "spans", now: now, report: &report)
         let logs = entries(batch.logs, "logs", now: now, report: &report)
         add(batch.metrics, now: now, report: &report)
+        catalog.withLock { $0.note(batch.metrics, now: now / 1_000_000, report: &report) }
         addCalls(of: batch.spans, now: now)
         let changes = metrics.withLock { $0.table.takeChanges() }
         return files.withLock { files -> IngestReport? in
@@ -179,7 +189,7 @@ extension TelemetryStore {
         }
     }
 
-    private func record(_ report: IngestReport) {
+    func record(_ report: IngestReport) {
         guard !report.counts.isEmpty else { return }
         contents.withLock { for one in report.counts { $0.statistics.drop(one.count, of: one.signal, one.reason) } }
     }

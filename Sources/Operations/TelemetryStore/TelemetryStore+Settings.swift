@@ -1,3 +1,5 @@
+public import ApusPromQL
+
 extension TelemetryStore {
     /// How much a store keeps.
     public struct Settings: Hashable, Sendable {
@@ -15,6 +17,8 @@ extension TelemetryStore {
         public var maximumSeriesOfMetric = 5000
         /// Records that wait for the disk; beyond them, `ingest` refuses.
         public var maximumWaitingRecords = 100_000
+        /// The version of Prometheus that a console follows in its queries, rules and scrapes.
+        public var promQLVersion: PromQLVersion = .v2
 
         public init() {}
 

@@ -35,6 +35,7 @@ public final class TelemetryStore: Service {
     /// Nil once the store has stopped. Only `writing` and `reading` take this lock.
     let files: Locked<TelemetryFiles?>
     let metrics: Locked<MetricKeeper>
+    let catalog: Locked<SeriesCatalog> = Locked(SeriesCatalog())
     let contents = Locked(Contents())
     let writing = BlockingQueue("apus.telemetry.write")
     let reading = BlockingQueue("apus.telemetry.read")

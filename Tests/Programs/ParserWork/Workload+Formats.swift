@@ -7,7 +7,6 @@ import ApusDocuments
     import ApusCoordination
     @testable import ApusDNS
     @testable import ApusDialects
-    import ApusObservability
     import ApusRPC
     @testable import ApusSecurity
 
@@ -110,8 +109,11 @@ import ApusDocuments
                 Workload("zone: service parameters", 8, { "h SVCB 1 . " + list($0, " ") { "key\($0 + 9)=v" } }, zone),
                 Workload("zone: Base64 in words", 30, { "h OPENPGPKEY" + String(repeating: " abcd", count: $0) }, zone),
                 Workload("metrics text: labels", 20, { "m{" + list($0, ",") { "l\($0)=\"v\"" } + "} 1" }) {
-                    let origin = TelemetryOrigin(service: "s", instance: "i")
-                    _ = try PrometheusText.records(Array($0.utf8), origin: origin, unixNanoseconds: 0)
+                    _ = try PrometheusText(Array($0.utf8), isOpenMetrics: false)
+                },
+                Workload("remote write: samples", 20, { "\n\u{7}\n\u{3}\n\u{1}a\u{12}\0" * $0 }) {
+                    var decoder = RemoteWriteDecoder(maxCachedSeries: 10)
+                    _ = try decoder.batch(Array($0.utf8))
                 },
             ]
         }

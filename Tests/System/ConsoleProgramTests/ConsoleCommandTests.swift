@@ -87,6 +87,20 @@ struct ConsoleCommandTests {
         withExtendedLifetime(etcd) {}
     }
 
+    @Test func `the version of PromQL applies to queries and rules`() async throws {
+        let (port, query) = (try await freePorts(1)[0], "count_over_time(vector(1)[2ms:1ms])")
+        try "groups: [{name: g, rules: [{record: points, expr: '\(query)'}]}]"
+            .write(toFile: folder.file("rules.yml"), atomically: false, encoding: .utf8)
+        let console = try await start(port, "--promql-version", "3", "--rules", folder.file("rules.yml"))
+        let promtool = ForeignProgram(["promtool", "query", "instant", "http://127.0.0.1:\(port)", "points * \(query)"])
+        try await eventually { try await promtool.run().contains("=>") }
+        #expect(try await promtool.run().contains("=> 4 "))
+        try await console.end()
+        try "tests: [{promql_expr_test: [{expr: '\(query)', exp_samples: [{value: 2}]}]}]"
+            .write(toFile: folder.file("test.yml"), atomically: false, encoding: .utf8)
+        try await ForeignProgram([apus, "rules", "test", "--promql-version", "3", folder.file("test.yml")]).run()
+    }
+
     @Test func `mistakes are named`() async throws {
         let ports = try await freePorts(2)
         let console = try await start(ports[0])
@@ -95,6 +109,8 @@ struct ConsoleCommandTests {
             (["console", "--data-dir", folder.path, "--listen", "0"], 1, "in use by another console"),
             (elsewhere + ["\(ports[0])"], 1, "in use"), (elsewhere + ["0", "--retention", "1s"], 64, "--retention"),
             (elsewhere + ["0", "--scrape", "etcd"], 64, "job=URL"), (["trace", "12"], 64, "32 hexadecimal digits"),
+            (elsewhere + ["0", "--scrape-honor-labels", "a"], 64, "no --scrape has the job"),
+            (elsewhere + ["0", "--scrape", "a=127.0.0.1:1", "--scrape-token-file", "a=none"], 1, "cannot read"),
             (["logs", "--level", "loud"], 64, "not a log level"),
             (["logs", "--since", "2026-02-30"], 64, "a UTC time"),
             (["trace", "--since", "1h", "--until", "2h"], 64, "later than --until"),

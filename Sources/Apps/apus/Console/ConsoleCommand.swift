@@ -57,10 +57,14 @@ struct ConsoleCommand: AsyncParsableCommand {
     var retention = "6h"
     @Option(help: ArgumentHelp("The most that its files take, in MiB.", valueName: "number"))
     var maxMegabytes = UInt32(TelemetryStore.Settings().maximumBytes >> 20)
-    @Option(help: ArgumentHelp("Fetch Prometheus's text from a program; may be repeated.", valueName: "job=URL"))
+    @Option(help: ArgumentHelp("The maximum number of series; a job may have half of them.", valueName: "number"))
+    var maxSeries: Int = TelemetryStore.Settings().maximumSeries
+    @Option(help: ArgumentHelp("Scrape a Prometheus endpoint; may be repeated.", valueName: "job=URL"))
     var scrape: [String] = []
-    @Option(help: ArgumentHelp("How often, 1s to 1m.", valueName: "duration"))
+    @Option(help: ArgumentHelp("The interval between scrapes, 1s to 1m.", valueName: "duration"))
     var scrapeInterval = "5s"
+    @OptionGroup var scraping: ScrapeOptions
+    @OptionGroup var promQL: PromQLOptions
     @Option(help: ArgumentHelp("A rule file of Prometheus, or a folder of them; may be repeated.", valueName: "path"))
     var rules: [String] = []
     @Flag(help: "Leave out the platform's own rules.")
@@ -101,6 +105,7 @@ struct ConsoleCommand: AsyncParsableCommand {
         let ruleSet = try RuleSet(files: rules, builtIn: !noDefaultRules)
         let routing = try receivers.map { try AlertRouting(file: $0) } ?? AlertRouting.none
         var settings = try consoleSettings()
+        for target in settings.scrapeTargets { _ = try target.authorization() }
         settings.token = try ConsoleAccessOptions.token(file: tokenFile, variable: "APUS_CONSOLE_TOKEN")
         settings.ingestToken = try ConsoleAccessOptions.token(
             file: ingestTokenFile, variable: "APUS_CONSOLE_INGEST_TOKEN")
@@ -182,6 +187,7 @@ struct ConsoleCommand: AsyncParsableCommand {
             }
             settings.scrapeTargets.append(target)
         }
+        try scraping.apply(to: &settings.scrapeTargets)
         return settings
     }
 
@@ -209,6 +215,10 @@ struct ConsoleCommand: AsyncParsableCommand {
         }
         guard maxMegabytes > 0 else { throw ValidationError("--max-megabytes: use at least 1") }
         settings.maximumBytes = Int(maxMegabytes) << 20
+        guard (100...1 << 30).contains(maxSeries) else { throw ValidationError("--max-series: use 100 to 2^30") }
+        settings.maximumSeries = maxSeries
+        settings.maximumSeriesOfMetric = max(settings.maximumSeriesOfMetric, maxSeries / 10)
+        settings.promQLVersion = promQL.version
         return settings
     }
 }

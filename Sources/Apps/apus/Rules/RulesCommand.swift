@@ -48,12 +48,14 @@ struct RulesCommand: ParsableCommand {
     struct Test: ParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Run tests in the format of `promtool test rules`.")
         @Argument(help: "Files of tests.") var files: [String]
+        @OptionGroup var promQL: PromQLOptions
 
         func run() throws {
             var problems: [String] = []
             for file in files {
                 do {
-                    let tests = try RuleTestFile(file: file)
+                    var tests = try RuleTestFile(file: file)
+                    tests.promQLVersion = promQL.version
                     let failures = tests.run()
                     print("\(file): " + (failures.isEmpty ? "\(tests.count) passed" : "\(failures.count) failed"))
                     problems += failures

@@ -57,9 +57,13 @@ public struct QueryFields: Sendable {
 
 extension Response {
     init(json value: some Encodable, status: Int = 200) throws {
+        self.init(jsonBytes: try JSONCoding.encode(value), status: status)
+    }
+
+    init(jsonBytes: [UInt8], status: Int = 200) {
         self.init(
             status: HTTPResponse.Status(code: status),
             headers: [.contentType: "application/json", .xContentTypeOptions: "nosniff", .cacheControl: "no-store"],
-            body: ResponseBody(byteBuffer: ByteBuffer(bytes: try JSONCoding.encode(value))))
+            body: ResponseBody(byteBuffer: ByteBuffer(bytes: jsonBytes)))
     }
 }

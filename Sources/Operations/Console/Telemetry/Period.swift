@@ -104,11 +104,11 @@ extension SerialWork {
 extension TelemetryStore {
     /// The values at the end of the period.
     func instant(_ query: String, in period: Period) throws -> [InstantSample] {
-        try QueryEngine().instant(Query(query), at: period.milliseconds.upperBound, in: self).samples ?? []
+        try queryEngine.instant(Query(query), at: period.milliseconds.upperBound, in: self).samples ?? []
     }
 
     func range(_ query: String, in period: Period) throws -> [Series] {
-        try QueryEngine().range(
+        try queryEngine.range(
             Query(query), from: period.milliseconds.lowerBound, to: period.milliseconds.upperBound,
             stepMilliseconds: period.stepMilliseconds, in: self)
     }

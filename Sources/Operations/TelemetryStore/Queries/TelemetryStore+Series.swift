@@ -50,7 +50,7 @@ extension TelemetryStore: SeriesSource {
         Int64(min(max(window, .zero), settings.retention) / .milliseconds(1))
     }
 
-    private func select(
+    func select(
         _ matchers: [LabelMatcher], from: Int64, to: Int64
     ) -> [(stream: SampleStream, series: [(labels: Labels, columns: Range<Int>)])] {
         let names = matchers.metricName.map { name in
@@ -63,7 +63,7 @@ extension TelemetryStore: SeriesSource {
         var usedColumns: [String: Set<Int>] = [:]
         for stream in metrics.withLock({ $0.table.streams(named: names) }) {
             guard stream.firstTime <= to, stream.lastTime >= from, let key = stream.key.spelled(for: matchers),
-                others.matches(key.labels)
+                others.allSatisfy({ $0.matches(key.labels, version: settings.promQLVersion) })
             else { continue }
             found.append((stream, key))
             if key.isExponential { usedColumns[key.labels.name, default: []].formUnion(stream.usedColumns) }
@@ -72,7 +72,9 @@ extension TelemetryStore: SeriesSource {
             let all =
                 key.isExponential
                 ? ExponentialGrid.series(of: key, used: usedColumns[key.labels.name] ?? []) : key.series
-            let wanted = all.filter { onName.matches($0.labels) && onBound.matches($0.labels) }
+            let wanted = all.filter { labels, _ in
+                onName.matches(labels) && onBound.allSatisfy { $0.matches(labels, version: settings.promQLVersion) }
+            }
             return wanted.isEmpty ? nil : (stream, wanted)
         }
     }

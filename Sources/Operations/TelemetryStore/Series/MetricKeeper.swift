@@ -25,6 +25,8 @@ struct MetricKeeper: Sendable {
         (self.table, openedAt) = (table, now)
         spans = SpanMetrics(now: now)
         for stream in table.streams(named: ["up"]) where !stream.isEnded && stream.lastTime > now - Self.forgetAfter {
+            // The `up` of another Prometheus, by remote write or federation.
+            if stream.key.isOfProcess { continue }
             let rows = stream.rows(from: now - Self.forgetAfter, to: .max)
             guard let heard = rows.last(where: { $0.values == [1] })?.time else { continue }
             var process = ProcessState(firstHeard: stream.firstTime, lastHeard: heard)

@@ -57,6 +57,18 @@ struct SampleStream: Sendable {
 
     mutating func note(delta hash: Int) { deltas = (deltas + [hash]).suffix(Self.maxDeltas) }
 
+    /// Removes an end that was inferred from the stream's age, if a late row at `time` shows that it went on.
+    mutating func withdrawEnd(for time: Int64) {
+        guard isEnded, let chunk = chunks.last, (chunk.last - StreamTable.staleAfter...chunk.last).contains(time) else {
+            return
+        }
+        let kept: [SampleRow] = rows(from: chunk.first, to: chunk.last - 1)
+        guard kept.last?.time == chunk.last - StreamTable.staleAfter else { return }
+        chunks.removeLast()
+        for row in kept { append(row) }
+        isEnded = true
+    }
+
     /// Appends the row if it neither begins nor ends the stream.
     mutating func continues(with row: SampleRow) -> Bool {
         guard !isEnded, row.values != nil, row.time > lastTime else { return false }

@@ -40,7 +40,9 @@ struct StreamKey: Hashable, Sendable {
             result["le"] = bound
             return result
         }
-        let texts = bounds.map { bound in Int64(exactly: bound).map { String($0) } ?? String(bound) } + ["+Inf"]
+        // A scraped histogram keeps the target's spellings of its bounds in `le`.
+        let spelled: [String] = labels["le"].split(separator: ",").map(String.init)
+        let texts: [String] = spelled.count == bounds.count + 1 ? spelled : bounds.map(\.boundText) + ["+Inf"]
         return texts.enumerated().map { (named("_bucket", bound: $1), 0..<$0 + 1) }
             + [(named("_count"), 0..<texts.count), (named("_sum"), texts.count..<width)]
     }

@@ -59,6 +59,7 @@ struct StreamTable: Sendable {
     ) throws(DropReason) {
         guard (row.values?.count ?? key.width) == key.width else { throw .malformed }
         let known = ids[key]
+        if let known, row.values != nil { streams[known]?.withdrawEnd(for: row.time) }
         let (wasEnded, lastTime) = known.flatMap { streams[$0] }.map { ($0.isEnded, $0.lastTime) } ?? (true, .min)
         guard row.time != lastTime, !wasEnded || row.values != nil else { return }
         guard row.time > lastTime else { throw .outOfOrder }
@@ -68,6 +69,15 @@ struct StreamTable: Sendable {
         if !exemplars.isEmpty { streams[id]?.note(exemplars) }
         if wasEnded || row.values == nil { account(id, key, isLive: wasEnded) }
         if changes.count < Self.maximumChanges { changes.append(Change(id: id, key: key, row: row)) }
+    }
+
+    func id(of key: StreamKey) -> Int? { ids[key] }
+
+    /// Appends a row to the stream `id` if it neither begins nor ends the stream.
+    mutating func continues(_ id: Int, of key: StreamKey, with row: SampleRow) -> Bool {
+        guard streams[id]?.continues(with: row) == true else { return false }
+        if changes.count < Self.maximumChanges { changes.append(Change(id: id, key: key, row: row)) }
+        return true
     }
 
     /// For a row from the files.

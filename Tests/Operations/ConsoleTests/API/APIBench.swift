@@ -14,13 +14,16 @@ struct APIBench {
     let server: ConsoleServer
     let port: Int
 
-    static func run(_ settings: ConsoleSettings = ConsoleSettings(), _ body: (APIBench) async throws -> Void)
-        async throws
-    {
+    static func run(
+        _ settings: ConsoleSettings = ConsoleSettings(), prepare: (inout ConsoleSources) throws -> Void = { _ in },
+        _ body: (APIBench) async throws -> Void
+    ) async throws {
         let folder = try TemporaryDirectory()
         defer { withExtendedLifetime(folder) {} }
         let store = try TelemetryStore(folder: folder.path, logger: ConsoleBench.logger)
-        let server = ConsoleServer(ConsoleSources(telemetry: store), settings: settings, logger: ConsoleBench.logger)
+        var sources = ConsoleSources(telemetry: store)
+        try prepare(&sources)
+        let server = ConsoleServer(sources, settings: settings, logger: ConsoleBench.logger)
         try await withThrowingTaskGroup(of: Void.self) { group in
             defer { group.cancelAll() }
             group.addTask { try await server.run() }

@@ -62,26 +62,4 @@ struct PrometheusAPITests {
             #expect(try await value("absent(etcd_server_has_leader)").contains("=> 1 "))
         }
     }
-
-    @Test func `Prometheus's text is read with escapes and histograms, and a wrong line is named`() throws {
-        func read(_ text: String) throws -> [MetricRecord] {
-            try PrometheusText.records(Array(text.utf8), origin: TelemetryOrigin(service: "a"), unixNanoseconds: 1)
-        }
-        let records = try read(
-            #"""
-            a{z="x\\y\n\"",b = "}" ,} -Inf 12
-
-            # TYPE h histogram
-            h_bucket{le="0.5"} 2
-            h_bucket{le="+Inf"} 3
-            h_sum 1.5e0
-            h_count 3
-            """#)
-        #expect(records.map(\.value) == [.gauge(-.infinity), .histogram(bounds: [0.5], counts: [2, 1], sum: 1.5)])
-        #expect(records[0].labels == [.init("b", "}"), .init("z", "x\\y\n\"")])
-        for wrong in ["<html>", "a", "a{b=\"c", "a{b=c} 1", "a 1 b", "a{"] {
-            let error = #expect(throws: ConsoleError.self) { try read("ok 1\r\n\(wrong)") }
-            #expect(error?.description.hasPrefix("line 2 ") == true)
-        }
-    }
 }

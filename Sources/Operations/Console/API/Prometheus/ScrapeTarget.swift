@@ -1,11 +1,18 @@
 import Foundation
 
-/// A program whose metrics the console fetches, as Prometheus would.
+/// An endpoint whose metrics the console scrapes, as Prometheus would.
 public struct ScrapeTarget: Hashable, Sendable {
     public let job: String
     public let url: String
     /// The host and the port of the URL.
     public let instance: String
+    /// Prometheus's `honor_labels`: the target's own `job` and `instance` labels stay, and do not become `exported_…`.
+    public var honorsLabels: Bool = false
+    /// Prometheus's `honor_timestamps`: a sample keeps the timestamp that the target gives it.
+    public var honorsTimestamps: Bool = true
+    /// The path of a file with a bearer token, or with a whole `Authorization` value such as `Basic …`. It is read for
+    /// each scrape, and is not sent to another scheme, host or port after a redirect.
+    public var tokenFile: String?
 
     /// `etcd=http://127.0.0.1:2379/metrics`; `http://` and `/metrics` may be left out. Nil for anything else.
     public init?(_ text: String) {

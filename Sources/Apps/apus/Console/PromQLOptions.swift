@@ -1,0 +1,19 @@
+import ApusPromQL
+import ArgumentParser
+
+/// The flag that `apus console` and `apus rules test` share.
+struct PromQLOptions: ParsableArguments {
+    @Option(
+        name: .customLong("promql-version"),
+        help: ArgumentHelp(
+            "The version of Prometheus whose results queries and rules give.",
+            discussion: "In 3, a range excludes a sample at its start. The syntax of both is always accepted.",
+            valueName: "2|3"))
+    var number: String = PromQLVersion.v2.rawValue
+
+    var version: PromQLVersion { PromQLVersion(rawValue: number) ?? .v2 }
+
+    func validate() throws {
+        guard PromQLVersion(rawValue: number) != nil else { throw ValidationError("--promql-version: use 2 or 3") }
+    }
+}
