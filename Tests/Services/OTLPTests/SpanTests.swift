@@ -63,13 +63,25 @@ extension RecordingTests {
             let long = String(repeating: "🐦", count: 100_000)
             let batch = try await recorded(Self.all) {
                 withSpan(long) { span in
-                    for index in 0..<100 {
+                    for index in 0..<300 {
                         span.attributes["\(index)"] = long
                         span.addEvent(SpanEvent(name: long))
                     }
                 }
             }
-            #expect(batch.spans.count == 1 && batch.otlp(.traces).count < 150_000)
+            #expect(batch.spans.count == 1 && batch.otlp(.traces).count < 320_000)
+        }
+
+        @Test func `a link names the other span`() async throws {
+            let batch = try await recorded(Self.all) {
+                let other = withSpan("first") { $0.context }
+                withSpan("second") { $0.addLink(SpanLink(context: other, attributes: [:])) }
+            }
+            try #require(batch.spans.count == 2)
+            #expect(
+                batch.spans[1].links == [
+                    SpanRecord.Link(traceID: batch.spans[0].traceID, spanID: batch.spans[0].spanID)
+                ])
         }
 
         @Test(arguments: [RPCWire.rest, .jsonRPC, .grpc, .frames], [false, true])

@@ -72,7 +72,6 @@ struct FlaskTests {
             var (messages, overview) = ("", "")
             try await eventually(within: .seconds(300)) {
                 _ = try await get("/items/7", port: free[0])
-                try await Task.sleep(for: .milliseconds(100))
                 messages = (try? String(contentsOfFile: folder.file("slack"), encoding: .utf8)) ?? ""
                 guard messages.contains("HighErrorRate web"), messages.contains("HighErrorRate stock") else {
                     return false
