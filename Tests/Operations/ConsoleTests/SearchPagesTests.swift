@@ -83,4 +83,34 @@ struct SearchPagesTests {
             #expect(try await bench.text("\(path)?until=2023-11-01").contains("retention"))
         }
     }
+
+    @Test func `the list of metrics is filtered, and each leads to a query for its type`() async throws {
+        func samples(_ name: String, help: String = "", _ value: (UInt64) -> MetricRecord.Value) -> [MetricRecord] {
+            (0...5 as ClosedRange<Int64>).map {
+                MetricRecord(
+                    origin: TelemetryOrigin(service: "order"), name: name, help: help, labels: [.init("zone", "eu")],
+                    value: value(UInt64($0) * 120), unixNanoseconds: ConsoleBench.now - (5 - $0) * 60_000_000_000)
+            }
+        }
+        var metrics: [MetricRecord] = samples("jobs_total", help: "Finished <jobs>.") { .counter(Double($0)) }
+        metrics += samples("open_count") { _ in .gauge(7) }
+        metrics += samples("wait_seconds") { .histogram(bounds: [1, 2], counts: [0, $0, 0], sum: 0) }
+        metrics += samples("size_count") { .counter(Double($0)) } + samples("size_sum") { .counter(Double($0 * 3)) }
+        let cases: [(metric: String, value: String)] = [
+            ("jobs_total", "} 2"), ("open_count", "} 7"), ("wait_seconds", "} 1.99"), ("size", "} 3"),
+        ]
+        try await ConsoleBench.run(with: TelemetryBatch(metrics: metrics)) { bench in
+            let list: String = try await bench.text("/query")
+            #expect(list.contains("jobs_total Finished &#60;jobs&#62;. counter 1 open_count gauge 1 size summary 2"))
+            #expect(list.contains("wait_seconds histogram 5"))
+            #expect(try await bench.targets(on: "/query?q=FINISHED", "/query?metric").count == 1)
+            #expect(try await bench.targets(on: "/query?type=histogram", "/query?metric").count == 1)
+            for (metric, value) in cases {
+                let target: String = try #require(try await bench.link(metric, on: "/query"))
+                #expect(try await bench.text(target).hasSuffix(value), "\(metric)")
+            }
+            let grouped: String = try #require(try await bench.link("zone", on: "/query?metric=open_count"))
+            #expect(try await bench.text(grouped).hasSuffix("{zone=&#34;eu&#34;} 7"))
+        }
+    }
 }

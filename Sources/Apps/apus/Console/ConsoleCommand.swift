@@ -27,10 +27,10 @@ struct ConsoleCommand: AsyncParsableCommand {
             It needs no other server. Services send to it with OTEL_EXPORTER_OTLP_ENDPOINT=http://127.0.0.1:4318. With \
             --endpoints it also shows the instances, settings and locks of that control plane.
 
-            Open beyond the loopback, it asks for a token: the one of --token-file or APUS_CONSOLE_TOKEN, or else one \
-            that it makes and keeps in its folder.
+            If it listens beyond loopback, it requires a token: that of --token-file or APUS_CONSOLE_TOKEN, or one \
+            that it generates and stores in its data directory.
 
-            Exit status: 0 after SIGINT or SIGTERM; 1 if the folder, a port or a file cannot be used; 64 for an invalid flag.
+            Exit status: 0 after SIGINT or SIGTERM; 1 if the directory, a port or a file cannot be used; 64 for an invalid flag.
 
             Examples:
               apus console
@@ -41,7 +41,8 @@ struct ConsoleCommand: AsyncParsableCommand {
     @Option(
         name: [.long, .customLong("port")],
         help: ArgumentHelp(
-            "For the pages, OTLP over HTTP and the API; a port alone is on the loopback.", valueName: "host:port"))
+            "The address of the web UI, OTLP/HTTP and the API; a bare port listens on loopback.", valueName: "host:port"
+        ))
     var listen = "127.0.0.1:\(ConsoleSettings.usualPort)"
     @Option(
         help: ArgumentHelp(
@@ -51,11 +52,12 @@ struct ConsoleCommand: AsyncParsableCommand {
     @Flag(help: "Do not receive OTLP over gRPC.")
     var noGrpc: Bool = false
     @Option(
-        name: [.long, .customLong("data")], help: ArgumentHelp("Its folder; created if missing.", valueName: "folder"))
+        name: [.long, .customLong("data")],
+        help: ArgumentHelp("The data directory; created if missing.", valueName: "path"))
     var dataDir = "apus-console-data"
     @Option(help: ArgumentHelp("How long telemetry is kept, 1m to 720h.", valueName: "duration"))
     var retention = "6h"
-    @Option(help: ArgumentHelp("The most that its files take, in MiB.", valueName: "number"))
+    @Option(help: ArgumentHelp("The maximum size of stored telemetry, in MiB.", valueName: "number"))
     var maxMegabytes = UInt32(TelemetryStore.Settings().maximumBytes >> 20)
     @Option(help: ArgumentHelp("The maximum number of series; a job may have half of them.", valueName: "number"))
     var maxSeries: Int = TelemetryStore.Settings().maximumSeries
@@ -65,34 +67,35 @@ struct ConsoleCommand: AsyncParsableCommand {
     var scrapeInterval = "5s"
     @OptionGroup var scraping: ScrapeOptions
     @OptionGroup var promQL: PromQLOptions
-    @Option(help: ArgumentHelp("A rule file of Prometheus, or a folder of them; may be repeated.", valueName: "path"))
+    @Option(help: ArgumentHelp("A Prometheus rule file, or a directory of them; may be repeated.", valueName: "path"))
     var rules: [String] = []
-    @Flag(help: "Leave out the platform's own rules.")
+    @Flag(help: "Disable the built-in rules.")
     var noDefaultRules = false
-    @Option(help: ArgumentHelp("Who is told of alerts: a file of Alertmanager.", valueName: "path"))
+    @Option(help: ArgumentHelp("An Alertmanager configuration file with routes and receivers.", valueName: "path"))
     var receivers: String?
     @Option(
         help: ArgumentHelp(
-            "Where the links in notices lead.", discussion: "Default: the address of --listen.", valueName: "url"))
+            "The base URL of links in notifications.", discussion: "Default: the address of --listen.", valueName: "url"
+        ))
     var externalUrl: String?
     @Option(help: ArgumentHelp("The host names that browsers may use, as behind a proxy.", valueName: "name,…"))
     var consoleNames = ""
-    @Option(help: ArgumentHelp("A file with the token for people and programs.", valueName: "path"))
+    @Option(help: ArgumentHelp("A file with the token for the web UI and the API.", valueName: "path"))
     var tokenFile: String?
     @Option(
         help: ArgumentHelp(
             "A file with a token that may only send telemetry.",
             discussion: "Or the token itself in APUS_CONSOLE_INGEST_TOKEN.", valueName: "path"))
     var ingestTokenFile: String?
-    @Option(help: ArgumentHelp("The keys of the config center's secrets.", valueName: "path"))
+    @Option(help: ArgumentHelp("A file with the keys that decrypt the config center's secrets.", valueName: "path"))
     var configKeyFile: String?
-    @Option(help: "Of its own log, which is JSON on standard error.")
+    @Option(help: "The level of the console's own log, which is JSON on standard error.")
     var logLevel = "notice"
     @OptionGroup(title: "Healer") var healing: HealerOptions
     @OptionGroup(title: "Control plane (only with --endpoints or APUS_ENDPOINTS)") var connection: GlobalOptions
 
     func validate() throws {
-        guard !dataDir.isEmpty else { throw ValidationError("--data-dir: the path of a folder is missing") }
+        guard !dataDir.isEmpty else { throw ValidationError("--data-dir: the path of a directory is missing") }
         _ = try (alertSettings(consoleSettings()), storeSettings(), LogsCommand.level(logLevel, flag: "--log-level"))
     }
 

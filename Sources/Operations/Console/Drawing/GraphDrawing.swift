@@ -57,7 +57,7 @@ struct GraphDrawing {
             calls.calls == 0
             ? ""
             : calls.tone == .plain
-                ? "p99 \(Figures.duration(seconds: calls.p99Seconds))" : "\(Figures.percent(calls.errorShare)) fail"
+                ? "p99 \(Figures.duration(seconds: calls.p99Seconds))" : "\(Figures.percent(calls.errorShare)) errors"
         return """
             <a class='\(calls.overallTone.rawValue)' href='\(link(node.name))'><title>\(node.name): \(calls.text)</title>
             <svg x='\(at: point.x)%' y='\(top(point))'>
@@ -77,7 +77,7 @@ extension CallSummary {
     var trouble: (Double, Double) { (errorShare, p99Seconds ?? 0) }
 
     var text: String {
-        "\(Figures.rate(callsPerSecond)), \(Figures.percent(errorShare)) fail, p99 \(Figures.duration(seconds: p99Seconds))"
+        "\(Figures.rate(callsPerSecond)), \(Figures.percent(errorShare)) errors, p99 \(Figures.duration(seconds: p99Seconds))"
     }
 
     /// Rate, errors and the 99th percentile.

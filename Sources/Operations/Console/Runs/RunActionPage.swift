@@ -18,7 +18,7 @@ struct RunActionPage: Sendable {
     func addRoutes(to routes: PageRoutes) {
         routes.get(Self.path) { visit in
             guard visit.mayChange else {
-                throw Problem.forbidden("Changes need the permission to edit in the namespace \(Gate.namespace).")
+                throw Problem.forbidden("Changes require permission to edit in the namespace \(Gate.namespace).")
             }
             return try form(visit, nonce: UUID().uuidString)
         }

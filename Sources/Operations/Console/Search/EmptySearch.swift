@@ -37,8 +37,8 @@ struct EmptySearch: Sendable {
         } else {
             reasons.append(advice)
         }
-        for drop in drops {
-            reasons.append("The console has dropped \(drop.count) (reason: <code>\(drop.reason)</code>).")
+        for drop in drops where drop.reason != "truncated" {
+            reasons.append("The console has dropped \(drop.count) (<code>\(drop.reason)</code>): \(drop.explanation).")
         }
         let paragraphs: [HTML] = reasons.map { "<p>\($0)</p>" }
         return "<section class='card empty'><b>No \(noun) found</b>\(paragraphs)</section>"

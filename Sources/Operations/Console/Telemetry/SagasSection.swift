@@ -69,7 +69,7 @@ struct SagasSection: ConsoleSection {
             <h2 class='over'>\(heading)</h2>\(HTML.figures(figures))\(if: !outcomes.isEmpty, .figures(outcomes))
             \(HTML.card("Ended", Chart(period: period, lines: lines, format: Figures.rate).html("\(heading) that ended, a second")))
             \(HTML.card("Steps", try steps(kind, period)))
-            \(HTML.card("Latest traces", TracesSection.table(spans, limit: Self.recentRuns, whenEmpty: "None was recorded in this time.")))
+            \(HTML.card("Latest traces", TracesSection.table(spans, limit: Self.recentRuns, whenEmpty: "No traces in this time range.")))
             """
     }
 
