@@ -25,12 +25,16 @@ import Testing
 
     @Test func `promtool accepts the built-in rules, and their tests pass in both`() async throws {
         let rules = try RuleSet()
-        for text in [PlatformRules.file.text, rules.yaml] {
+        for text in [PlatformRules.file.text, ServerRules.file.text, rules.yaml] {
             try await ForeignProgram(["promtool", "check", "rules", "--lint-fatal", bench.write("rules.yml", text)])
                 .run()
         }
-        let tests = try String(contentsOf: RuleBench.files.appending(path: "platform.test.yml"), encoding: .utf8)
-        try await bench.expectBothPass(bench.write("test.yml", tests))
+        var tests: String = ""
+        for name in ["platform.test.yml", "servers.test.yml"] {
+            let text = try String(contentsOf: RuleBench.files.appending(path: name), encoding: .utf8)
+            try await bench.expectBothPass(bench.write("test.yml", text))
+            tests += text
+        }
         #expect(rules.groups.flatMap(\.rules).map(\.name).filter { !tests.contains("alertname: \($0)\n") } == [])
     }
 

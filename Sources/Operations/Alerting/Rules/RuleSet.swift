@@ -13,7 +13,7 @@ public struct RuleSet: Sendable {
     public init(files: [String] = [], builtIn: Bool = true) throws(AlertingError) {
         self = try AlertingError.reading { try Self(PolicyText.read(files)) }
         guard builtIn else { return }
-        let own = try AlertingError.reading { try Self([PlatformRules.file]) }
+        let own = try AlertingError.reading { try Self([PlatformRules.file, ServerRules.file]) }
         groups = own.groups.filter { group in !groups.contains { $0.name == group.name } } + groups
     }
 
