@@ -323,11 +323,14 @@ house.platform(
     on: [
         "Primitives", "Channels", "Resilience", "KV", "SiteHealth", "Text", "Coordination", "RPC", "Consistency", "PSK",
         "Documents", "Net", "Runtime", "Storage", "Observability", "CRDT",
-    ], using: [.asyncHTTPClient, .crypto, .lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .nioTLS])
+    ],
+    using: [
+        .asyncHTTPClient, .crypto, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .nioTLS,
+    ])
 house.system("CDatagrams")
 house.platform(
     "DNS", on: ["Primitives", "Channels", "Patterns", "SiteHealth", "Text", "CDatagrams", "Documents", "Net"],
-    using: [.lifecycle, .logging, .nioCore, .nioPosix])
+    using: [.lifecycle, .logging, .metrics, .nioCore, .nioPosix])
 
 house.enter("Sources/ControlPlane")
 house.core("Raft", on: ["Primitives"], using: [.deque])
@@ -417,7 +420,7 @@ house.platform(
     "GatewayConfig",
     on: [
         "Resilience", "Placement", "Traffic", "Text", "HTTP", "Security", "Coordination", "Gateway", "Observability",
-        "Patterns", "Documents", "Primitives", "Authorization",
+        "Patterns", "Documents", "Primitives", "Authorization", "Channels",
     ], using: [.lifecycle, .logging, .metrics, .nioPosix])
 house.platform(
     "Mesh",
@@ -431,7 +434,7 @@ house.platform(
     on: [
         "Primitives", "Channels", "Placement", "Traffic", "Authorization", "Observability", "HTTP", "Coordination",
         "RPC",
-        "Gateway", "GatewayConfig", "Identity", "Mesh", "Deployment",
+        "Gateway", "GatewayConfig", "Identity", "Mesh", "Deployment", "Hosting",
     ], using: [.lifecycle, .logging, .nioCore, .nioPosix])
 
 house.enter("Sources/Edge")
@@ -442,7 +445,7 @@ house.platform(
 house.platform(
     "Edge",
     on: ["Primitives", "Channels", "Resilience", "KV", "Fleet", "Coordination", "Device", "Runtime", "Observability"],
-    using: [.lifecycle, .logging, .nioPosix])
+    using: [.lifecycle, .logging, .metrics, .nioPosix])
 
 house.enter("Sources/App")
 house.adapter(
@@ -781,7 +784,7 @@ house.tests(
         "Dialects", "DNS",
     ],
     support: ["TestSupport"], using: [.hummingbird, .lifecycle, .logging, .nioCore, .nioPosix])
-house.tests("ConsoleProgram", on: ["apus", "shop"], support: ["TestSupport"])
+house.tests("ConsoleProgram", on: ["apus", "shop", "hello"], support: ["TestSupport"])
 house.tests(
     "Sidecar",
     on: [

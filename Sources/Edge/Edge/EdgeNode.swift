@@ -64,6 +64,7 @@ public final class EdgeNode: Service {
             try await withThrowingDiscardingTaskGroup { group in
                 group.addTask { await self.uplink.run { self.listener?.count ?? 0 } }
                 group.addTask { try await self.listener?.run(self.answer) }
+                if let listener { group.addTask { await EdgeMetrics.follow(self.uplink, serving: listener) } }
             }
         }
     }
@@ -94,7 +95,7 @@ public final class EdgeNode: Service {
             guard reports.allSatisfy({ $0.device == peer.name }) else {
                 throw EdgeError(.denied, "\(peer) cannot report in the name of another device")
             }
-            try await receive(reports)
+            try await EdgeMetrics.counting(reports.count) { try await receive(reports) }
             return []
         case .read:
             let budget = try request.readSpan()

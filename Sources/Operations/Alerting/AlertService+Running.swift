@@ -19,9 +19,7 @@ extension AlertService: Service {
     public func run() async {
         await cancelWhenGracefulShutdown { [self] in
             await withDiscardingTaskGroup { tasks in
-                for index in state.withLock({ $0.groups.indices }) {
-                    tasks.addTask { await self.evaluateRepeatedly(index) }
-                }
+                tasks.addTask { await self.evaluateGroups() }
                 tasks.addTask { await self.saveRepeatedly() }
                 while (try? await Task.sleep(for: Self.tick)) != nil {
                     for notice in state.withLock({ $0.flush(at: Self.now) }) {
@@ -33,19 +31,33 @@ extension AlertService: Service {
         await save()
     }
 
-    private func evaluateRepeatedly(_ index: Int) async {
-        let machine = state.withLock { $0.groups[index] }
+    /// Starts over whenever the rules are replaced.
+    private func evaluateGroups() async {
+        while !Task.isCancelled {
+            let (groups, generation) = state.withLock { ($0.groups, $0.generation) }
+            await withDiscardingTaskGroup { tasks in
+                for (index, machine) in groups.enumerated() {
+                    tasks.addTask { await self.evaluateRepeatedly(machine, index: index, generation: generation) }
+                }
+                while state.withLock({ $0.generation }) == generation, (try? await Task.sleep(for: Self.tick)) != nil {}
+                tasks.cancelAll()
+            }
+        }
+    }
+
+    private func evaluateRepeatedly(_ machine: GroupMachine, index: Int, generation: Int) async {
         let interval = Duration.milliseconds(max(1, machine.group.interval ?? settings.intervalMilliseconds))
         // Alerts from before a restart would be resolved for lack of data: it has one interval to arrive.
-        var next = ContinuousClock.now + (machine.alerts.isEmpty ? .zero : interval)
+        let isRestored: Bool = machine.rules.contains { !$0.alerts.isEmpty && $0.evaluatedAt == nil }
+        var next = ContinuousClock.now + (isRestored ? interval : .zero)
         while (try? await Task.sleep(until: next)) != nil {
-            await evaluate(index)
+            await evaluate(index, generation: generation)
             next = max(next + interval, .now)
         }
     }
 
-    private func evaluate(_ index: Int) async {
-        let before = state.withLock { $0.groups[index] }
+    private func evaluate(_ index: Int, generation: Int) async {
+        guard let before = state.withLock({ $0.generation == generation ? $0.groups[index] : nil }) else { return }
         var (machine, series, resolved, now) = await Self.evaluator.perform { [self] in
             var (machine, scope) = (
                 before, TemplateScope(source: source, time: Self.now, externalURL: settings.externalURL)
@@ -60,7 +72,15 @@ extension AlertService: Service {
             machine.rules[rule].alerts = await explained(machine.rules[rule].alerts, firedAt: now)
         }
         for alert in resolved { logger.notice("alert resolved", metadata: ["alert": "\(alert.labels)"]) }
-        state.withLock { [machine, resolved, now] in $0.evaluated(machine, index: index, resolved: resolved, at: now) }
+        let isCurrent: Bool = state.withLock { [machine, resolved, now] in
+            guard $0.generation == generation else { return false }
+            $0.evaluated(machine, index: index, resolved: resolved, at: now)
+            return true
+        }
+        if isCurrent { await store(series, of: machine.group.name) }
+    }
+
+    func store(_ series: [Series], of group: String) async {
         guard !series.isEmpty else { return }
         do {
             try await Deadline.within(Self.recordTimeout) { [series] in
@@ -69,7 +89,7 @@ extension AlertService: Service {
         } catch {
             logger.warning(
                 "the series of rules were not stored",
-                metadata: ["group": "\(machine.group.name)", "error": "\(error)"])
+                metadata: ["group": "\(group)", "error": "\(error)"])
         }
     }
 

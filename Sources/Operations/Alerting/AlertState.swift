@@ -22,7 +22,9 @@ struct AlertState {
     var deliveries: [String: DeliveryStatus] = [:]
     /// Whether something has happened that the file should know.
     var isUnsaved = false
-    private let routing: AlertRouting
+    /// Counts the replacements of `groups`, after which an earlier index means nothing.
+    private(set) var generation: Int = 0
+    private var routing: AlertRouting
 
     init(_ rules: RuleSet, routing: AlertRouting, silences: SilenceList, saved: Saved?, at now: Int64) {
         (groups, self.routing, self.silences) = (rules.groups.map(GroupMachine.init), routing, silences)
@@ -58,6 +60,31 @@ struct AlertState {
         if phases[0] != phases[1] { isUnsaved = true }
         groups[index] = group
         settle(resolved: resolved, at: now)
+    }
+
+    /// - Returns: stale markers for the series of the rules that are gone.
+    mutating func replace(rules: RuleSet, at now: Int64) -> [Series] {
+        var old = Dictionary(zip(keys.joined(), groups.flatMap(\.rules))) { first, _ in first }
+        groups = rules.groups.map(GroupMachine.init)
+        for (group, keys) in keys.enumerated() {
+            for (rule, key) in keys.enumerated() {
+                guard let machine = old[key], machine.rule.isAlerting == groups[group].rules[rule].rule.isAlerting
+                else { continue }
+                groups[group].rules[rule].resume(from: machine)
+                old[key] = nil
+            }
+        }
+        let removed: [RuleMachine] = old.sorted { $0.key < $1.key }.map(\.value)
+        generation += 1
+        isUnsaved = true
+        settle(resolved: removed.flatMap(\.alerts).compactMap { $0.resolved(at: now) }, at: now)
+        return removed.flatMap { $0.staleSeries(at: now) }
+    }
+
+    mutating func replace(routing: AlertRouting, at now: Int64) {
+        self.routing = routing
+        isUnsaved = true
+        settle(resolved: [], at: now)
     }
 
     mutating func flush(at now: Int64) -> [Notice] {

@@ -50,6 +50,17 @@ public struct ConsoleServer: Service {
                 + settings.scrapeTargets.map { Scraper(target: $0, interval: interval, store: store, logger: logger) }
         }
         if let alerts = sources.alerts { services.append(alerts) }
+        var handlers: [ReloadHandler] = settings.reloadHandlers
+        if let read = settings.readTokens {
+            handlers.append(
+                ReloadHandler("tokens") { [tokens = pages.gate.tokens] in
+                    let (token, ingestToken) = try read()
+                    tokens.replace(token: token, ingestToken: ingestToken)
+                })
+        }
+        let reloading = sources.telemetry.map { ReloadAPI(handlers: handlers, store: $0, logger: logger) }
+        services += handlers as [any Service]
+        if let reloading { services.append(reloading) }
         if let grpc { services.append(settings.requiresGRPC ? grpc : OptionalGRPCServer(server: grpc, logger: logger)) }
         // Without the store: the console is no instance for others to call. With metrics of its own, it is not among
         // the services of a process that it watches.
@@ -63,6 +74,7 @@ public struct ConsoleServer: Service {
                 RemoteWriteReceiver(store: store, access: access).addRoutes(to: router)
                 TelemetryAPI(store: store, access: access).addRoutes(to: router)
             }
+            reloading?.addRoutes(to: router, access: access, gate: pages.gate)
             pages.addRoutes(to: router)
         }
         if let store = sources.telemetry {

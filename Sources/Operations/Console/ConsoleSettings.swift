@@ -1,4 +1,5 @@
 import ApusHTTP
+package import ApusHosting
 import NIOCore
 
 /// The settings of a `ConsoleServer`.
@@ -29,6 +30,10 @@ public struct ConsoleSettings: Sendable {
     public var scrapeInterval = Duration.seconds(5)
     /// Lists the keys that Consul's sessions hold, whose format only the dialects know.
     package var consulLocks: @Sendable () async throws -> [(key: String, holder: String)] = { [] }
+    /// Called on SIGHUP, and by `POST /-/reload` of a console with telemetry.
+    package var reloadHandlers: [ReloadHandler] = []
+    /// Reads `token` and `ingestToken` again for a reload.
+    package var readTokens: (@Sendable () throws -> (token: String?, ingestToken: String?))?
 
     public init(host: String = "127.0.0.1", port: Int = 0, hostNames: Set<String> = []) {
         self.host = host

@@ -49,6 +49,8 @@ private struct HealerShift {
     private static let stepTakes = Duration.seconds(10)
 
     private let healer: Healer
+    private let name: String = UUID().uuidString
+    private var playbooks: [Playbook]
     private var machine: HealingMachine
     /// The machine's ledger is ahead of this while the store is away, but only by what it has seen, never by a deed.
     private var stored = HealingLedger()
@@ -57,7 +59,8 @@ private struct HealerShift {
 
     init(_ healer: Healer) {
         self.healer = healer
-        machine = HealingMachine(name: UUID().uuidString, level: healer.level, playbooks: healer.playbooks)
+        playbooks = healer.playbooks
+        machine = HealingMachine(name: name, level: healer.level, playbooks: playbooks)
     }
 
     /// Takes over what another healer, or a person's answer, has written.
@@ -81,6 +84,10 @@ private struct HealerShift {
 
     mutating func step(_ symptoms: [Symptom], in view: SystemView) async {
         let before = machine.ledger
+        if playbooks != healer.playbooks {
+            playbooks = healer.playbooks
+            machine = HealingMachine(name: name, level: healer.level, playbooks: playbooks, ledger: before)
+        }
         guard let order = machine.step(symptoms, in: view) else {
             await keep(after: before, isNeeded: false)
             return

@@ -28,7 +28,7 @@ public final class Healer: Sendable {
     static let author = "healer"
 
     let level: HealingLevel
-    let playbooks: [Playbook]
+    let currentPlaybooks: Locked<[Playbook]>
     let telemetry: TelemetryStore
     let ledgers: LedgerStore
     /// Where the console has no control plane.
@@ -51,7 +51,8 @@ public final class Healer: Sendable {
     ) throws(HealerError) {
         let logger: Logger = logger.lateBound
         guard let telemetry = sources.telemetry else { throw HealerError("a healer needs a console with telemetry") }
-        (self.level, self.playbooks, self.telemetry, self.logger) = (level, playbooks, telemetry, logger)
+        (self.level, self.telemetry, self.logger) = (level, telemetry, logger)
+        currentPlaybooks = Locked(playbooks)
         log = try HealerLog(folder: folder, logger: logger)
         if let store = sources.store {
             (ledgers, ownStore, directory) = (
@@ -97,6 +98,8 @@ public final class Healer: Sendable {
         }
         return false
     }
+
+    var playbooks: [Playbook] { currentPlaybooks.withLock { $0 } }
 
     var now: Int64 { telemetry.nowUnixNanoseconds / 1_000_000 }
 }

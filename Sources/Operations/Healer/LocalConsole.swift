@@ -58,6 +58,11 @@ public struct LocalConsole: Sendable {
                 rules: RuleSet(files: settings.ruleFiles),
                 routing: settings.receiversFile.map { try AlertRouting(file: $0) } ?? AlertRouting.none,
                 healer: settings.healer, directory: directory, settings: alerting, logger: logger)
+            var routing: (@Sendable () throws -> AlertRouting)?
+            if let file = settings.receiversFile { routing = { try AlertRouting(file: file) } }
+            console.reloadHandlers = sources.reloadHandlers(
+                rules: { try RuleSet(files: settings.ruleFiles) }, routing: routing, healer: healer,
+                settings: settings.healer)
             server = ConsoleServer(sources, settings: console, logger: logger)
         } catch {
             throw HealerError("cannot start the console: \(error)")

@@ -51,6 +51,9 @@ extension ServiceHost {
         var all: [any Service] = []
         if let ownStore { all.append(ownStore) }
         all += [registry, config, SettingsFollower(host: self)]
+        for pair in settings.tls?.certificates ?? [] {
+            all.append(ReloadHandler(certificate: pair.chainFile, key: pair.keyFile))
+        }
         if let mesh = settings.mesh { all.append(OwnedService(service: mesh.member, origin: origin)) }
         all += services.map { OwnedService(service: watched($0), origin: origin, after: settings.mesh) }
         if let rpcPort {
@@ -85,7 +88,7 @@ extension ServiceHost {
     }
 
     /// For a process with just this service: sets up logging, metrics and the export of telemetry that the `OTEL_…`
-    /// variables ask for, then serves until SIGTERM or SIGINT.
+    /// variables ask for, then serves until SIGTERM or SIGINT. SIGHUP calls the `ReloadHandler`s, as in `runServer`.
     ///
     /// - Throws: as `run`. On Linux, an error that leaves `main` ends the process with one line and status 1.
     public func runService(gracefulShutdownSignals: [UnixSignal] = [.sigterm, .sigint]) async throws {
@@ -106,7 +109,9 @@ extension ServiceHost {
         // The drain has its own bound; this one is for a service that does not stop at all.
         configuration.maximumGracefulShutdownDuration =
             settings.deregistrationDelay + settings.drainTimeout + .seconds(10)
-        try await ServiceGroup(configuration: configuration).run()
+        let group = ServiceGroup(configuration: configuration)
+        guard !gracefulShutdownSignals.contains(.sighup) else { return try await group.run() }
+        try await HangupSignal.handling(logger: logger) { try await group.run() }
     }
 
     private func server(metrics: PrometheusRegistry, logger: Logger) async throws -> DrainingServer {

@@ -3,6 +3,7 @@ import ApusDocuments
 import ApusPrimitives
 package import ApusSiteHealth
 package import Logging
+import Metrics
 import NIOPosix
 import ServiceLifecycle
 
@@ -19,7 +20,10 @@ package final class AuthoritativeServer: Service {
     private let logger: Logger
     private let responder: AuthoritativeResponder
     private let servers: [DNSServer]
-    private let files: Locked<(read: WatchedFiles.Stamps, isRequested: Bool)>
+    private let stamps: Locked<WatchedFiles.Stamps>
+    private let reloading: ApusChannels.Semaphore = .init(permits: 1)
+    private let isReloadSuccessful: Gauge = Gauge(
+        label: "apus_config_last_reload_successful", dimensions: [("config", "zones")])
 
     /// Reads the files.
     ///
@@ -29,12 +33,13 @@ package final class AuthoritativeServer: Service {
         let content = try DNSContent(options, files: watched)
         let responder = AuthoritativeResponder(content, time: .continuous)
         (self.options, self.logger, initial, self.responder) = (options, logger, content, responder)
-        files = Locked((watched.stamps, false))
+        stamps = Locked(watched.stamps)
         servers = content.endpoints.map { endpoint in
             let sharesPort = content.endpoints.contains { !$0.isIPv6 && $0.port == endpoint.port }
             return DNSServer(
                 responder, host: endpoint.host, port: endpoint.port, isIPv6Only: endpoint.isIPv6 && sharesPort)
         }
+        isReloadSuccessful.record(1)
         for warning in content.warnings { logger.warning("\(warning)") }
     }
 
@@ -49,8 +54,16 @@ package final class AuthoritativeServer: Service {
         }
     }
 
-    /// Has the files read again within a second, whether they look changed or not.
-    package func requestReload() { files.withLock { $0.isRequested = true } }
+    /// Starts a reload, and ignores its result.
+    @available(*, deprecated, message: "use reload()")
+    package func requestReload() { Task { try? await reload() } }
+
+    /// Reads the files now, whether they look changed or not.
+    ///
+    /// - Throws: as `DNSContent.init`. The responses then stay as they were.
+    package func reload() async throws {
+        try await reloading.withPermit { try await NIOThreadPool.singleton.runIfActive { try self.readFiles() } }
+    }
 
     /// Steers by `view` until it is cancelled. Without this, no site is known to be up.
     package func follow(_ view: () -> SiteView) async {
@@ -67,35 +80,39 @@ package final class AuthoritativeServer: Service {
     }
 
     private func followFiles() async throws {
-        var before = files.withLock { $0.read }
+        var before = stamps.withLock { $0 }
         while true {
             try await TimeSource.continuous.sleep(for: Self.fileInterval)
-            before = try await NIOThreadPool.singleton.runIfActive { [before] in
-                let (read, isRequested) = self.files.withLock { $0 }
-                let now = WatchedFiles.stamps(of: read.keys)
-                if isRequested || (now != read && now == before) { self.reload() }
-                return now
+            let read = stamps.withLock { $0 }
+            let now = try await NIOThreadPool.singleton.runIfActive { WatchedFiles.stamps(of: read.keys) }
+            defer { before = now }
+            guard now != read, now == before else { continue }
+            do {
+                try await reload()
+                logger.info("reloaded zones after a change")
+            } catch {
+                try Task.checkCancellation()
+                logger.error("cannot reload zones after a change, keeping the previous state: \(error)")
             }
         }
     }
 
-    private func reload() {
-        files.withLock { $0.isRequested = false }
+    private func readFiles() throws {
         let watched = WatchedFiles()
-        do {
-            var content = try DNSContent(options, files: watched)
-            if content.endpoints != initial.endpoints || content.localSite != initial.localSite
-                || content.sitesFile != initial.sitesFile
-            {
-                logger.warning("'listen', 'site' and 'sites' take effect at the next start")
-                content.localSite = initial.localSite
-            }
-            responder.update(content: content)
-            for warning in content.warnings { logger.warning("\(warning)") }
-            logger.info("The files were read again")
-        } catch {
-            logger.error("The files have an error, so the answers stay as they were: \(error)")
+        var isSuccessful: Bool = false
+        defer {
+            stamps.withLock { $0 = watched.stamps }
+            isReloadSuccessful.record(isSuccessful ? 1 : 0)
         }
-        files.withLock { $0.read = watched.stamps }
+        var content = try DNSContent(options, files: watched)
+        if content.endpoints != initial.endpoints || content.localSite != initial.localSite
+            || content.sitesFile != initial.sitesFile
+        {
+            logger.warning("'listen', 'site' and 'sites' take effect at the next start")
+            content.localSite = initial.localSite
+        }
+        responder.update(content: content)
+        for warning in content.warnings { logger.warning("\(warning)") }
+        isSuccessful = true
     }
 }

@@ -89,6 +89,7 @@ public final class SiteDoor: Service {
                 group.addTask { [self] in await settings?.run() }
                 group.addTask { [self] in await registry?.run() }
                 group.addTask { [self] in await reports.run() }
+                group.addTask { [self] in await recordMetrics() }
                 group.addTask { [self] in await network.repeating("asking for the site's report", askForReport) }
                 group.addTask { [self] in
                     await network.repeating("reading the drill", every: network.settings.interval / 2) {

@@ -77,6 +77,7 @@ public final class SiteNetwork: Service {
         try await runUntilShutdown { [self] in
             try await withThrowingDiscardingTaskGroup { group in
                 for link in links { group.addTask { [self] in await DoorProbe(link, of: self).run() } }
+                group.addTask { [self] in await recordMetrics() }
                 try await judge()
             }
         }

@@ -1,8 +1,10 @@
+import ApusChannels
 package import ApusCoordination
 package import ApusDocuments
 package import ApusGateway
 package import ApusHTTP
 package import ApusObservability
+import ApusPrimitives
 package import ApusResilience
 import CoreMetrics
 package import Logging
@@ -20,6 +22,9 @@ package final class ConfiguredGateway: Service {
     package let listeners: [GatewayListener]
     private let source: PolicySource
     private let initial: [PolicyText]
+    private let applied: Locked<[PolicyText]>
+    /// Keeps a poll from applying older texts after a reload.
+    private let applying: ApusChannels.Semaphore = .init(permits: 1)
     private let threads: Int
     private let read: @Sendable ([PolicyText]) throws -> GatewayConfiguration
     private let isRefused: Gauge
@@ -56,6 +61,7 @@ package final class ConfiguredGateway: Service {
     ) async throws {
         (self.source, self.time, self.logger, self.read) = (source, time, logger, read)
         initial = try await source.texts()
+        applied = Locked(initial)
         let configuration = try Self.runnable(read(initial), from: source)
         for warning in configuration.warnings { logger.warning("\(warning)") }
         (listeners, threads) = (configuration.settings.listeners, configuration.settings.threads)
@@ -72,19 +78,27 @@ package final class ConfiguredGateway: Service {
         }
     }
 
+    /// Applies the policy now, even if its text is the same: the files that it names may have changed.
+    ///
+    /// - Throws: `PolicyError`, `GatewayError`.
+    package func reload() async throws {
+        try await applying.withPermit { try await apply(source.texts()) }
+    }
+
     private func follow() async throws {
-        var (applied, seen) = (initial, initial)
+        var seen = initial
         var (unchangedPolls, complaint) = (0, String?.none)
         while true {
             try await time.sleep(for: Self.pollInterval)
             do {
+                try await applying.acquire()
+                defer { applying.release() }
                 let texts = try await source.texts()
                 (seen, unchangedPolls) = (texts, texts == seen ? unchangedPolls + 1 : 0)
-                if texts != applied {
+                if texts != applied.withLock({ $0 }) {
                     // Half of a file can be valid too, so a change must be seen twice.
                     guard unchangedPolls % Self.pollsUntilRetry == 1 else { continue }
                     try await apply(texts)
-                    applied = texts
                 }
                 complaint = nil
             } catch {
@@ -101,6 +115,7 @@ package final class ConfiguredGateway: Service {
     private func apply(_ texts: [PolicyText]) async throws {
         let configuration = try Self.runnable(read(texts), from: source)
         try await gateway.update(policy: configuration.policy, settings: configuration.settings)
+        applied.withLock { $0 = texts }
         for warning in configuration.warnings { logger.warning("\(warning)") }
         if configuration.settings.threads != threads { logger.warning("'threads' changes only with a restart") }
         logger.info("policy reloaded", metadata: ["routes": "\(configuration.policy.routes.count)"])

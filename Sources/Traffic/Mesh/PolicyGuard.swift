@@ -1,6 +1,8 @@
 public import ApusAuthorization
 import ApusCoordination
+import ApusDocuments
 import ApusHTTP
+import ApusHosting
 import ApusObservability
 import ApusPrimitives
 import ApusRPC
@@ -206,6 +208,11 @@ public final class PolicyGuard: Service {
     private func follow() async throws {
         let receive: @Sendable (PolicyNews) -> Void = { self.receive($0) }
         if let paths = source.paths {
+            // It only reports: the follower applies a valid change within a second.
+            let handler = ReloadHandler("mesh policies", isWatched: true) {
+                _ = try MeshDocument.read(PolicyText.read(paths))
+            }
+            async let _ = handler.run()
             try await PolicyFileFollower(paths: paths, time: time).run(receive)
         } else if let store = source.store {
             try await StoredPolicyFollower(store: store, namespace: workload.namespace, time: time).run(receive)

@@ -4,6 +4,7 @@ import ApusDeployment
 import ApusGateway
 import ApusGatewayConfig
 import ApusHTTP
+import ApusHosting
 import ApusIdentity
 package import ApusMesh
 package import ApusObservability
@@ -93,6 +94,9 @@ package final class Sidecar: Service {
             },
             api, directory, registry, outbound, Stage { try await self.start(outbound, inbound, api) },
         ]
+        if !settings.routeFiles.isEmpty {
+            stages.insert(ReloadHandler("routes", isWatched: true) { try await outbound.reload() }, at: 0)
+        }
         if !settings.command.isEmpty { stages.append(Stage { try await self.runCommand() }) }
         if let inbound, let port = settings.port {
             note("service", "it has not answered yet")

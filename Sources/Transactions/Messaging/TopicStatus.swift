@@ -39,6 +39,7 @@ public struct TopicStatus: Hashable, Codable, Sendable {
         for group in groups {
             let labels = [("topic", name), ("group", group.name)]
             Gauge(label: "apus_messages_lag", dimensions: labels).record(group.lag)
+            Gauge(label: "apus_messages_consumers", dimensions: labels).record(group.consumers)
             Gauge(label: "apus_messages_dead_letters", dimensions: labels).record(group.deadLetters)
             Gauge(label: "apus_messages_expired", dimensions: labels).record(group.expired)
         }

@@ -20,6 +20,7 @@ struct SystemdManifest {
             proxy.name, port: plan.settings.port, after: services.map(\.name),
             """
             ExecStart=/usr/sbin/haproxy -Ws -f /etc/\(name)/\(configuration.name)
+            ExecReload=/bin/sh -c 'kill -USR2 $MAINPID'
             DynamicUser=yes
             # This signal lets HAProxy finish its requests.
             KillSignal=SIGUSR1
@@ -62,6 +63,7 @@ struct SystemdManifest {
             """
             \(ManifestText.lines(environment))
             ExecStart="\(plan.settings.program.replacing("%", with: "%%"))" \(workload.arguments.joined(separator: " "))
+            ExecReload=/bin/sh -c 'kill -HUP $MAINPID'
             Environment=APUS_HOST=\(address.host) APUS_PORT=\(address.port)
             Environment=APUS_INSTANCE=\(workload.instance) APUS_DATA=/var/lib/\(name)
             User=\(name)

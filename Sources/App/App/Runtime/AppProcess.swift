@@ -1,7 +1,7 @@
+import ApusHosting
 import ApusNet
 import ApusOTLP
 public import ApusObservability
-import ApusRuntime
 import ApusText
 public import ArgumentParser
 import Foundation
@@ -34,6 +34,7 @@ public enum AppProcess {
     }
 
     /// Runs services and the export of telemetry until SIGTERM or SIGINT, and then stops them in reverse order.
+    /// SIGHUP calls the `ReloadHandler`s among them.
     ///
     /// - Parameter announcement: waits until the process is ready, and returns the text to print. Then systemd is notified.
     /// - Throws: the error of a service.
@@ -50,7 +51,7 @@ public enum AppProcess {
             }
             try? await gracefulShutdown()
         }
-        try await runUntilSignal(
+        try await runServer(
             TelemetryExporter.fromEnvironment() + services + [announcer], shutdownTimeout: shutdownTimeout,
             cancellationTimeout: .seconds(10), logger: logger)
     }

@@ -4,9 +4,9 @@ import ApusCoordination
 import ApusDeployment
 import ApusEtcd
 import ApusHealer
+import ApusHosting
 import ApusMesh
 import ApusObservability
-import ApusRuntime
 import ApusText
 import Foundation
 import Logging
@@ -60,7 +60,7 @@ enum ClusterProcess {
         // It stops before the control plane, which the supervisor runs.
         services += identity
         if let healer = console?.healer { services.append(healer) }
-        try await runUntilSignal(
+        try await runServer(
             services + [opening.service], shutdownTimeout: shutdownLimit, cancellationTimeout: .seconds(10),
             logger: logger)
     }

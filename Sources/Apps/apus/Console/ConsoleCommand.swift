@@ -10,7 +10,6 @@ import ApusHealer
 import ApusHosting
 import ApusObservability
 import ApusPrimitives
-import ApusRuntime
 import ApusStorage
 import ApusTelemetryStore
 import ApusText
@@ -29,6 +28,8 @@ struct ConsoleCommand: AsyncParsableCommand {
 
             If it listens beyond loopback, it requires a token: that of --token-file or APUS_CONSOLE_TOKEN, or one \
             that it generates and stores in its data directory.
+
+            SIGHUP or POST /-/reload reloads the rules, receivers, templates, playbooks, tokens and keys.
 
             Exit status: 0 after SIGINT or SIGTERM; 1 if the directory, a port or a file cannot be used; 64 for an invalid flag.
 
@@ -105,8 +106,12 @@ struct ConsoleCommand: AsyncParsableCommand {
             service: "apus-console", logLevel: try LogsCommand.level(logLevel, flag: "--log-level"))
         let logger = Logger(label: "apus.console")
         FileLimit.raise()
-        let ruleSet = try RuleSet(files: rules, builtIn: !noDefaultRules)
-        let routing = try receivers.map { try AlertRouting(file: $0) } ?? AlertRouting.none
+        let readRules: @Sendable () throws -> RuleSet = { [rules, noDefaultRules] in
+            try RuleSet(files: rules, builtIn: !noDefaultRules)
+        }
+        var readRouting: (@Sendable () throws -> AlertRouting)?
+        if let receivers { readRouting = { try AlertRouting(file: receivers) } }
+        let (ruleSet, routing) = (try readRules(), try readRouting?() ?? AlertRouting.none)
         var settings = try consoleSettings()
         for target in settings.scrapeTargets { _ = try target.authorization() }
         settings.token = try ConsoleAccessOptions.token(file: tokenFile, variable: "APUS_CONSOLE_TOKEN")
@@ -118,21 +123,35 @@ struct ConsoleCommand: AsyncParsableCommand {
         var sources = ConsoleSources(
             telemetry: try TelemetryStore(folder: dataDir, settings: storeSettings(), logger: logger))
         var (services, remarks) = ([any Service](), [String]())
+        var tokenPath: String? = tokenFile
         if settings.token == nil, settings.isOpen {
             let path = "\(dataDir)/token"
             settings.token = try Self.keptToken(at: path)
             remarks.append("token in \(path)")
+            tokenPath = path
+        }
+        if tokenPath != nil || ingestTokenFile != nil {
+            settings.readTokens = { [tokenPath, ingestTokenFile] in
+                (
+                    try ConsoleAccessOptions.token(file: tokenPath, variable: "APUS_CONSOLE_TOKEN"),
+                    try ConsoleAccessOptions.token(file: ingestTokenFile, variable: "APUS_CONSOLE_INGEST_TOKEN")
+                )
+            }
         }
         if connection.namesControlPlane {
             let store = EtcdStore(try DialectOptions.client(connection, logger: logger), logger: logger)
-            let keyring = try configKeyFile.map { try ConfigKeyring(file: $0) }
-            let config = ConfigManager(store: store, keyring: keyring, logger: logger)
+            let keys = try configKeyFile.map { try ConfigKeyring.reloadable(file: $0) }
+            if let keys { settings.reloadHandlers.append(keys.handler) }
+            let config = ConfigManager(store: store, keyring: keys?.keyring, logger: logger)
             settings.consulLocks = { try await store.consulLocks() }
             (sources.store, sources.config, services) = (store, config, [store, config])
         }
+        let healerSettings: HealerSettings? = try healing.settings()
         let healer = try sources.addAlerts(
-            rules: ruleSet, routing: routing, healer: healing.settings(), directory: dataDir,
+            rules: ruleSet, routing: routing, healer: healerSettings, directory: dataDir,
             settings: alertSettings(settings), logger: logger)
+        settings.reloadHandlers += sources.reloadHandlers(
+            rules: readRules, routing: readRouting, healer: healer, settings: healerSettings)
         // The telemetry store has checked all recorded parts of the directory.
         try Installation(directory: dataDir, advice: "restore it from a backup")
             .add([.directory("alerts"), .directory("healer"), .constant("token")])
@@ -141,7 +160,7 @@ struct ConsoleCommand: AsyncParsableCommand {
         if let healer { services.append(healer) }
         let lastLines = remarks
         async let _ = Self.announce(console, remarks: lastLines)
-        try await runUntilSignal(
+        try await runServer(
             services, shutdownTimeout: ServerProcess.shutdownLimit, cancellationTimeout: ServerProcess.shutdownLimit,
             logger: logger)
     }

@@ -1,4 +1,5 @@
 import ApusDNS
+import ApusHosting
 import ApusObservability
 import ApusPrimitives
 import ApusRuntime
@@ -8,7 +9,6 @@ import ArgumentParser
 import Foundation
 import Logging
 import ServiceLifecycle
-import UnixSignals
 
 struct DNSCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -22,9 +22,10 @@ struct DNSCommand: AsyncParsableCommand {
     struct Run: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Serve zones and steered names, and follow the changes of their files.",
-            discussion: "SIGHUP has the files read again. SIGTERM and SIGINT stop it.")
+            discussion: "SIGHUP reloads the files immediately. SIGTERM and SIGINT stop it.")
 
         @OptionGroup var arguments: DNSArguments
+        @OptionGroup var admin: AdminOptions
         @Option(help: "debug, info, warning or error.", transform: GatewayCommand.Run.level) var logLevel = Logger.Level
             .info
 
@@ -32,21 +33,28 @@ struct DNSCommand: AsyncParsableCommand {
             guard arguments.config != "-" else {
                 throw ValidationError("the standard input cannot be followed; give a file")
             }
-            ApusObservability.bootstrap(service: "apus", instance: "dns", logLevel: logLevel)
+            ApusObservability.bootstrap(service: "dns", logLevel: logLevel)
             let logger = Logger(label: "apus.dns")
             FileLimit.raise()
-            let hangups = await UnixSignalsSequence(trapping: .sighup)
+            // Until the handler is installed: a large zone takes a while to load.
+            signal(SIGHUP, SIG_IGN)
             let server = try AuthoritativeServer(arguments.options, logger: logger)
             let network = try DNSArguments.network(of: server.initial, logger: logger)
             try await withThrowingTaskGroup { group in
                 defer { group.cancelAll() }
-                group.addTask { for await _ in hangups { server.requestReload() } }
                 if let network { group.addTask { await server.follow { network.view } } }
                 group.addTask {
                     let lines = server.initial.summary + (try await server.boundEndpoints).map { "listening on \($0)" }
                     try FileHandle.standardOutput.write(contentsOf: Data((lines.joined(separator: "\n") + "\n").utf8))
                 }
-                try await runUntilSignal((network.map { [$0] } ?? []) + [server], logger: logger)
+                var own: [any Service] = [ReloadHandler("zones", isWatched: true) { try await server.reload() }]
+                if let network { own.append(network) }
+                let services = admin.surrounding(own + [server], name: "dns", logger: logger) {
+                    _ = try await server.boundEndpoints
+                }
+                try await HangupSignal.handling(outlivesTerminal: true, logger: logger) {
+                    try await runUntilSignal(services, logger: logger)
+                }
             }
         }
     }

@@ -1,6 +1,6 @@
 import ApusDeployment
+import ApusHosting
 import ApusObservability
-import ApusRuntime
 import ApusText
 import ArgumentParser
 import Foundation
@@ -53,6 +53,7 @@ struct UpCommand: AsyncParsableCommand {
             announce(line: "\nAll services are ready. Logs are in \(supervisor.logs). Ctrl-C stops them.")
         }
         // Its shutdown needs no limit: each service has a grace period.
-        try await runUntilSignal([supervisor, opening], logger: Logger(label: "apus.up"))
+        try await runServer(
+            [ReloadHandler(needingRestart: [file]), supervisor, opening], logger: Logger(label: "apus.up"))
     }
 }

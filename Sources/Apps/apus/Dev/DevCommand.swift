@@ -1,9 +1,9 @@
 import ApusConsole
 import ApusDeployment
 import ApusGateway
+import ApusHosting
 import ApusOTLP
 import ApusObservability
-import ApusRuntime
 import ArgumentParser
 import Foundation
 import Logging
@@ -53,6 +53,6 @@ struct DevCommand: AsyncParsableCommand {
         let loop = DevLoop(
             platform: platform, gateway: gateway, product: product, separatesComponents: processes, logger: logger)
         // The shutdown needs no timeout, because each process has a grace period.
-        try await runUntilSignal([platform.supervisor, exporter, gateway.server, loop], logger: logger)
+        try await runServer([platform.supervisor, exporter, gateway.server, loop], logger: logger)
     }
 }

@@ -13,19 +13,29 @@ import ServiceLifecycle
 extension DialectOptions {
     /// In the order in which they start.
     ///
-    /// - Parameter connection: how to reach the store.
-    func services(connection: GlobalOptions, logger: Logger) throws -> [any Service] {
-        let keyring = try keyFile.map { try ConfigKeyring(file: $0) }
+    /// - Parameters:
+    ///   - connection: how to reach the store.
+    ///   - onKeyReload: called when a reload has accepted the key file.
+    func services(connection: GlobalOptions, logger: Logger, onKeyReload: @escaping @Sendable () throws -> Void = {})
+        throws -> [any Service]
+    {
+        let keys = try keyFile.map { try ConfigKeyring.reloadable(file: $0, onReload: onKeyReload) }
+        let tokens: ReloadHandler? = tokenFile.map { file in
+            ReloadHandler("registry tokens") { [current = server?.registryTokens] in
+                current?.replace(with: try RegistryTokens(file: file))
+            }
+        }
         let broker = try busURL.map { try RabbitMQBroker(url: $0, logger: logger) }
         let store = EtcdStore(try Self.client(connection, logger: logger), logger: logger)
-        let config = ConfigManager(store: store, keyring: keyring, logger: logger)
+        let config = ConfigManager(store: store, keyring: keys?.keyring, logger: logger)
         let dialects = server.map { DialectServer(store: store, config: config, settings: $0, logger: logger) }
         var pages = self.console
         pages?.consulLocks = { try await store.consulLocks() }
         let console = pages.map { ConsoleServer(store: store, config: config, settings: $0, logger: logger) }
         let relay = broker.map { ConfigBusRelay(config, broker: $0, logger: logger) }
         let all: [(any Service)?] = [
-            store, config, broker, relay, dialects, console, AddressPrinter(dialects: dialects, console: console),
+            keys?.handler, tokens, store, config, broker, relay, dialects, console,
+            AddressPrinter(dialects: dialects, console: console),
         ]
         return all.compactMap(\.self)
     }

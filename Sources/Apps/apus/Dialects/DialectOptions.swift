@@ -9,11 +9,13 @@ struct DialectOptions: Sendable {
     private(set) var server: DialectSettings?
     private(set) var console: ConsoleSettings?
     let keyFile: String?
+    let tokenFile: String?
     let busURL: String?
 
     /// Nil if the flags ask for nothing.
     init?(_ values: FlagValues) throws(ServerFlaw) {
         keyFile = values.nonEmpty("config-key-file")
+        tokenFile = values.nonEmpty("registry-token-file")
         busURL = values.nonEmpty("config-bus")
         if let address = try values.address("dialects") {
             server = try Self.settings(values, address)

@@ -1,6 +1,6 @@
+import ApusHosting
 import ApusOTLP
 import ApusObservability
-import ApusRuntime
 import ArgumentParser
 import Foundation
 import Logging
@@ -10,7 +10,10 @@ struct DialectsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "dialects",
         abstract: "Serve the Consul, Eureka, Nacos, Apollo, Spring Cloud Config and DNS compatibility APIs.",
-        discussion: "All state is in the store, so any number of these can run. SIGTERM and SIGINT stop it gracefully.")
+        discussion: """
+            All state is in the store, so any number of these can run. SIGTERM and SIGINT stop it gracefully. SIGHUP \
+            reloads the token file and the key file.
+            """)
 
     @Option(name: [.long, .customLong("dialects")], help: help("dialects")) var listen = "127.0.0.1:8500"
     @Flag(help: help("nacos-grpc")) var nacosGrpc = false
@@ -39,7 +42,7 @@ struct DialectsCommand: AsyncParsableCommand {
             service: "apus", instance: "dialects", logLevel: LogOutput.level(values.text("log-level")))
         let logger = Logger(label: "apus.dialects")
         FileLimit.raise()
-        try await runUntilSignal(
+        try await runServer(
             TelemetryExporter.fromEnvironment()
                 + options.services(connection: connection, logger: logger),
             shutdownTimeout: ServerProcess.shutdownLimit, logger: logger)

@@ -20,8 +20,10 @@ struct MemberDialects: Service {
         }
         try ConfigKeyPart(options)?.record()
         let connection = try GlobalOptions.parse(["--endpoints", endpoint(address)])
-        try await ServiceGroup(services: dialects.services(connection: connection, logger: logger), logger: logger)
-            .run()
+        let services = try dialects.services(connection: connection, logger: logger) {
+            try ConfigKeyPart(options)?.record()
+        }
+        try await ServiceGroup(services: services, logger: logger).run()
     }
 
     /// A port without TLS if there is one; otherwise the advertised URL, whose name the certificate has.

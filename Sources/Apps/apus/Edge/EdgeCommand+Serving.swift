@@ -1,9 +1,9 @@
 import ApusCoordination
 import ApusEdge
 import ApusEtcd
+import ApusHosting
 import ApusObservability
 import ApusPrimitives
-import ApusRuntime
 import ArgumentParser
 import Foundation
 import Logging
@@ -24,6 +24,7 @@ extension EdgeCommand {
         @Option(help: "What a full queue does: refuse, or drop-oldest.") var overflow = usual.uplink.overflow.rawValue
         @Option(help: "The bound of the cache.") var cacheBytes = usual.uplink.maxCacheBytes
         @Option(help: "How often devices ask for changes.") var syncInterval = EdgeSpan(usual.syncInterval)
+        @OptionGroup var admin: AdminOptions
 
         func run() async throws {
             var settings = Self.usual
@@ -32,11 +33,15 @@ extension EdgeCommand {
             }
             (settings.listen, settings.syncInterval, settings.uplink.overflow) = (listen, syncInterval.value, overflow)
             (settings.uplink.maxQueueBytes, settings.uplink.maxCacheBytes) = (queueBytes, cacheBytes)
-            let logger = EdgeCommand.startLogging("edge")
+            let key = try EdgeCredential(contentsOf: credential)
+            let logger = EdgeCommand.startLogging("edge", instance: key.name)
             let node = try EdgeNode(
-                centers: above.addresses, credential: EdgeCredential(contentsOf: credential), folder: dataDir,
+                centers: above.addresses, credential: key, folder: dataDir,
                 settings: settings, logger: logger)
-            try await EdgeCommand.serve([node], as: "edge node", at: listen, logger: logger) { try await node.port }
+            let services = admin.surrounding(
+                [ReloadHandler(needingRestart: [credential]), node], name: "edge", logger: logger
+            ) { _ = try await node.port }
+            try await EdgeCommand.serve(services, as: "edge node", at: listen, logger: logger) { try await node.port }
         }
     }
 
@@ -60,6 +65,7 @@ extension EdgeCommand {
         @Option(help: "How long it is served after that when no fresh one can be had.")
         var maxStale = EdgeSpan(usual.readPolicy.maxStale)
         @Option(help: "The most bytes of reports that the store keeps.") var reportBytes = usual.maxReportBytes
+        @OptionGroup var admin: AdminOptions
         @OptionGroup(title: "Control plane (only with --endpoints or APUS_ENDPOINTS)") var connection: GlobalOptions
 
         func run() async throws {
@@ -80,7 +86,10 @@ extension EdgeCommand {
                 ? try EmbeddedStore(directory: dataDir ?? "edge-center", logger: logger)
                 : EtcdStore(try DialectOptions.client(connection, logger: logger), logger: logger)
             let center = try EdgeCenter(store: store, credential: credential, settings: settings, logger: logger)
-            try await EdgeCommand.serve([store, center], as: "center", at: listen, logger: logger) {
+            let services = admin.surrounding(
+                [ReloadHandler(needingRestart: [self.credential]), store, center], name: "edge-center", logger: logger
+            ) { _ = try await center.port }
+            try await EdgeCommand.serve(services, as: "center", at: listen, logger: logger) {
                 try await center.port
             }
         }
@@ -89,8 +98,8 @@ extension EdgeCommand {
     /// For a disk that hangs.
     private static let shutdownLimit = Duration.seconds(15)
 
-    private static func startLogging(_ service: String) -> Logger {
-        ApusObservability.bootstrap(service: service, logLevel: .notice)
+    private static func startLogging(_ service: String, instance: String? = nil) -> Logger {
+        ApusObservability.bootstrap(service: service, instance: instance, logLevel: .notice)
         return Logger(label: "apus.edge")
     }
 
@@ -102,7 +111,7 @@ extension EdgeCommand {
         let host = HostPort.split(address[...]).host
         async let _ = FileHandle.standardOutput.write(
             contentsOf: Data("The \(name) listens at \(host):\(port())\n".utf8))
-        try await runUntilSignal(
+        try await runServer(
             services, shutdownTimeout: shutdownLimit, cancellationTimeout: shutdownLimit, logger: logger)
     }
 }

@@ -2,6 +2,7 @@ import ApusCoordination
 import ApusGateway
 import ApusGatewayConfig
 import ApusHTTP
+import ApusHosting
 import ApusIdentity
 import ApusMesh
 import ApusOTLP
@@ -13,7 +14,6 @@ import Foundation
 import Logging
 import NIOCore
 import ServiceLifecycle
-import UnixSignals
 
 struct GatewayCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -31,7 +31,8 @@ struct GatewayCommand: AsyncParsableCommand {
 
     struct Run: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Serve the policy, and follow its changes.", discussion: "SIGTERM and SIGINT stop it gracefully.")
+            abstract: "Serve the policy, and follow its changes.",
+            discussion: "SIGHUP reloads it immediately. SIGTERM and SIGINT stop the gateway gracefully.")
 
         @Argument(help: PolicyOptions.filesHelp) var files: [String] = []
         @OptionGroup var options: PolicyOptions
@@ -44,7 +45,7 @@ struct GatewayCommand: AsyncParsableCommand {
             ApusObservability.bootstrap(service: "apus", instance: "gateway", logLevel: logLevel)
             let logger = Logger(label: "apus.gateway")
             FileLimit.raise()
-            // People send it to reload a proxy; this one needs no signal, and must not end.
+            // Until the handler is installed: the start may wait long for the store.
             signal(SIGHUP, SIG_IGN)
             let proof = options.mesh.joinsMesh ? try IdentitySettings(environment: options.mesh.environment) : nil
             let identity: WorkloadIdentity? = try proof.map { try WorkloadIdentity($0, logger: logger) }
@@ -55,7 +56,10 @@ struct GatewayCommand: AsyncParsableCommand {
                 async let _ = Self.printAddresses(of: service, identity: identity, directory: directory)
                 var services: [any Service] = TelemetryExporter.fromEnvironment()
                 if let identity { services.append(MeshJoining(identity: identity, gateway: service.gateway)) }
-                try await runUntilSignal(services + [service], logger: logger)
+                services += [ReloadHandler("policy", isWatched: true) { try await service.reload() }, service]
+                try await HangupSignal.handling(outlivesTerminal: true, logger: logger) {
+                    try await runUntilSignal(services, logger: logger)
+                }
             }
         }
 

@@ -1,10 +1,10 @@
 import ApusEtcd
+import ApusHosting
 import ApusIdentity
 import ApusKubernetes
 import ApusOTLP
 import ApusObservability
 import ApusPrimitives
-import ApusRuntime
 import ApusText
 import ArgumentParser
 import Foundation
@@ -39,7 +39,7 @@ extension MeshCommand {
             let store = EtcdStore(try DialectOptions.client(connection, logger: logger), logger: logger)
             let authority = MeshAuthority(store: store, settings: settings, logger: logger)
             let printer = AuthorityPrinter(authority: authority, host: settings.listen?.host ?? "")
-            try await runUntilSignal(
+            try await runServer(
                 TelemetryExporter.fromEnvironment() + [store, authority, printer],
                 shutdownTimeout: ServerProcess.shutdownLimit, logger: logger)
         }

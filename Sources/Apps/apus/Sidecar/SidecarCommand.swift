@@ -1,5 +1,6 @@
 import ApusEtcd
 import ApusGRPC
+import ApusHosting
 import ApusMesh
 import ApusOTLP
 import ApusObservability
@@ -24,7 +25,7 @@ struct SidecarCommand: AsyncParsableCommand {
               apus sidecar shop/payment --port 8080 -- python3 payment.py
 
             The service listens on 127.0.0.1:8080, and calls others by their names, as in http://inventory/stock. \
-            SIGTERM and SIGINT stop both gracefully.
+            SIGTERM and SIGINT stop both gracefully. SIGHUP reloads the files of --routes and --policy.
             """)
 
     @Argument(help: ArgumentHelp("Its name in the registry, in the namespace of its identity.", valueName: "service"))
@@ -89,7 +90,8 @@ struct SidecarCommand: AsyncParsableCommand {
             services: TelemetryExporter.fromEnvironment() + [store], gracefulShutdownSignals: [.sigterm, .sigint],
             logger: logger)
         group.services.append(.init(service: sidecar, successTerminationBehavior: .gracefullyShutdownGroup))
-        try await ServiceGroup(configuration: group).run()
+        let services = ServiceGroup(configuration: group)
+        try await HangupSignal.handling(logger: logger) { try await services.run() }
         if sidecar.exitStatus != 0 { throw ExitCode(sidecar.exitStatus) }
     }
 

@@ -1,8 +1,7 @@
+import ApusHosting
 import ApusMessaging
-import ApusOTLP
 import ApusObservability
 import ApusPrimitives
-import ApusRuntime
 import ArgumentParser
 import Foundation
 import Logging
@@ -26,6 +25,7 @@ struct BrokerCommand: AsyncParsableCommand {
     var dataDir: String
     @Option(help: ArgumentHelp("The address to listen on; port 0 picks a free one.", valueName: "host:port"))
     var listen = BrokerPlace.defaultAddress
+    @OptionGroup var admin: AdminOptions
 
     private struct Failure: Error, CustomStringConvertible {
         let description: String
@@ -42,9 +42,10 @@ struct BrokerCommand: AsyncParsableCommand {
         let broker = try EmbeddedBroker(directory: dataDir, logger: logger)
         let server = BrokerServer(broker, host: host, port: port, logger: logger)
         async let _ = announce(server, on: HostPort.bracketed(host))
+        let services = admin.surrounding([broker, server], name: "broker", logger: logger) { _ = try await server.port }
         do {
-            try await runUntilSignal(
-                TelemetryExporter.fromEnvironment() + [broker, server], shutdownTimeout: Self.shutdownLimit,
+            try await runServer(
+                services, shutdownTimeout: Self.shutdownLimit,
                 cancellationTimeout: Self.shutdownLimit, logger: logger)
         } catch {
             throw Failure(description: "cannot serve \(dataDir) at \(listen): \(error)")

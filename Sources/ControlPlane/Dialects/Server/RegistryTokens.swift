@@ -1,6 +1,7 @@
 import ApusCoordination
 import ApusDocuments
 import ApusJSON
+import ApusPrimitives
 import ApusText
 import Crypto
 import Foundation
@@ -12,7 +13,7 @@ public struct RegistryTokens: Sendable {
     private static let lengths = 16...256
 
     /// Digests, so that the time of a comparison says nothing about a token, and no description shows one.
-    private let digests: Set<SHA256.Digest>
+    private let digests: Locked<Set<SHA256.Digest>>
 
     /// - Parameter tokens: at least one, each of 16 to 256 printable ASCII characters without spaces.
     /// - Throws: `CoordinationError` `.invalidRequest`, which does not quote the token.
@@ -24,7 +25,7 @@ public struct RegistryTokens: Sendable {
                 "token \(invalid + 1) is not \(Self.lengths.lowerBound) to \(Self.lengths.upperBound) "
                     + "printable ASCII characters without spaces")
         }
-        digests = Set(tokens.map(Self.digest))
+        digests = Locked(Set(tokens.map(Self.digest)))
     }
 
     /// Reads one token from each line that is not blank or a `#` comment.
@@ -42,8 +43,14 @@ public struct RegistryTokens: Sendable {
         }
     }
 
+    /// Replaces the tokens in all copies of this value.
+    package func replace(with other: RegistryTokens) {
+        let new: Set<SHA256.Digest> = other.digests.withLock { $0 }
+        digests.withLock { $0 = new }
+    }
+
     func contains(_ token: String?) -> Bool {
-        token.map { digests.contains(Self.digest($0)) } ?? false
+        token.map(Self.digest).map { digest in digests.withLock { $0.contains(digest) } } ?? false
     }
 
     /// - Throws: `Problem` 403, which begins with the words that Consul's clients look for.

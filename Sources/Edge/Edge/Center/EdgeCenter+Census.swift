@@ -39,6 +39,7 @@ extension EdgeCenter {
             try await ledger.refresh()
             try await publishCensus(&watch)
             try await judgeTrial(&watch)
+            EdgeMetrics.recordStoreContact()
         }
         throw CancellationError()
     }
@@ -66,6 +67,7 @@ extension EdgeCenter {
         enroll(for: state)
         var census = FleetCensus(running: state.copy.running)
         for (name, health) in listener.health.sorted(by: { $0.key < $1.key }) { census.count(name, health, in: state) }
+        EdgeMetrics.record(census, in: state)
         let enrolled = enrolled.withLock { $0 }
         if enrolled.running == census.running {
             (census.trial.enrolled, census.rest.enrolled) = (enrolled.trial, enrolled.rest)

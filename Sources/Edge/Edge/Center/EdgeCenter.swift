@@ -58,6 +58,7 @@ public final class EdgeCenter: Service {
     ///
     /// - Throws: `EdgeError` `.unavailable` when it cannot listen.
     public func run() async throws {
+        EdgeMetrics.recordStoreContact()
         do {
             try await cancelWhenGracefulShutdown { [self] in
                 try await waitForStore()
@@ -91,7 +92,8 @@ public final class EdgeCenter: Service {
             return session.offer(state.copy, to: health, isChosen: state.chooses(peer.name), interval: interval)
         case .reports:
             let bytes = request.remaining
-            try await reports.append(EdgeReport.list(from: &request), bytes: bytes)
+            let list: [EdgeReport] = try EdgeReport.list(from: &request)
+            try await EdgeMetrics.counting(list.count) { try await reports.append(list, bytes: bytes) }
             return []
         case .read:
             let budget = try request.readSpan()

@@ -11,6 +11,18 @@ struct RuleMachine: Sendable {
 
     init(_ rule: RuleGroup.Rule) { self.rule = rule }
 
+    /// Continues where the previous version of the rule has stopped.
+    mutating func resume(from old: RuleMachine) {
+        alerts = old.alerts
+        evaluatedAt = old.evaluatedAt
+        written = old.written
+    }
+
+    /// Returns the markers that end its series when the rule is removed.
+    func staleSeries(at now: Int64) -> [Series] {
+        written.sorted().map { Series(labels: $0, samples: [Sample(time: now, value: Sample.staleValue)]) }
+    }
+
     /// - Returns: the series to store, with stale markers for those that are gone, and the alerts that were resolved.
     mutating func evaluate(in scope: TemplateScope, limit: Int, at now: Int64) -> (series: [Series], resolved: [Alert])
     {

@@ -9,12 +9,12 @@ import NIOCore
 struct ProgramAccess: Sendable {
     private let gate: Gate
     private let browsers: BrowserGuard
-    private let senderDigest: SHA256.Digest?
+
+    private var senderDigest: SHA256.Digest? { gate.tokens.current.senderDigest }
 
     init(gate: Gate, settings: ConsoleSettings) {
         self.gate = gate
         browsers = BrowserGuard(hostNames: settings.hostNames.union([settings.host]))
-        senderDigest = settings.ingestToken.map { SHA256.hash(data: Array($0.utf8)) }
     }
 
     /// - Throws: `Problem` 401, 403 or 429.

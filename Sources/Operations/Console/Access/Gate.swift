@@ -35,8 +35,7 @@ struct Gate: Sendable {
     static let maximumNameLength = 64
 
     let config: ConfigManager?
-    private let tokenDigest: SHA256.Digest?
-    private let throttle: TokenThrottle?
+    let tokens: ConsoleTokens
     private let isOpen: Bool
     /// It shows only what a control plane has. Such consoles have run without tokens, and an upgrade must not lock their
     /// operators out.
@@ -45,10 +44,11 @@ struct Gate: Sendable {
     init(settings: ConsoleSettings, config: ConfigManager?, isPlain: Bool) {
         self.config = config
         self.isPlain = isPlain && settings.token == nil
-        tokenDigest = settings.token.flatMap { $0.isEmpty ? nil : Self.digest($0) }
-        throttle = TokenThrottle(tokens: [settings.token, settings.ingestToken].compactMap(\.self))
+        tokens = ConsoleTokens(settings)
         isOpen = settings.isOpen
     }
+
+    private var tokenDigest: SHA256.Digest? { tokens.current.digest }
 
     var hasOwnToken: Bool { tokenDigest != nil }
 
@@ -79,7 +79,8 @@ struct Gate: Sendable {
     /// - Parameter name: what the visitor calls themselves; it counts only with the console's own token, which has no holder.
     func visitor(token: String?, name: String = "", at address: String?) -> Visitor {
         let place = "console at \(address ?? "an unknown address")"
-        if let throttle, let token, !token.isEmpty, config?.access(token: token).holder == nil,
+        if let throttle = tokens.current.throttle, let token, !token.isEmpty,
+            config?.access(token: token).holder == nil,
             let backoff = throttle.backoff(after: token, from: address ?? "")
         {
             return Visitor(author: place, isAdmitted: false, mayChange: false, retryAfter: backoff)

@@ -21,6 +21,8 @@ package struct DNSContent: Sendable {
     private var zones: [AuthoritativeZone] = []
     private var zoneIndices: [DNSName: Int] = [:]
 
+    var zoneCount: Int { zones.count }
+
     /// A line for each zone and each steered name.
     package var summary: [String] {
         zones.map { "zone \($0.apex) has \($0.recordCount) records" }

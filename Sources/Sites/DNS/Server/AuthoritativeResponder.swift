@@ -1,6 +1,7 @@
 import ApusChannels
 import ApusPrimitives
 import ApusSiteHealth
+import Metrics
 
 /// Answers from the latest files and the latest view.
 final class AuthoritativeResponder: DNSResponder {
@@ -12,10 +13,12 @@ final class AuthoritativeResponder: DNSResponder {
 
     private let time: TimeSource
     private let state: Locked<State>
+    private let metrics: QueryMetrics = QueryMetrics()
 
     init(_ content: DNSContent, time: TimeSource) {
         self.time = time
         state = Locked(State(authority: DNSAuthority(content, view: SiteView(sites: [], hasMajority: false))))
+        recordMetrics()
     }
 
     /// The new answers are made and the old ones freed outside the lock, so that queries do not wait for either.
@@ -30,21 +33,37 @@ final class AuthoritativeResponder: DNSResponder {
                 if isDone { state.authority = new }
             }
         }
+        recordMetrics()
+    }
+
+    private func recordMetrics() {
+        let authority: DNSAuthority = state.withLock { $0.authority }
+        let names: [SteeredName] = authority.content.names
+        let unhealthy: Int = names.count { name in !name.sites.contains { authority.view[$0.name]?.condition == .up } }
+        Gauge(label: "apus_dns_zones").record(authority.content.zoneCount)
+        Gauge(label: "apus_dns_steered_names").record(names.count)
+        Gauge(label: "apus_dns_names_without_healthy_site").record(unhealthy)
     }
 
     func answer(_ query: DNSQuery, from source: ClientAddress, isDatagram: Bool) -> DNSResponse? {
+        metrics.count(query, isDatagram: isDatagram)
         let (authority, luck) = state.withLock { ($0.authority, $0.random.next()) }
         if isDatagram, let limit = authority.content.rateLimit {
             let now = time.now()
             switch state.withLock({ $0.limiter.admit(source, limit: limit, at: now) }) {
             case .answer: break
-            case .drop: return nil
+            case .drop:
+                metrics.dropped.increment()
+                return nil
             case .truncate:
+                metrics.truncated.increment()
                 var response = DNSResponse(code: query.fault ?? .success)
                 response.isTruncated = true
                 return response
             }
         }
-        return authority.answer(query, from: source, luck: luck)
+        let response: DNSResponse = authority.answer(query, from: source, luck: luck)
+        metrics.count(response)
+        return response
     }
 }

@@ -4,6 +4,7 @@ import ApusPrimitives
 package import ApusStorage
 import Foundation
 public import Logging
+import Metrics
 public import ServiceLifecycle
 import Synchronization
 
@@ -46,13 +47,13 @@ public final class EmbeddedBroker: ReplayableBroker, Service {
         thread.start()
     }
 
-    /// Reports the lag as metrics, and closes the broker at a graceful shutdown.
+    /// Samples the gauges, and closes the broker at a graceful shutdown.
     ///
     /// - Throws: `failed` when a write has.
     public func run() async throws {
         defer { beginClosing() }
         try await withThrowingDiscardingTaskGroup { tasks in
-            tasks.addTask { await TopicStatus.meter(self.topics) }
+            tasks.addTask { await TopicStatus.meter { try await self.perform { $0.folder.sampleMetrics() } } }
             try await withGracefulShutdownHandler {
                 try await stopped.value
             } onGracefulShutdown: {
@@ -81,7 +82,12 @@ public final class EmbeddedBroker: ReplayableBroker, Service {
     @discardableResult
     public func publish(_ messages: [Message], to topic: String, options: PublishOptions) async throws -> PublishReceipt
     {
-        try await messages.tracingPublish(to: topic) { try await send($0, to: topic, options) }
+        do {
+            return try await messages.tracingPublish(to: topic) { try await send($0, to: topic, options) }
+        } catch let error as MessagingError {
+            BrokerMetrics.rejected(error.code).increment(by: messages.count)
+            throw error
+        }
     }
 
     private func send(_ messages: [Message], to topic: String, _ options: PublishOptions) async throws -> PublishReceipt

@@ -1,4 +1,5 @@
 import ApusStorage
+import Metrics
 
 /// Feeds a group's `Dispatcher` from the log, and records what its members do.
 final class GroupReader {
@@ -11,6 +12,7 @@ final class GroupReader {
     var members = 0
     /// How far each partition was read. One whose window is full falls behind, and the others go on.
     private var marks: [LogMark] = []
+    private lazy var metrics: BrokerMetrics.Group = BrokerMetrics.Group(topic: topic.state.topic.name, group: name)
 
     init(_ group: ConsumerGroup, topic: TopicLog) {
         (self.topic, name, dispatcher) = (topic, group.name, Dispatcher(group))
@@ -54,6 +56,8 @@ final class GroupReader {
             }
         }
         if !firsts.isEmpty { topic.record(.firstAttempts(group: name, OffsetSet(firsts)), synced: false) }
+        metrics.delivered.increment(by: deliveries.count)
+        metrics.redelivered.increment(by: deliveries.count - firsts.count)
         return deliveries
     }
 
@@ -69,6 +73,7 @@ final class GroupReader {
             return
         }
         let finished = dispatcher.acknowledge(tags, by: member)
+        metrics.acknowledged.increment(by: finished.count)
         if !finished.isEmpty { topic.record(.finished(group: name, OffsetSet(finished))) }
     }
 

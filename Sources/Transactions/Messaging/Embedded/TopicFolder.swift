@@ -110,6 +110,12 @@ final class TopicFolder {
         }.sorted { $0.name < $1.name }
     }
 
+    /// Records the gauges that only this engine has, and returns `status` for the others.
+    func sampleMetrics() -> [TopicStatus] {
+        BrokerMetrics.sample(logs, in: installation.folder.path)
+        return status
+    }
+
     /// When the next turn is due, if nobody asks for one.
     var nextDue: UnixTime {
         var due = readers.reduce(lastUpkeep + Self.upkeepMilliseconds) { min($0, $1.dispatcher.nextDue) }

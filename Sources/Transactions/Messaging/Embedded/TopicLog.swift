@@ -2,6 +2,7 @@ import ApusPrimitives
 import ApusStorage
 import Foundation
 import HeapModule
+import Metrics
 
 /// A topic on disk. A change first reserves its space, then is recorded, and is written by the next `commit`.
 final class TopicLog {
@@ -22,6 +23,7 @@ final class TopicLog {
     private(set) var state: TopicState
     private var pending = ByteWriter()
     private var needsSync = false
+    private lazy var published: Counter = BrokerMetrics.published(to: state.topic.name)
     /// Set when a segment may have become obsolete.
     var needsSweep = true
     /// How far the `WaitClock` is ahead of the wall clock. Due times are by the former, the times of messages by the latter.
@@ -78,6 +80,7 @@ final class TopicLog {
             if due > now { record(.scheduled(stored), synced: false) } else { append(stored, at: now) }
         }
         needsSync = needsSync || options.durability == .synced
+        published.increment(by: messages.count)
         return PublishReceipt(durability: options.durability, offset: first < state.nextOffset ? first : nil)
     }
 

@@ -22,7 +22,7 @@ def reload(folder):
         os.rename(write(f"{folder}/next", "new A 192.0.2.9\n"), f"{folder}/more")
         eventually(lambda: server.data("new.example.test", "A") == ["192.0.2.9"])
         server.process.send_signal(signal.SIGHUP)
-        eventually(lambda: read(server.log).count("were read again") == 2)
+        eventually(lambda: read(server.log).count("reloaded zones") == 2)
 
         second = subprocess.run([PROGRAM, "dns", "--zone", zone, "--listen", str(server.port)], capture_output=True, text=True, timeout=PATIENCE)
         assert second.returncode == 1 and f"port {server.port} of 127.0.0.1: Address already in use" in second.stderr, second

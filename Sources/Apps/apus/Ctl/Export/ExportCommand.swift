@@ -1,6 +1,7 @@
 import ApusChannels
 import ApusCoordination
 import ApusEtcd
+import ApusHosting
 import ApusKV
 import ApusPrimitives
 import ApusText
@@ -44,7 +45,18 @@ struct ExportCommand: CtlLeaf {
             upstreams: UpstreamBuilder(directory: directory, services: services, logger: logger), proxy: proxy,
             directives: directives, file: try output.map { try UpstreamFile(path: $0, check: check, reload: reload) },
             logger: logger)
-        if !watch { try await checkAccess(to: store) }
+        guard watch else {
+            try await checkAccess(to: store)
+            return try await run(exporter, store: store, directory: directory, interval: interval)
+        }
+        try await HangupSignal.handling(logger: logger) {
+            try await run(exporter, store: store, directory: directory, interval: interval)
+        }
+    }
+
+    private func run(_ exporter: ProxyExporter, store: EtcdStore, directory: ServiceDirectory, interval: Duration)
+        async throws
+    {
         try await withThrowingTaskGroup { group in
             if watch {
                 let signals = InterruptSignals()

@@ -37,6 +37,7 @@ enum ServerHelp {
 
         SIGTERM and SIGINT stop the node gracefully. Exit status: 0 after a signal, 64 for an invalid flag, 1 for any other
         failure, with one line on standard error. When the node accepts connections, it prints `client URL` on standard output.
+        SIGHUP reloads the certificates, --registry-token-file and --config-key-file.
 
         """
 

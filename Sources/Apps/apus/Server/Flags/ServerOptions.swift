@@ -44,6 +44,8 @@ struct ServerOptions: Sendable {
     var hosts: [String] = []
     var log = LogChoices()
     var dialects: DialectOptions?
+    /// Empty without --config-file.
+    var configFile: String = ""
     /// Given flags that have no effect, with the reason.
     var withoutEffect: [String] = []
     /// Warnings for the log.
@@ -93,6 +95,7 @@ struct ServerOptions: Sendable {
             given = try readFile(path)
         }
         try self.init(given, remarks: remarks)
+        configFile = path
     }
 
     init(_ given: GivenValues, remarks: [String] = []) throws(ServerFlaw) {

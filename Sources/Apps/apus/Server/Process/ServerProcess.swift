@@ -1,4 +1,5 @@
 import ApusControlPlane
+import ApusHosting
 import ApusOTLP
 import ApusObservability
 import ApusPrimitives
@@ -42,6 +43,7 @@ enum ServerProcess {
             // A member that fails shuts down gracefully too, and a stopped one endangers the quorum.
             configuration.services.insert(
                 contentsOf: TelemetryExporter.fromEnvironment(reportsStop: false).map { .init(service: $0) }, at: 0)
+            configuration.services.insert(contentsOf: reloadHandlers(options).map { .init(service: $0) }, at: 0)
             if let dialects = options.dialects {
                 let service = MemberDialects(dialects: dialects, options: options, server: server, logger: logger)
                 configuration.services.append(
@@ -49,7 +51,8 @@ enum ServerProcess {
             }
             configuration.maximumGracefulShutdownDuration = shutdownLimit
             configuration.maximumCancellationDuration = .seconds(10)
-            try await ServiceGroup(configuration: configuration).run()
+            let group = ServiceGroup(configuration: configuration)
+            try await HangupSignal.handling(logger: logger) { try await group.run() }
         } catch let flaw as ServerFlaw {
             throw flaw
         } catch let error as IOError {
@@ -58,6 +61,16 @@ enum ServerProcess {
             let line = "\(error)".replacing("\n", with: " ")
             throw ServerFlaw(line, isUsage: (error as? ControlPlaneError)?.code == .badSettings)
         }
+    }
+
+    private static func reloadHandlers(_ options: ServerOptions) -> [any Service] {
+        var handlers: [any Service] = [options.client, options.peer].filter { !$0.isEmpty }.map {
+            ReloadHandler(certificate: $0.certificate, key: $0.key)
+        }
+        let fixed: [String] = [options.configFile, options.client.authorities, options.peer.authorities]
+            .filter { !$0.isEmpty }
+        if !fixed.isEmpty { handlers.append(ReloadHandler(needingRestart: fixed)) }
+        return handlers
     }
 
     private static func line(_ error: IOError, _ options: ServerOptions) -> String {

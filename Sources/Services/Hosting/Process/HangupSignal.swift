@@ -1,0 +1,88 @@
+import ApusPrimitives
+import ApusRuntime
+import Foundation
+public import Logging
+public import ServiceLifecycle
+import UnixSignals
+
+/// Runs the services of a server until SIGTERM or SIGINT, and then shuts them down in reverse order. SIGHUP calls the
+/// process's `ReloadHandler`s; if it comes from a closed terminal, it acts as SIGTERM.
+///
+/// - Parameters:
+///   - shutdownTimeout: the time after which a graceful shutdown becomes a cancellation; nil for no limit.
+///   - cancellationTimeout: the further time after which the process aborts; nil for no limit.
+/// - Throws: the error of a service.
+public func runServer(
+    _ services: [any Service], shutdownTimeout: Duration? = nil, cancellationTimeout: Duration? = nil, logger: Logger
+) async throws {
+    try await HangupSignal.handling(logger: logger) {
+        try await runUntilSignal(
+            services, shutdownTimeout: shutdownTimeout, cancellationTimeout: cancellationTimeout, logger: logger)
+    }
+}
+
+/// SIGHUP has two meanings: an operator asks for a reload, or the terminal was closed.
+package enum HangupSignal {
+    private static let pollInterval: Duration = .milliseconds(250)
+    /// A signal this close to the loss of the terminal belongs to it. Terminals and shells differ in which comes first.
+    private static let window: Duration = .seconds(2)
+
+    /// Calls the running `ReloadHandler`s at each SIGHUP while `body` runs.
+    ///
+    /// - Parameter outlivesTerminal: whether the process goes on without its terminal, as it does under `nohup`.
+    package static func handling(outlivesTerminal: Bool = false, logger: Logger, _ body: () async throws -> Void)
+        async throws
+    {
+        let followsTerminal: Bool = !outlivesTerminal && !isIgnored && terminalError == nil
+        let signals = await UnixSignalsSequence(trapping: .sighup)
+        let last: Locked<ContinuousClock.Instant?> = Locked(nil)
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            defer { group.cancelAll() }
+            group.addTask {
+                for await _ in signals {
+                    last.withLock { $0 = .now }
+                    let handlers: [ReloadHandler] = ReloadHandler.running
+                    if handlers.isEmpty { logger.answering.notice("SIGHUP: there are no files to reload") }
+                    for handler in handlers { await handler.reload(logger: logger) }
+                }
+            }
+            if followsTerminal { group.addTask { try await stopWithTerminal(lastSignal: last) } }
+            try await body()
+        }
+    }
+
+    /// A job that was disowned loses its terminal without a signal, and a later one is a reload.
+    private static func stopWithTerminal(lastSignal: Locked<ContinuousClock.Instant?>) async throws {
+        var lastSeen: ContinuousClock.Instant = .now
+        while terminalError != ENXIO, terminalError != EIO {
+            lastSeen = .now
+            try await Task.sleep(for: pollInterval)
+        }
+        for _ in 0..<Int(window / pollInterval) {
+            if let time = lastSignal.withLock({ $0 }), time > lastSeen - window {
+                kill(getpid(), SIGTERM)
+                return
+            }
+            try await Task.sleep(for: pollInterval)
+        }
+    }
+
+    /// Why the controlling terminal cannot be opened; nil if it can.
+    private static var terminalError: Int32? {
+        let descriptor: Int32 = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC)
+        guard descriptor >= 0 else { return errno }
+        close(descriptor)
+        return nil
+    }
+
+    private static var isIgnored: Bool {
+        var action = sigaction()
+        sigaction(SIGHUP, nil, &action)
+        #if os(Linux)
+            let handler = action.__sigaction_handler.sa_handler
+        #else
+            let handler = action.__sigaction_u.__sa_handler
+        #endif
+        return unsafeBitCast(handler, to: Int.self) == unsafeBitCast(SIG_IGN, to: Int.self)
+    }
+}

@@ -1,0 +1,101 @@
+import ApusChannels
+import ApusHTTP
+import ApusPrimitives
+import Foundation
+package import Logging
+import Metrics
+public import ServiceLifecycle
+
+/// Reads a configuration again when the process gets SIGHUP. It takes effect while it runs as a service, anywhere in a
+/// process that was started by `runServer`, `ServiceHost.runService` or `AppProcess.run`.
+///
+/// ```swift
+/// host.add(ReloadHandler("prices") { try prices.replace(with: PriceList(file: path)) })
+/// ```
+///
+/// Each result is logged, and recorded in the gauge `apus_config_last_reload_successful`.
+public final class ReloadHandler: Service {
+    private struct Failure: Error, CustomStringConvertible {
+        let description: String
+    }
+
+    package static let metric: String = "apus_config_last_reload_successful"
+    private static let registered: Locked<[ReloadHandler]> = Locked([])
+
+    /// The handlers that run in this process, sorted by name.
+    static var running: [ReloadHandler] { registered.withLock { $0 }.sorted { $0.name < $1.name } }
+
+    package let name: String
+    private let isWatched: Bool
+    private let action: @Sendable () async throws -> Void
+    private let lock: ApusChannels.Semaphore = .init(permits: 1)
+    private let lastResult: Locked<Bool?> = Locked(nil)
+
+    /// - Parameters:
+    ///   - name: the configuration's name in the log and in the label `config`, such as "rules".
+    ///   - action: reads and applies it. If it throws, it must have changed nothing. Calls never overlap.
+    public convenience init(_ name: String, action: @escaping @Sendable () async throws -> Void) {
+        self.init(name, isWatched: false, action: action)
+    }
+
+    /// - Parameter isWatched: the files are also applied without a signal. The gauge would miss that, so there is none.
+    package init(_ name: String, isWatched: Bool, action: @escaping @Sendable () async throws -> Void) {
+        self.name = name
+        self.isWatched = isWatched
+        self.action = action
+    }
+
+    /// Reports an unusable pair. The next handshake switches to a usable one in any case.
+    package convenience init(certificate: String, key: String) {
+        self.init("certificate \(certificate)", isWatched: true) {
+            _ = try CertificateFiles(certificate: certificate, key: key)
+        }
+    }
+
+    /// Reports a change of files that are read only at the start, so that nobody believes it to be in force.
+    package convenience init(needingRestart paths: [String]) {
+        let contents: [Data?] = paths.map { FileManager.default.contents(atPath: $0) }
+        self.init("startup files") {
+            let changed = zip(paths, contents).filter { FileManager.default.contents(atPath: $0.0) != $0.1 }.map(\.0)
+            guard changed.isEmpty else {
+                throw Failure(description: "changes to \(changed.joined(separator: ", ")) need a restart")
+            }
+        }
+    }
+
+    /// Whether the last reload succeeded; nil before the first.
+    package var isSuccessful: Bool? { lastResult.withLock { $0 } }
+
+    /// Returns at graceful shutdown or cancellation.
+    public func run() async {
+        Self.registered.withLock { $0.append(self) }
+        try? await gracefulShutdown()
+        Self.registered.withLock { $0.removeAll { $0 === self } }
+    }
+
+    /// - Returns: the error message, or nil after a success.
+    @discardableResult
+    package func reload(logger: Logger) async -> String? {
+        var failure: String?
+        do {
+            try await lock.withPermit { try await action() }
+            logger.answering.notice("reloaded \(name)")
+        } catch {
+            failure = "cannot reload \(name), keeping the previous state: \(error)"
+            logger.answering.error("\(failure ?? "")")
+        }
+        let isSuccessful: Bool = failure == nil
+        lastResult.withLock { $0 = isSuccessful }
+        if !isWatched { Gauge(label: Self.metric, dimensions: [("config", name)]).record(isSuccessful ? 1 : 0) }
+        return failure
+    }
+}
+
+extension Logger {
+    /// Logs notices at any level: a signal has no other way to respond to the operator who sent it.
+    var answering: Logger {
+        var logger: Logger = self
+        logger.logLevel = min(logLevel, .notice)
+        return logger
+    }
+}
