@@ -67,7 +67,7 @@ enum PlatformMetrics {
         "apus_saga_active": "Sagas that this coordinator runs.",
         "apus_saga_alerts_total": "Steps that became overdue.",
         "apus_saga_compensations_total": "Attempts of compensations and cancels.",
-        "apus_saga_interventions_total": "Steps that were retried or resolved by hand.",
+        "apus_saga_interventions_total": "Retries, resolutions, signals and cancellations by operators.",
         "apus_saga_overdue": "Sagas with an overdue step.",
         "apus_saga_postponed_total": "Attempts that the retry budget postponed.",
         "apus_saga_step_duration_seconds": "Time that attempts of steps took.",
