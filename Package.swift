@@ -21,6 +21,7 @@ let uncheckedAccess: SwiftSetting = .unsafeFlags(["-enforce-exclusivity=unchecke
 /// The settings of single modules. Channels needs `Builtin` for Task+Immediate.swift.
 let moreSettings: [String: [SwiftSetting]] = [
     "Channels": [.enableExperimentalFeature("BuiltinModule")], "Gateway": [uncheckedAccess],
+    "HTTP": [uncheckedAccess],
 ]
 
 /// Hosting replaces the trap after an error in `main`; see ErrorInMain.swift. Since tools version 6.2, a dependency may

@@ -13,9 +13,8 @@ package enum ASCII {
     /// `tchar`: what methods and field names are made of.
     @inlinable @inline(__always)
     package static func isToken(_ byte: UInt8) -> Bool {
-        if byte < 64 { return (0x03FF_6CFA_0000_0000 as UInt64) >> UInt64(byte) & 1 == 1 }
-        if byte < 128 { return (0x57FF_FFFF_C7FF_FFFE as UInt64) >> UInt64(byte &- 64) & 1 == 1 }
-        return false
+        let members: UInt64 = byte < 64 ? 0x03FF_6CFA_0000_0000 : 0x57FF_FFFF_C7FF_FFFE
+        return byte < 128 && members &>> UInt64(byte) & 1 == 1
     }
 
     /// What a field value may hold: visible characters, blanks, and bytes that are not ASCII.

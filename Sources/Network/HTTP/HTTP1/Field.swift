@@ -132,13 +132,13 @@ extension Field {
         var index = start
         while index < end {
             let nameStart = index
-            while ASCII.isToken(bytes[index]) { index += 1 }
+            while ASCII.isToken(bytes[index]) { index &+= 1 }
             let nameEnd = index
             guard nameEnd > nameStart, bytes[index] == ASCII.colon else { throw .malformed }
             index += 1
             while bytes[index] == ASCII.space || bytes[index] == ASCII.tab { index += 1 }
             let valueStart = index
-            while ASCII.isFieldValue(bytes[index]) { index += 1 }
+            index = endOfValue(in: bytes, from: index)
             guard bytes[index] == ASCII.carriageReturn, bytes[index + 1] == ASCII.lineFeed else { throw .malformed }
             var valueEnd = index
             while valueEnd > valueStart, bytes[valueEnd - 1] == ASCII.space || bytes[valueEnd - 1] == ASCII.tab {
@@ -151,6 +151,22 @@ extension Field {
                 Field(
                     kind: FieldKind(bytes[name]), name: name, value: Span(valueStart, valueEnd), end: Int32(index)))
         }
+    }
+
+    /// Returns the index of the first byte that a field value may not hold. The head's last CR LF is such a byte.
+    @inline(__always)
+    private static func endOfValue(in bytes: UnsafeRawBufferPointer, from start: Int) -> Int {
+        let ones: UInt64 = 0x0101_0101_0101_0101
+        var index = start
+        while index &+ 8 <= bytes.count {
+            let word = UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: index, as: UInt64.self))
+            // The lowest bit that is set belongs to the first byte below 0x20, or equal to 0x7F.
+            let controls = ((word &- 0x20 &* ones) | ((word ^ (0x7F &* ones)) &- ones)) & ~word & (0x80 &* ones)
+            index &+= controls.trailingZeroBitCount / 8
+            if controls != 0 { break }
+        }
+        while ASCII.isFieldValue(bytes[index]) { index &+= 1 }
+        return index
     }
 
     /// Marks the fields that `Connection` names as concerning this connection only. What the message needs to be

@@ -14,8 +14,15 @@ package enum BodyLength: Hashable, Sendable {
 /// again for all requests of a connection, so that reading a head allocates nothing.
 @usableFromInline
 package struct RequestHead: Sendable {
+    @usableFromInline
     package enum Method: UInt8, Sendable {
         case get, head, post, put, delete, options, patch, connect, trace, other
+
+        /// The synthesized one is a generic call from another module, a dozen times for each request.
+        @inlinable
+        package static func == (left: Self, right: Self) -> Bool {
+            unsafeBitCast(left, to: UInt8.self) == unsafeBitCast(right, to: UInt8.self)
+        }
 
         /// Whether doing it twice is as good as doing it once (RFC 9110, 9.2.2).
         package var isIdempotent: Bool {

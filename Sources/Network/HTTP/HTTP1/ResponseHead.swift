@@ -66,7 +66,7 @@ package struct ResponseHead: Sendable {
     private mutating func understandFields(_ bytes: UnsafeRawBufferPointer, forHead: Bool) -> Bool {
         var length: Int?
         var chunked = false
-        var connectionFields = 0
+        var namesFields = false
         var closes = false
         for field in fields {
             switch field.kind {
@@ -77,10 +77,14 @@ package struct ResponseHead: Sendable {
                 guard !chunked, bytes[field.value].isText("chunked") else { return false }
                 chunked = true
             case .connection:
-                connectionFields += 1
                 bytes[field.value].forEachListElement { option in
-                    if option.isText("close") { closes = true }
-                    if option.isText("keep-alive") { keepAlive = true }
+                    if option.isText("keep-alive") {
+                        keepAlive = true
+                    } else if option.isText("close") {
+                        closes = true
+                    } else {
+                        namesFields = true
+                    }
                 }
             default: break
             }
@@ -88,7 +92,7 @@ package struct ResponseHead: Sendable {
         guard !chunked || length == nil else { return false }
         // A server of HTTP/1.0 knows no chunks, so nobody can tell what comes after them (RFC 9112, 6.1).
         if closes || chunked && isHTTP10 { keepAlive = false }
-        if connectionFields > 0 { Field.markNominated(bytes, in: &fields) }
+        if namesFields { Field.markNominated(bytes, in: &fields) }
         if forHead || status < 200 || status == 204 || status == 304 {
             body = .none
         } else if chunked {
