@@ -1,4 +1,4 @@
-// What the gateway needs to park idle connections, and Swift's modules of the C library leave out.
+// What the gateway needs to park idle connections and to read busy ones, and Swift's modules of the C library leave out.
 #ifdef __linux__
 #include <malloc.h>
 #include <sys/epoll.h>
@@ -14,6 +14,15 @@ static inline int apus_epoll_next(int epoll) {
     struct epoll_event event;
     return epoll_wait(epoll, &event, 1, 0) == 1 ? event.data.fd : -1;
 }
+
+// Reports `socket` whenever new input has arrived.
+static inline int apus_epoll_follow(int epoll, int socket) {
+    struct epoll_event event = {.events = EPOLLIN | EPOLLET, .data = {.fd = socket}};
+    return epoll_ctl(epoll, EPOLL_CTL_ADD, socket, &event);
+}
+
+// The structure is packed, so Swift cannot read its fields.
+static inline int apus_epoll_socket(const struct epoll_event *event) { return event->data.fd; }
 
 // Glibc keeps free pages in the middle of its heaps until it is asked.
 static inline void apus_release_free_pages(void) {

@@ -11,7 +11,7 @@ import Testing
         for _ in 0..<200 {
             let trace = NewTrace(using: &random)
             var text = ByteBuffer()
-            trace.write(to: &text)
+            HeadWriter.write(to: &text) { trace.write(to: &$0) }
             #expect(String(buffer: text) == trace.context.traceparent)
         }
     }

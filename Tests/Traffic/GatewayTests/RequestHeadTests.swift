@@ -322,13 +322,26 @@ import Testing
         #expect(Array("GET / HTTP/1.1\n\n".utf8).withUnsafeBytes { scanner.scan($0) } == .bareLineFeed)
     }
 
+    /// Values are scanned eight bytes at a time.
+    @Test func `a control character is rejected at every position of a value, and no other byte is`() {
+        for byte in UInt8.min...UInt8.max {
+            for position in 0..<20 {
+                var value = [UInt8](repeating: UInt8(ascii: "a"), count: 20)
+                value[position] = byte
+                let bytes = ByteBuffer(bytes: "GET / HTTP/1.1\r\nHost: a\r\nX: ".utf8 + value + "\r\n\r\n".utf8)
+                var head = RequestHead()
+                let isAccepted = (try? head.parse(bytes, within: (targetBytes: 100, fields: 10))) != nil
+                #expect(isAccepted == (byte == 9 || byte >= 32 && byte != 127), "\(byte) at \(position)")
+            }
+        }
+    }
+
     private func write(_ head: RequestHead, trusts: Bool = false) -> [String] {
         var out = ByteBuffer()
-        head.write(
-            to: &out,
-            ForwardedFacts(
-                clientAddress: "10.0.0.1", via: "apus", trustsForwarded: trusts, instanceAuthority: "one:1",
-                timeLeft: 900, traceparent: nil))
+        let facts = ForwardedFacts(
+            clientAddress: "10.0.0.1", via: "apus", trustsForwarded: trusts, instanceAuthority: "one:1",
+            timeLeft: 900, traceparent: nil)
+        HeadWriter.write(to: &out) { head.write(to: &$0, facts) }
         return String(buffer: out).split(separator: "\r\n").map(String.init)
     }
 

@@ -34,8 +34,8 @@ struct CacheFilter: RequestFilter {
         else { return .pass }
         let origin = request.trustsForwarded ? Self.originFields.map { request.header($0) ?? "" } : []
         let scope = "\(scope) \(request.isSecure) \(origin.joined(separator: "\n"))"
-        let timeout = min(cache.lockTimeout, request.forwarding?.timeout ?? cache.lockTimeout)
-        return serve(request, control, scope: scope, waits: 0, until: .now() + TimeAmount(timeout))
+        let timeout = min(TimeAmount(cache.lockTimeout), request.forwarding?.timeout ?? .nanoseconds(.max))
+        return serve(request, control, scope: scope, waits: 0, until: .now() + timeout)
     }
 
     /// - Parameters:

@@ -10,7 +10,7 @@ import NIOCore
 #endif
 
 extension ClientHandler: Downstream {
-    private var plaintextWriter: SocketWriter? { peer.isTLS || peer.mutual != nil ? nil : writer }
+    private var plaintextWriter: DirectSocket? { peer.isTLS || peer.mutual != nil ? nil : writer }
 
     func sendContinue() {
         guard inbound.readableBytes == 0 else { return }
@@ -30,7 +30,7 @@ extension ClientHandler: Downstream {
         let output = worker.borrowOutput()
         self.output = output
         guard !isBareTunnel else { return }
-        output.append { out in
+        output.appendHead { out in
             head.writeStatusLine(to: &out)
             head.writeFields(to: &out, answering: request, isOwn: isOwn)
             if framing == .chunked { head.announceChunks(to: &out) }

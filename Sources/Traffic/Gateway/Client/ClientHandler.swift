@@ -11,7 +11,7 @@ import NIOTLS
 
 /// A client's connection: reads HTTP/1.1 requests strictly one after the other, and writes their responses in that
 /// order. If the client begins with the preface of HTTP/2, it passes everything on to an `HTTP2ClientHandler`.
-final class ClientHandler: ChannelDuplexHandler, AlarmTarget {
+final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
     typealias InboundIn = ByteBuffer
     typealias OutboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
@@ -46,7 +46,7 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget {
 
     /// Borrowed from the worker for one response, so that an idle connection has none.
     var output: Output?
-    var writer: SocketWriter?
+    var writer: DirectSocket?
     var responseIsChunked = false
     var outputIsShut = false
     var unsentWatch = UnsentWatch()
@@ -167,6 +167,9 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget {
         case .discarding, .lingering, .closed: true
         }
     }
+
+    /// An HTTP/2 connection has a flow control of its own, which only the channel asks.
+    var takesInput: Bool { http2 == nil && takesMore }
 
     func requestTakesMore() {
         guard readHeld, takesMore, let context else { return }

@@ -91,7 +91,7 @@ final class HTTP2ClientStream: Downstream {
         request.worker.withScratch { lines, headers in
             let start = Int(head.statusSpan.start)
             head.bytes.withUnsafeReadableBytes { headers.append(pseudo: ":status", $0[Span(start, start + 3)]) }
-            head.writeFields(to: &lines, answering: request, isOwn: isOwn)
+            HeadWriter.write(to: &lines) { head.writeFields(to: &$0, answering: request, isOwn: isOwn) }
             headers.append(lines: &lines) { name in
                 if name.isExactly("content-length") { return request.isGRPC ? nil : .literal }
                 return name.isExactly("set-cookie") ? .never : .indexed

@@ -58,7 +58,7 @@ extension Request {
         if let new = head.method == .connect ? host : edits.target {
             out.writeString(new)
         } else {
-            head.writeTarget(to: &out)
+            HeadWriter.write(to: &out) { head.writeTarget(to: &$0) }
         }
         out.writeStaticString(head.isHTTP10 ? " HTTP/1.0\r\n" : " HTTP/1.1\r\n")
         out.writeField("host", host)

@@ -61,6 +61,6 @@ extension ClientHandler {
             .writeBufferWaterMark, value: .init(low: settings.lowWaterBytes, high: settings.highWaterBytes))
         try channel.pipeline.syncOperations.addHandler(self)
         try acceptMutualTLS(on: channel)
-        writer = SocketWriter.install(in: channel, batch: worker.batch)
+        writer = DirectSocket.install(in: channel, batch: worker.batch, reader: self)
     }
 }

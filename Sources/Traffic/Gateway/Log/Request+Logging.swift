@@ -1,5 +1,6 @@
 import ApusCoordination
 import ApusHTTP
+import ApusObservability
 import ApusTraffic
 import Logging
 import NIOCore
@@ -40,10 +41,7 @@ extension Request {
     }
 
     private var traceparent: String? {
-        guard let trace = exchange?.newTrace else { return header("traceparent") }
-        var text = ByteBuffer()
-        trace.write(to: &text)
-        return String(buffer: text)
+        exchange?.newTrace?.context.traceparent ?? header("traceparent")
     }
 
     func logMetadata(took: TimeAmount) -> Logger.Metadata {

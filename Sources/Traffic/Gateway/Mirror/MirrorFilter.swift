@@ -23,7 +23,7 @@ final class MirrorFilter: RequestFilter {
         self.canary = canary
         self.now = now
         forwarding = Forwarding(label: "\(route.name) (mirror)", to: record.rule.cluster, worker: worker)
-        forwarding.timeout = route.timeout ?? Self.defaultTimeout
+        forwarding.timeout = TimeAmount(route.timeout ?? Self.defaultTimeout)
         forwarding.limits.maxBodyBytes = Self.maxRequestBytes
         forwarding.retries.maxAttempts = 1
         forwarding.retries.resendsAfterIdleClose = true

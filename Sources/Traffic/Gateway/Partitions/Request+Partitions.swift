@@ -30,11 +30,11 @@ extension Request {
 
     /// Returns when to look for the partition's owner again, or nil if the request has no time left for that.
     func nextOwnerPoll(after now: NIODeadline) -> NIODeadline? {
-        var limit: Duration = min(ServicePartitions.maxWait, worker.settings.stallTimeout)
+        var limit: TimeAmount = TimeAmount(min(ServicePartitions.maxWait, worker.settings.stallTimeout))
         if let timeout = forwarding?.timeout { limit = min(limit, timeout) }
-        if let asked = head.timeoutMilliseconds { limit = min(limit, .milliseconds(asked)) }
+        if let asked = head.timeoutMilliseconds { limit = min(limit, .milliseconds(Int64(asked))) }
         let next: NIODeadline = now + TimeAmount(ServicePartitions.pollInterval)
-        return next < started + injectedDelay + TimeAmount(limit) ? next : nil
+        return next < started + injectedDelay + limit ? next : nil
     }
 }
 

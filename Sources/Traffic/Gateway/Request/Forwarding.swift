@@ -1,5 +1,6 @@
 import ApusHTTP
 import ApusTraffic
+import NIOCore
 
 /// What one event loop does with the requests that a rule sends to one destination.
 final class Forwarding {
@@ -12,7 +13,7 @@ final class Forwarding {
     var peer: String
     var filters: [any RequestFilter] = []
     /// Until the response begins; nil: as long as `streamIdleTimeout`.
-    var timeout: Duration?
+    var timeout: TimeAmount?
     var limits: RouteLimits.Resolved
     var retries = RetryPlan()
     /// See `TrafficRoute.Destination.isUndefined`.
@@ -35,6 +36,7 @@ final class Forwarding {
 }
 
 extension RetryPlan {
+    @inline(__always)
     func covers(_ response: ResponseHead) -> Bool {
         guard response.status == 200 else { return statuses.contains(response.status) }
         return !grpcStatuses.isEmpty

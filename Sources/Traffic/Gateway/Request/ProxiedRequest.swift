@@ -122,7 +122,7 @@ final class Request {
     private func begin(_ forwarding: Forwarding) throws(RequestFault) {
         guard head.method != .connect || forwarding.allowsConnect else { throw .methodRefused }
         self.forwarding = forwarding
-        cors = forwarding.cors
+        if let policy = forwarding.cors { cors = policy }
         if case .bytes(let count) = head.body, count > maxBodyBytes, !isStream { throw .bodyTooLarge }
         follow(.pass)
     }

@@ -11,7 +11,7 @@ final class RouteTable: Sendable {
         /// Another reading of the request leads to `routes`, whose access rules it must pass too.
         case ambiguous(rule: Int, routes: [Int])
         /// - Parameter route: whose CORS policy applies.
-        case answer(OwnResponse, route: Int?)
+        indirect case answer(OwnResponse, route: Int?)
         case page(OwnPage)
         case refused(RequestFault)
     }

@@ -82,7 +82,7 @@ final class RouteTarget {
         -> Forwarding
     {
         let forwarding = Forwarding(label: route.traffic.name, to: destination.cluster, worker: worker)
-        forwarding.timeout = route.traffic.timeout
+        forwarding.timeout = route.traffic.timeout.map { TimeAmount($0) }
         forwarding.limits = route.options.limits.resolved(with: worker.settings)
         forwarding.retries = route.traffic.retry
         forwarding.isUndefined = destination.isUndefined

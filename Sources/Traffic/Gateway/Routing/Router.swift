@@ -6,18 +6,36 @@ final class Router {
     enum Decision {
         case forward(Forwarding)
         /// - Parameter cors: which pages of other origins may read it.
-        case answer(OwnResponse, cors: CORSPolicy?)
+        indirect case answer(OwnResponse, cors: CORSPolicy?)
         /// `/readyz` and `/metrics` take their time, elsewhere.
         case later(@Sendable () async -> OwnResponse)
     }
 
-    private struct ExposureKey: Hashable {
-        let table: ObjectIdentifier
-        let rule: Int
+    private final class Listener {
+        let name: String
+        let table: RouteTable
+        /// The same rules, for the requests of trusted proxies.
+        let proxied: RouteTable
+        /// One for each rule.
+        let targets: [RouteTarget]
+        /// Those of `table`, then those of `proxied`; each is computed at the first request of its rule.
+        private var exposures: [RouteExposure?]
+
+        init(name: String, table: RouteTable, proxied: RouteTable, targets: [RouteTarget]) {
+            self.name = name
+            self.table = table
+            self.proxied = proxied
+            self.targets = targets
+            exposures = Array(repeating: nil, count: 2 * targets.count)
+        }
+
+        func exposure(of rule: Int, in table: RouteTable, _ routing: Routing) -> RouteExposure? {
+            let index = table === proxied ? targets.count + rule : rule
+            if exposures[index] == nil { exposures[index] = RouteExposure(rule: rule, of: table, routing.policy) }
+            return exposures[index]
+        }
     }
 
-    /// Computed at the first request of each rule.
-    private var exposures: [ExposureKey: RouteExposure] = [:]
     /// Nil unless it is a sidecar's.
     let outbound: OutboundRoutes?
     let crossSite: CrossSiteGuard
@@ -25,8 +43,7 @@ final class Router {
     let connections: ConnectionRouter?
     private let routing: Routing
     private let trust: ProxyTrust
-    /// With one target for each rule. `proxied` has the same rules, for the requests of trusted proxies.
-    private let listeners: [(name: String, table: RouteTable, proxied: RouteTable, targets: [RouteTarget])]
+    private let listeners: [Listener]
 
     init(_ routing: Routing, worker: Worker) {
         self.routing = routing
@@ -44,7 +61,7 @@ final class Router {
                 known[rule] = target
                 return target
             }
-            return (listener.name, table, proxied, targets)
+            return Listener(name: listener.name, table: table, proxied: proxied, targets: targets)
         }
     }
 
@@ -52,14 +69,14 @@ final class Router {
         if request.peer.isTCP { return TCPConnectionObserver.route(request) }
         if let decision = connections?.decision(for: request) { return decision }
         // A connection can outlive its listener for a moment.
-        guard let index = listeners.firstIndex(where: { $0.name == request.peer.listener }) ?? sharedListener else {
+        guard let listener = listeners.first(where: { $0.name == request.peer.listener }) ?? sharedListener else {
             return .answer(.notFound, cors: nil)
         }
         let peer = request.peer
         if trust.trusts(peer) { trust.identifyClient(of: request) } else { request.distrustPeer() }
-        let table = request.isFromTrustedProxy ? listeners[index].proxied : listeners[index].table
+        let table = request.isFromTrustedProxy ? listener.proxied : listener.table
         // Which paths are ambiguous is for the mesh's policy to say, and no path is the sidecar's own.
-        if peer.role == .inbound, !request.head.isAsterisk, let only = listeners[index].targets.first {
+        if peer.role == .inbound, !request.head.isAsterisk, let only = listener.targets.first {
             return .forward(only.choose(for: request))
         }
         if let outbound, peer.role != nil,
@@ -68,13 +85,13 @@ final class Router {
             return outbound.route(request)
         }
         switch table.resolve(request.head, isTLS: request.isSecure, from: peer.address, to: peer.destination) {
-        case .rule(let rule): return forward(request, by: rule, of: table, on: index)
+        case .rule(let rule): return forward(request, by: rule, of: table, on: listener)
         case .ambiguous(let rule, let routes):
             request.otherGuards = routes.flatMap {
                 routing.access.filters(
                     for: routing.policy.routes[$0].options.access ?? request.worker.settings.access, on: request.worker)
             }
-            return forward(request, by: rule, of: table, on: index)
+            return forward(request, by: rule, of: table, on: listener)
         case .refused(let fault): throw fault
         case .answer(let response, let route):
             request.worker.metrics.refused(status: response.status, method: request.head.method)
@@ -90,18 +107,16 @@ final class Router {
         }
     }
 
-    private func forward(_ request: Request, by rule: Int, of table: RouteTable, on listener: Int) -> Decision {
+    private func forward(_ request: Request, by rule: Int, of table: RouteTable, on listener: Listener) -> Decision {
         if trust.listsProxies {
             let route = table.rules.rules[rule].route
             let access = routing.policy.routes[route].options.access ?? request.worker.settings.access
             if request.isFromTrustedProxy, !trust.trusts(request.peer, on: access) { request.distrustPeer() }
             trust.identifyClient(of: request, on: access)
         }
-        let target = listeners[listener].targets[rule]
+        let target = listener.targets[rule]
         if request.worker.core.sidecar == nil, request.head.method != .connect {
-            let key = ExposureKey(table: ObjectIdentifier(table), rule: rule)
-            request.exposure = exposures[key] ?? RouteExposure(rule: rule, of: table, routing.policy)
-            exposures[key] = request.exposure
+            request.exposure = listener.exposure(of: rule, in: table, routing)
         }
         return .forward(target.choose(for: request))
     }
@@ -120,5 +135,5 @@ final class Router {
         return request.head.withView(to: nil) { rules?.host(of: $0)?.pattern ?? .any } != .any
     }
 
-    private var sharedListener: Int? { routing.policy.tables.isEmpty ? 0 : nil }
+    private var sharedListener: Listener? { routing.policy.tables.isEmpty ? listeners.first : nil }
 }

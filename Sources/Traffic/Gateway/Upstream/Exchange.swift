@@ -42,7 +42,7 @@ final class Exchange {
         self.pool = pool
         usesHTTP2 = pool.usesHTTP2(for: request)
         newTrace = request.makeSpan()
-        let limit = forwarding.timeout.map { TimeAmount($0) } ?? forwarding.limits.streamIdle
+        let limit = forwarding.timeout ?? forwarding.limits.streamIdle
         let asked = request.head.timeoutMilliseconds.map { Int64($0) } ?? .max
         deadlineIsOurs = asked >= limit.nanoseconds / 1_000_000
         patience = deadlineIsOurs ? limit : .milliseconds(asked)

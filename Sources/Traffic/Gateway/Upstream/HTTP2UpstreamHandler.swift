@@ -24,7 +24,7 @@ final class HTTP2UpstreamHandler: BatchingHTTP2Driver, AlarmTarget {
         // Clients that do not read must not hold up the streams of others.
         configuration.maxUnreadBytes = Self.maxStreams * configuration.streamWindow + configuration.connectionWindow
         super.init(role: .client, configuration: configuration, channel: channel, batch: pool.worker.batch)
-        SocketWriter.install(in: channel, batch: pool.worker.batch)
+        DirectSocket.install(in: channel, batch: pool.worker.batch)
         pool.worker.upstreams += 1
         alarm.set(.now() + pool.connectTimeout, on: loop, for: self)
     }

@@ -26,10 +26,10 @@ final class HTTP2UpstreamStream: UpstreamLink, BatchWriter {
             head.bytes.withUnsafeReadableBytes { headers.append(pseudo: ":method", $0[head.methodSpan]) }
             headers.append(.scheme, connection.pool.plan.tls == nil ? "http" : "https")
             headers.append(.authority, request.authority ?? facts.instanceAuthority)
-            head.writeTarget(to: &lines)
+            HeadWriter.write(to: &lines) { head.writeTarget(to: &$0) }
             lines.withUnsafeReadableBytes { headers.append(pseudo: ":path", $0, indexing: .literal) }
             lines.clear()
-            head.writeFields(to: &lines, facts)
+            HeadWriter.write(to: &lines) { head.writeFields(to: &$0, facts) }
             // Clients share the connection: with a common table, one could guess the secrets of another.
             headers.append(lines: &lines) { $0.isExactly("host") ? nil : .literal }
             if request.isGRPC || head.withValue(of: "te", { $0?.isText("trailers") == true }) {

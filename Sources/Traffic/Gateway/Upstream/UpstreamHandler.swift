@@ -3,7 +3,7 @@ import NIOCore
 import NIOSSL
 
 /// An HTTP/1.1 connection to an instance: takes one exchange at a time, and is kept between them.
-final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter {
+final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, BatchReader {
     typealias InboundIn = ByteBuffer
     typealias OutboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
@@ -31,7 +31,7 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter {
     private var context: ChannelHandlerContext?
     private var output: Output?
     /// Nil with TLS, and within the process.
-    private var plaintextWriter: SocketWriter?
+    private var plaintextWriter: DirectSocket?
     private var inbound = ByteBuffer()
     private var scanner = HeadScanner()
     private var repair: ResponseRepair = ResponseRepair()
@@ -65,7 +65,7 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter {
         interims = 0
         requests += 1
         guard request.head.method == .connect else {
-            output?.append { request.head.write(to: &$0, facts) }
+            output?.appendHead { request.head.write(to: &$0, facts) }
             return
         }
         // The instance need not speak HTTP, so the gateway answers for it.
@@ -136,7 +136,7 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter {
     func handlerAdded(context: ChannelHandlerContext) {
         self.context = context
         output = Output(context.channel.allocator)
-        let writer = SocketWriter.install(in: context.channel, batch: worker.batch)
+        let writer = DirectSocket.install(in: context.channel, batch: worker.batch, reader: self)
         if (try? context.pipeline.syncOperations.context(handlerType: NIOSSLHandler.self)) == nil {
             plaintextWriter = writer
         }
@@ -149,12 +149,10 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter {
         plaintextWriter = nil
     }
 
+    var takesInput: Bool { exchange?.clientTakesMore != false }
+
     func read(context: ChannelHandlerContext) {
-        if let exchange, !exchange.clientTakesMore {
-            readHeld = true
-        } else {
-            context.read()
-        }
+        if takesInput { context.read() } else { readHeld = true }
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {

@@ -11,49 +11,54 @@ extension HTTP2Headers {
         guard isConnect || withValue(of: .path, { $0.first == ASCII.slash || $0.isExactly("*") }) == true,
             isConnect || has(.scheme, "https") || has(.scheme, "http")
         else { throw .badTarget }
-        var out = ByteBufferAllocator().buffer(capacity: listBytes)
-        withValue(of: .method) { _ = out.writeBytes($0) }
-        out.writeInteger(ASCII.space)
-        withValue(of: isConnect ? .authority : .path) { _ = out.writeBytes($0) }
-        out.writeStaticString(" HTTP/1.1\r\n")
-        withValue(of: .authority) { authority in
-            out.writeLine("host: ", authority)
-        }
-        writeFields(to: &out)
-        if !contains(.contentLength), !isConnect {
-            if hasData {
-                out.writeStaticString("transfer-encoding: chunked\r\n")
-            } else if has(.method, "POST") || has(.method, "PUT") || has(.method, "PATCH") {
-                out.writeStaticString("content-length: 0\r\n")
+        return lines { out in
+            withValue(of: .method) { out.writeBytes($0) }
+            out.writeStaticString(" ")
+            withValue(of: isConnect ? .authority : .path) { out.writeBytes($0) }
+            out.writeStaticString(" HTTP/1.1\r\n")
+            withValue(of: .authority) { authority in
+                out.writeLine("host: ", authority)
+            }
+            writeFields(to: &out)
+            if !contains(.contentLength), !isConnect {
+                if hasData {
+                    out.writeStaticString("transfer-encoding: chunked\r\n")
+                } else if has(.method, "POST") || has(.method, "PUT") || has(.method, "PATCH") {
+                    out.writeStaticString("content-length: 0\r\n")
+                }
             }
         }
-        out.writeStaticString("\r\n")
-        return out
     }
 
     /// - Parameter isEmpty: whether a response that could have had a body has none.
     func responseLines(isEmpty: Bool) -> ByteBuffer {
-        var out = ByteBufferAllocator().buffer(capacity: listBytes)
-        out.writeStaticString("HTTP/1.1 ")
-        withValue(of: .status) { digits in
-            out.writeBytes(digits)
-            // HTTP/2 has no reason phrase, and some clients of HTTP/1.1 miss the status without one.
-            out.writeLine(" ", HTTPResponseStatus(statusCode: digits.decimal() ?? 0).reasonPhrase)
+        lines { out in
+            out.writeStaticString("HTTP/1.1 ")
+            withValue(of: .status) { digits in
+                out.writeBytes(digits)
+                // HTTP/2 has no reason phrase, and some clients of HTTP/1.1 miss the status without one.
+                out.writeLine(" ", HTTPResponseStatus(statusCode: digits.decimal() ?? 0).reasonPhrase)
+            }
+            writeFields(to: &out)
+            if isEmpty, !contains(.contentLength) { out.writeStaticString("content-length: 0\r\n") }
         }
-        writeFields(to: &out)
-        if isEmpty, !contains(.contentLength) { out.writeStaticString("content-length: 0\r\n") }
-        out.writeStaticString("\r\n")
-        return out
     }
 
     var trailerLines: ByteBuffer {
-        var out = ByteBufferAllocator().buffer(capacity: listBytes)
-        writeFields(to: &out)
-        out.writeStaticString("\r\n")
-        return out
+        lines { writeFields(to: &$0) }
     }
 
-    private func writeFields(to out: inout ByteBuffer) {
+    /// Returns what `body` writes, and the blank line.
+    private func lines(_ body: (inout HeadWriter) -> Void) -> ByteBuffer {
+        var buffer = ByteBufferAllocator().buffer(capacity: listBytes)
+        HeadWriter.write(to: &buffer) { out in
+            body(&out)
+            out.writeStaticString("\r\n")
+        }
+        return buffer
+    }
+
+    private func writeFields(to out: inout HeadWriter) {
         var firstCookie: Int?
         for index in 0..<count {
             withName(at: index) { name in
@@ -61,7 +66,7 @@ extension HTTP2Headers {
                 guard !name.isExactly("cookie") else { return firstCookie = firstCookie ?? index }
                 out.writeBytes(name)
                 out.writeStaticString(": ")
-                withValue(at: index) { _ = out.writeBytes($0) }
+                withValue(at: index) { out.writeBytes($0) }
                 out.writeStaticString("\r\n")
             }
         }
@@ -69,7 +74,7 @@ extension HTTP2Headers {
         guard let firstCookie else { return }
         for index in firstCookie..<count where withName(at: index, { $0.isExactly("cookie") }) {
             out.writeStaticString(index == firstCookie ? "cookie: " : "; ")
-            withValue(at: index) { _ = out.writeBytes($0) }
+            withValue(at: index) { out.writeBytes($0) }
         }
         out.writeStaticString("\r\n")
     }

@@ -26,9 +26,9 @@ extension MessageHead {
     }
 
     /// Says that the body is chunked, and which trailers it has.
-    func announceChunks(to out: inout ByteBuffer) {
+    func announceChunks(to out: inout HeadWriter) {
         out.writeStaticString("transfer-encoding: chunked\r\n")
-        for names in values(of: "trailer") { out.writeField("trailer", names) }
+        for names in values(of: "trailer") { out.writeLine("trailer: ", names) }
     }
 }
 
@@ -60,23 +60,6 @@ extension ByteBuffer {
         writeStaticString(": ")
         writeString(value)
         writeStaticString("\r\n")
-    }
-
-    /// Writes a line in one go: each write has checks that cost more than copying a few bytes.
-    mutating func writeLine(_ start: StaticString, _ rest: UnsafeRawBufferPointer) {
-        let start = UnsafeRawBufferPointer(start: start.utf8Start, count: start.utf8CodeUnitCount)
-        let end = start.count + rest.count
-        writeWithUnsafeMutableBytes(minimumWritableBytes: end + 2) { line in
-            line.copyMemory(from: start)
-            UnsafeMutableRawBufferPointer(rebasing: line[start.count...]).copyMemory(from: rest)
-            (line[end], line[end + 1]) = (ASCII.carriageReturn, ASCII.lineFeed)
-            return end + 2
-        }
-    }
-
-    mutating func writeLine(_ start: StaticString, _ rest: String) {
-        var rest = rest
-        rest.withUTF8 { writeLine(start, UnsafeRawBufferPointer($0)) }
     }
 
     /// Adds what a channel has read, without copying if nothing is left over.

@@ -1,6 +1,5 @@
 import ApusObservability
 import ApusPrimitives
-import NIOCore
 
 /// The gateway's own span: for a request that came without a trace, and for every request while spans are recorded.
 struct NewTrace {
@@ -22,8 +21,8 @@ struct NewTrace {
     }
 
     /// Writes the value of `traceparent`.
-    func write(to out: inout ByteBuffer) {
-        out.writeWithUnsafeMutableBytes(minimumWritableBytes: 55) { text in
+    func write(to out: inout HeadWriter) {
+        withUnsafeTemporaryAllocation(byteCount: 55, alignment: 1) { text in
             func hex(_ value: UInt64, at start: Int) {
                 text.storeBytes(of: Self.digits(of: value >> 32), toByteOffset: start, as: UInt64.self)
                 text.storeBytes(of: Self.digits(of: value & 0xFFFF_FFFF), toByteOffset: start + 8, as: UInt64.self)
@@ -35,7 +34,7 @@ struct NewTrace {
             hex(span, at: 36)
             (text[53], text[54]) = (zero, zero | (isSampled ? 1 : 0) | (isRandom ? 2 : 0))
             (text[2], text[35], text[52]) = (UInt8(ascii: "-"), UInt8(ascii: "-"), UInt8(ascii: "-"))
-            return 55
+            out.writeBytes(UnsafeRawBufferPointer(text))
         }
     }
 

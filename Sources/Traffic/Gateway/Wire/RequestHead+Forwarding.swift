@@ -29,8 +29,8 @@ struct ForwardedFacts {
 
 extension RequestHead {
     /// Writes the head as an instance shall see it: in origin form, without what concerned the client's connection.
-    func write(to out: inout ByteBuffer, _ facts: ForwardedFacts) {
-        bytes.withUnsafeReadableBytes { _ = out.writeBytes($0[Span(0, Int(methodSpan.end) + 1)]) }
+    func write(to out: inout HeadWriter, _ facts: ForwardedFacts) {
+        bytes.withUnsafeReadableBytes { out.writeBytes($0[Span(0, Int(methodSpan.end) + 1)]) }
         writeTarget(to: &out)
         out.writeStaticString(" HTTP/1.1\r\n")
         writeFields(to: &out, facts)
@@ -39,13 +39,13 @@ extension RequestHead {
         out.writeStaticString("\r\n")
     }
 
-    func writeTarget(to out: inout ByteBuffer) {
-        if path.count == 0 { out.writeInteger(ASCII.slash) }
-        bytes.withUnsafeReadableBytes { _ = out.writeBytes($0[target]) }
+    func writeTarget(to out: inout HeadWriter) {
+        if path.count == 0 { out.writeStaticString("/") }
+        bytes.withUnsafeReadableBytes { out.writeBytes($0[target]) }
     }
 
     /// Writes the lines that are the same for HTTP/1.1 and HTTP/2.
-    func writeFields(to out: inout ByteBuffer, _ facts: ForwardedFacts) {
+    func writeFields(to out: inout HeadWriter, _ facts: ForwardedFacts) {
         let replacesChain = facts.forwardedFor != nil && !facts.isLocal
         bytes.withUnsafeReadableBytes { bytes in
             writeHost(to: &out, bytes, facts)
@@ -62,9 +62,9 @@ extension RequestHead {
                 }
             }
         }
-        if let maxForwards { out.writeField("max-forwards", String(max(0, maxForwards - 1))) }
+        if let maxForwards { out.writeLine("max-forwards: ", String(max(0, maxForwards - 1))) }
         if let certificate = facts.certificate, values(of: "client-cert").isEmpty || !facts.trustsForwarded {
-            out.writeField("client-cert", ":\(certificate):")
+            out.writeLine("client-cert: ", ":\(certificate):")
         }
         if let identity = facts.identity { out.writeLine("x-forwarded-client-cert: ", identity) }
         if let rules = facts.rules { out.writeLine("apus-gateway-rules: ", rules) }
@@ -82,7 +82,7 @@ extension RequestHead {
     }
 
     /// Copies the fields that only a trusted proxy may send, except `X-Forwarded-For`.
-    private func writeProxyFields(to out: inout ByteBuffer, _ bytes: UnsafeRawBufferPointer) {
+    private func writeProxyFields(to out: inout HeadWriter, _ bytes: UnsafeRawBufferPointer) {
         for field in fields where field.kind == .forwarded && !bytes[field.name].isText("x-forwarded-for") {
             out.writeBytes(bytes[field.line])
         }
@@ -93,7 +93,7 @@ extension RequestHead {
         facts.trustsForwarded && fields.contains { $0.kind == kind }
     }
 
-    private func writeHost(to out: inout ByteBuffer, _ bytes: UnsafeRawBufferPointer, _ facts: ForwardedFacts) {
+    private func writeHost(to out: inout HeadWriter, _ bytes: UnsafeRawBufferPointer, _ facts: ForwardedFacts) {
         if let authority {
             out.writeLine("host: ", bytes[authority])
         } else if host == nil {
@@ -108,7 +108,7 @@ extension Field {
     /// Copies the lines of the kinds that `keeps` names, neighbours together.
     @inline(__always)
     static func writeKept(
-        _ fields: [Field], of bytes: UnsafeRawBufferPointer, to out: inout ByteBuffer, keeps: (FieldKind) -> Bool
+        _ fields: [Field], of bytes: UnsafeRawBufferPointer, to out: inout HeadWriter, keeps: (FieldKind) -> Bool
     ) {
         var start = -1
         var end = -1

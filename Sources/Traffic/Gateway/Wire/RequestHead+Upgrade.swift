@@ -47,7 +47,7 @@ extension MessageHead {
     }
 }
 
-extension ByteBuffer {
+extension HeadWriter {
     mutating func writeUpgrade(to protocols: [String]) {
         writeLine("connection: upgrade\r\nupgrade: ", protocols.joined(separator: ", "))
     }

@@ -29,13 +29,13 @@ extension ResponseHead {
         }
     }
 
-    func writeStatusLine(to out: inout ByteBuffer) {
+    func writeStatusLine(to out: inout HeadWriter) {
         out.writeStaticString("HTTP/1.1 ")
-        bytes.withUnsafeReadableBytes { _ = out.writeBytes($0[Span(Int(statusSpan.start), Int(statusSpan.end) + 2)]) }
+        bytes.withUnsafeReadableBytes { out.writeBytes($0[Span(Int(statusSpan.start), Int(statusSpan.end) + 2)]) }
     }
 
     /// Writes the lines that are the same for HTTP/1.1 and HTTP/2.
-    func writeFields(to out: inout ByteBuffer, answering request: Request, isOwn: Bool) {
+    func writeFields(to out: inout HeadWriter, answering request: Request, isOwn: Bool) {
         let cors = request.cors
         let leavesCORSAlone = cors == nil || isOwn && request.forwarding == nil
         var hasDate = false
@@ -50,10 +50,10 @@ extension ResponseHead {
                 }
             }
         }
-        if !hasDate { out.writeBytes(request.worker.dateField()) }
+        if !hasDate { request.worker.dateField().withUnsafeBytes { out.writeBytes($0) } }
         if let cors {
-            (request.received ?? request.head).withValue(of: "origin") {
-                cors.write(to: &out, origin: $0, isVaried: variesByOrigin)
+            (request.received ?? request.head).withValue(of: "origin") { origin in
+                out.withBuffer { cors.write(to: &$0, origin: origin, isVaried: variesByOrigin) }
             }
         }
         guard !isOwn else { return }

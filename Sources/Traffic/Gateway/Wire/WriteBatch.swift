@@ -5,11 +5,19 @@ protocol BatchWriter: AnyObject {
 }
 
 /// The connections that write when the event loop has read from all that were ready. One task serves them all, and a
-/// peer is woken once for many messages.
+/// peer is woken once for many messages. While the loop is busy, the task goes on to read and write in turns.
 final class WriteBatch {
-    /// The most bytes that all `SocketWriter`s together keep here. Further ones go through their channels.
+    /// The most bytes that all `DirectSocket`s together keep here. Further ones go through their channels.
     static let capacity: Int = 256 << 10
 
+    /// The number of writers in one turn from which more input is likely to wait already.
+    static let busyWriters: Int = 4
+    /// The number of reads after which the task returns to the event loop, for its timers and its other sockets.
+    static let maxReads: Int = 256
+
+    let reads: ReadBatch? = ReadBatch()
+    private(set) var isBusy: Bool = false
+    private var isScheduled: Bool = false
     private let loop: any EventLoop
     private let storage: UnsafeMutableRawBufferPointer = .allocate(byteCount: capacity, alignment: 1)
     private var storedCount: Int = 0
@@ -41,8 +49,22 @@ final class WriteBatch {
     }
 
     func add(_ writer: any BatchWriter) {
-        if writers.isEmpty { loop.assumeIsolated().execute { self.write() } }
         writers.append(writer)
+        guard !isScheduled else { return }
+        isScheduled = true
+        loop.assumeIsolated().execute { self.run() }
+    }
+
+    private func run() {
+        isBusy = writers.count >= Self.busyWriters
+        write()
+        var total = 0
+        while isBusy, total < Self.maxReads, let count = reads?.read(), count > 0 {
+            total += count
+            write()
+        }
+        isBusy = false
+        isScheduled = false
     }
 
     private func write() {

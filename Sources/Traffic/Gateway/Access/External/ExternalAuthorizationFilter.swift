@@ -14,7 +14,7 @@ struct ExternalAuthorizationFilter: RequestFilter {
         if authorization.check.style == .envoyGRPC { cluster?.version = .http2 }
         check = authorization.check
         forwarding = Forwarding(label: "(external authorization)", to: cluster, worker: worker)
-        forwarding.timeout = check.timeout
+        forwarding.timeout = TimeAmount(check.timeout)
         // The body of a check has its own limit.
         forwarding.limits.maxBodyBytes = .max
         // A check changes nothing, whatever its method.

@@ -6,7 +6,7 @@ import Testing
 
 @testable import ApusGateway
 
-@Suite struct SocketWriterTests {
+@Suite struct DirectSocketTests {
     /// Runs `body` with writers on one event loop, and the peers' ends of their connections.
     private func withConnections(
         _ count: Int, _ body: ([any Channel], [RawConnection]) async throws -> Void
@@ -18,7 +18,7 @@ import Testing
             .childChannelOption(.socketOption(.so_sndbuf), value: 4096)
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             .childChannelInitializer { channel in
-                #expect(SocketWriter.install(in: channel, batch: batch.value) != nil)
+                #expect(DirectSocket.install(in: channel, batch: batch.value) != nil)
                 accepted.withLock { $0.append(channel) }
                 return loop.makeSucceededVoidFuture()
             }
@@ -41,7 +41,7 @@ import Testing
             var expected = channels.map { _ in [UInt8]() }
             for _ in 0..<6 {
                 let writes = (0..<100).map { number in
-                    let size = [0, 1, 100, 3000, 3000, 7000, 7000, SocketWriter.maxBytes + 1].randomElement(
+                    let size = [0, 1, 100, 3000, 3000, 7000, 7000, DirectSocket.maxBytes + 1].randomElement(
                         using: &random)!
                     let index = channels.indices.randomElement(using: &random)!
                     let bytes = [UInt8](repeating: UInt8(number), count: size)

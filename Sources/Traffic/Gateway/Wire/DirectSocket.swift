@@ -9,40 +9,54 @@ import NIOCore
     import Darwin
 #endif
 
+/// A handler whose input a `ReadBatch` may read.
+protocol BatchReader: AnyObject {
+    /// Whether it asks for more input.
+    var takesInput: Bool { get }
+}
+
 /// Sends a connection's short writes straight to its socket, when the event loop has read from all that were ready.
 ///
 /// A peer is then woken once for many messages, and the channel's queue, which costs as much as parsing a request, is
-/// used only for long writes and for what the socket does not take.
-final class SocketWriter: ChannelOutboundHandler, BatchWriter {
+/// used only for long writes and for what the socket does not take. On a busy loop, a `ReadBatch` reads the socket.
+final class DirectSocket: ChannelOutboundHandler, BatchWriter {
     typealias OutboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
     /// The most bytes of one connection that wait in the batch, unseen by the channel's flow control.
     static let maxBytes: Int = 16 << 10
+    /// The sizes of the buffer for `receive`, which grows when a read fills it.
+    static let inputBytes: ClosedRange<Int> = (2 << 10)...(16 << 10)
 
-    private let socket: CInt
+    let descriptor: CInt
     private let channel: any Channel
     private let batch: WriteBatch
     private var context: ChannelHandlerContext?
+    private var reader: (any BatchReader)?
+    private var isInReadBatch: Bool = false
+    private var input: ByteBuffer = ByteBuffer()
+    private var readError: CInt?
     /// The position of the waiting bytes in the batch's storage.
     private var waiting: Range<Int> = 0..<0
     /// Whether the channel may hold bytes, which later ones must not overtake.
     private var mayBeQueued: Bool = true
 
-    /// Adds a writer to the front of the pipeline. No handler that changes outbound bytes, such as that of TLS, may be
+    /// Adds the handler to the front of the pipeline. No handler that changes outbound bytes, such as that of TLS, may be
     /// added before it afterwards.
     ///
+    /// - Parameter reader: the last handler of the pipeline; nil leaves all reads to the channel.
     /// - Returns: nil for a channel without a socket.
     @discardableResult
-    static func install(in channel: any Channel, batch: WriteBatch) -> SocketWriter? {
+    static func install(in channel: any Channel, batch: WriteBatch, reader: (any BatchReader)? = nil) -> DirectSocket? {
         let pipeline = channel.pipeline.syncOperations
         guard let socket = try? pipeline.withUnsafeTransportIfAvailable(of: CInt.self, { $0 }) else { return nil }
-        let writer = SocketWriter(socket: socket, channel: channel, batch: batch)
-        return (try? pipeline.addHandler(writer, position: .first)) == nil ? nil : writer
+        let handler = DirectSocket(descriptor: socket, channel: channel, batch: batch, reader: reader)
+        return (try? pipeline.addHandler(handler, position: .first)) == nil ? nil : handler
     }
 
-    private init(socket: CInt, channel: any Channel, batch: WriteBatch) {
-        self.socket = socket
+    private init(descriptor: CInt, channel: any Channel, batch: WriteBatch, reader: (any BatchReader)?) {
+        self.descriptor = descriptor
+        self.reader = reader
         self.channel = channel
         self.batch = batch
     }
@@ -67,13 +81,49 @@ final class SocketWriter: ChannelOutboundHandler, BatchWriter {
     func writeBatch() {
         guard !waiting.isEmpty else { return }
         let bytes = batch.bytes(in: waiting)
-        // The descriptor of a closed channel may belong to another connection already.
-        let sent = channel.isActive ? send(socket, bytes.baseAddress, bytes.count, CInt(MSG_NOSIGNAL)) : bytes.count
         waiting = 0..<0
+        // The descriptor of a closed channel may belong to another connection already.
+        guard channel.isActive else { return }
+        if !isInReadBatch, reader != nil, batch.isBusy {
+            isInReadBatch = true
+            batch.reads?.add(self)
+        }
+        let sent = send(descriptor, bytes.baseAddress, bytes.count, CInt(MSG_NOSIGNAL))
         guard sent < bytes.count else { return }
         // The channel waits for room, or meets the error again and reports it.
         mayBeQueued = true
         context?.writeAndFlush(wrapOutboundOut(ByteBuffer(bytes: bytes.dropFirst(max(0, sent)))), promise: nil)
+    }
+
+    /// Whether the last `receive` filled its buffer.
+    var mayHaveMoreInput: Bool { input.writableBytes == 0 }
+
+    /// Reads the socket once, if the reader asks for input.
+    ///
+    /// - Returns: whether there is something to `deliver`.
+    func receive() -> Bool {
+        guard channel.isActive, reader?.takesInput == true else { return false }
+        let size = mayHaveMoreInput ? min(2 * input.capacity, Self.inputBytes.upperBound) : input.capacity
+        input.moveWriterIndex(to: 0)
+        input.writeWithUnsafeMutableBytes(minimumWritableBytes: max(size, Self.inputBytes.lowerBound)) {
+            [descriptor] room in
+            let count = recv(descriptor, room.baseAddress, room.count, 0)
+            // The kernel reports an error only once, so the channel would take a reset for a clean end.
+            if count < 0, errno != EAGAIN, errno != EINTR { readError = errno }
+            return max(0, count)
+        }
+        return input.readableBytes > 0 || readError != nil
+    }
+
+    /// Passes the result of `receive` to the pipeline, as the channel would.
+    func deliver() {
+        guard let context, channel.isActive else { return }
+        if let readError {
+            context.fireErrorCaught(IOError(errnoCode: readError, reason: "recv"))
+            return context.close(promise: nil)
+        }
+        context.fireChannelRead(NIOAny(input))
+        context.fireChannelReadComplete()
     }
 
     func handlerAdded(context: ChannelHandlerContext) {
@@ -82,6 +132,8 @@ final class SocketWriter: ChannelOutboundHandler, BatchWriter {
 
     func handlerRemoved(context: ChannelHandlerContext) {
         self.context = nil
+        reader = nil
+        if isInReadBatch { batch.reads?.remove(self) }
     }
 
     func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
@@ -106,8 +158,13 @@ final class SocketWriter: ChannelOutboundHandler, BatchWriter {
 }
 
 extension Output {
+    @inline(__always)
+    func appendHead(_ body: (inout HeadWriter) -> Void) {
+        append { HeadWriter.write(to: &$0, body) }
+    }
+
     /// Flushes, past the pipeline if there is a writer that takes the bytes as they are.
-    func flush(to context: ChannelHandlerContext, or writer: SocketWriter?) {
+    func flush(to context: ChannelHandlerContext, or writer: DirectSocket?) {
         var isTaken: Bool = false
         append { pending in
             isTaken = pending.withUnsafeReadableBytes { writer?.append($0) == true }

@@ -1,0 +1,78 @@
+#if os(Linux)
+    import CEpoll
+
+    #if canImport(Glibc)
+        import Glibc
+    #else
+        import Musl
+    #endif
+
+    /// Reads the sockets of a busy event loop before the loop's selector does.
+    ///
+    /// The selector and a channel's own read cost about as much as the gateway's work on a request. Reading all sockets
+    /// before handling any input also keeps the kernel from evicting the handlers' code from the CPU's caches. The
+    /// sockets stay registered with the selector, which still reports whatever is left here: the end of a stream, the
+    /// rest of a long message, and input that a handler does not take yet.
+    final class ReadBatch {
+        /// The most sockets that one call of `read` serves.
+        static let maxSockets: Int = 64
+
+        private let epoll: CInt
+        private let events: UnsafeMutablePointer<epoll_event> = .allocate(capacity: maxSockets)
+        /// By descriptor.
+        private var sockets: [DirectSocket?] = []
+        private var received: [DirectSocket] = []
+
+        /// Returns nil if the process is out of descriptors.
+        init?() {
+            epoll = epoll_create1(O_CLOEXEC)
+            guard epoll >= 0 else { return nil }
+        }
+
+        deinit {
+            if epoll >= 0 { close(epoll) }
+            events.deallocate()
+        }
+
+        func add(_ socket: DirectSocket) {
+            let index = Int(socket.descriptor)
+            // A connection that was parked is still registered.
+            guard apus_epoll_follow(epoll, socket.descriptor) == 0 || errno == EEXIST else { return }
+            if index >= sockets.count { sockets += repeatElement(nil, count: index + 1 - sockets.count) }
+            sockets[index] = socket
+        }
+
+        /// Call it when the socket is closed, which also ends its registration.
+        func remove(_ socket: DirectSocket) {
+            let index = Int(socket.descriptor)
+            if index < sockets.count, sockets[index] === socket { sockets[index] = nil }
+        }
+
+        /// Reads the sockets that have new input, without waiting, and passes it to their pipelines.
+        ///
+        /// - Returns: the number of sockets that had input; 0 also if one has more than was read, which the selector
+        ///   should then see soon.
+        func read() -> Int {
+            for index in 0..<max(0, Int(epoll_wait(epoll, events, CInt(Self.maxSockets), 0))) {
+                let descriptor = Int(apus_epoll_socket(events + index))
+                if let socket = sockets[descriptor], socket.receive() { received.append(socket) }
+            }
+            defer { received.removeAll(keepingCapacity: true) }
+            var isDrained = true
+            for socket in received {
+                if socket.mayHaveMoreInput { isDrained = false }
+                socket.deliver()
+            }
+            return isDrained ? received.count : 0
+        }
+    }
+#else
+    /// Without epoll, only the event loop's selector reads.
+    final class ReadBatch {
+        init?() { nil }
+
+        func add(_ socket: DirectSocket) {}
+        func remove(_ socket: DirectSocket) {}
+        func read() -> Int { 0 }
+    }
+#endif
