@@ -80,7 +80,7 @@ public struct RuleStatus: Hashable, Codable, Sendable {
     public let alertCount: Int
 }
 
-/// How the last delivery to a webhook, a mailbox or a command went.
+/// The outcome of the last delivery to one integration of a receiver.
 public struct DeliveryStatus: Hashable, Codable, Sendable {
     /// Such as `team/webhook[0]`.
     public let receiver: String

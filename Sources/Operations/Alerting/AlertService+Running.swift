@@ -98,7 +98,7 @@ extension AlertService: Service {
         Counter(label: "apus_rule_failures_total").increment()
         guard before == nil else { return }
         logger.error(
-            "a rule fails",
+            "rule evaluation failed",
             metadata: ["rule": "\(machine.rule.name)", "at": "\(machine.rule.origin)", "error": "\(error)"])
     }
 
@@ -112,14 +112,14 @@ extension AlertService: Service {
                 try await changes(earliest - window, now)
             }.sorted { $0.time > $1.time }
         } catch {
-            logger.warning("recent changes are not known", metadata: ["error": "\(error)"])
+            logger.warning("recent changes could not be listed", metadata: ["error": "\(error)"])
         }
         return alerts.map { alert in
             guard alert.firedAt == now else { return alert }
             var alert = alert
             alert.changes = Array(
                 all.filter { (alert.activeAt - window...now).contains($0.time) }.prefix(AlertSettings.maxChanges))
-            logger.warning("alert fires", metadata: ["alert": "\(alert.labels)", "value": "\(alert.value)"])
+            logger.warning("alert firing", metadata: ["alert": "\(alert.labels)", "value": "\(alert.value)"])
             return alert
         }
     }
@@ -137,7 +137,7 @@ extension AlertService: Service {
                 return state.withLock { $0.notices.finished(notice, failed: progress.pending, at: Self.now) }
             }
             failure = "\(error)"
-            logger.error("a notice was not delivered", metadata: ["receiver": "\(name)", "error": "\(error)"])
+            logger.error("notification failed", metadata: ["receiver": "\(name)", "error": "\(error)"])
         }
         Counter(
             label: "apus_alert_notices_total",

@@ -5,7 +5,7 @@ import ApusRuntime
 import Foundation
 public import Logging
 
-/// Evaluates rules and tells receivers of their alerts; see docs/guides/operations/alerts.md. Times are Unix milliseconds.
+/// Evaluates rules and notifies receivers of their alerts; see docs/guides/operations/alerts.md. Times are Unix milliseconds.
 ///
 /// ```swift
 /// let alerts = try AlertService(
@@ -77,7 +77,7 @@ public final class AlertService: Sendable {
     /// Newest first, those that have ended too.
     public var silences: [Silence] { state.withLock { $0.silences.all }.reversed() }
 
-    /// For each webhook, mailbox and command that had a notice since the start, sorted by name.
+    /// The last delivery of each integration since the start, sorted by name.
     public var deliveries: [DeliveryStatus] { state.withLock { $0.deliveries }.sorted { $0.key < $1.key }.map(\.value) }
 
     /// Mutes alerts. The silence is on disk when this returns.

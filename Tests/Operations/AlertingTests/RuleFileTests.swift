@@ -2,6 +2,7 @@ import ApusDocuments
 import ApusPrimitives
 import ApusPromQL
 import Foundation
+import TestSupport
 import Testing
 
 @testable import ApusAlerting
@@ -87,6 +88,13 @@ import Testing
         let text = Self.head + "expr: a b\n  - {alert: B, expr: up}\n  - {alert: C}"
         #expect(
             #expect(throws: PolicyError.self) { try RuleSet([PolicyText(name: "f", text: text)]) }?.problems.count == 2)
+    }
+
+    @Test func `the manual lists every built-in alert`() throws {
+        let url: URL = ForeignProgram.repository.appending(path: "docs/guides/operations/alerts.md")
+        let page: String = try String(contentsOf: url, encoding: .utf8)
+        let names: [String] = try RuleSet().groups.flatMap(\.rules).filter(\.isAlerting).map(\.name)
+        #expect(names.filter { !page.contains("`\($0)`") } == [])
     }
 
     @Test func `a group replaces the built-in group with its name`() throws {
