@@ -62,7 +62,7 @@ help:
 	@echo 'Measure:'
 	@echo '  bench               compare with the peers on this machine; bench-NAME runs one of cache, channels, dns, gateway,'
 	@echo '                      grpc, kv, log, mesh, messages, orders, raft, resilience, rpc, shards, sql, telemetry and transactions;  PACKAGE=DIRECTORY'
-	@echo '  bench-anomaly       score the anomaly detectors on the Numenta Anomaly Benchmark;  NAB=DIRECTORY'
+	@echo '  bench-anomaly       score the anomaly detector on synthetic series, noise and public data;  NAB=DIRECTORY CLOUD=DIRECTORY'
 	@echo '  bench-edge          take a fleet through updates and failures;  EDGE_NODES=5000 EDGE_SECONDS=600 CONFIGURATION=debug'
 	@echo '  bench-growth        memory, start time, audit and disk of the shop at 50,000 and 500,000 orders;  PACKAGE=DIRECTORY'
 	@echo '  bench-healing       twelve faults with and without the healer, exhausted connections, and quiet days;  SEED=1'
@@ -166,12 +166,14 @@ tsan:
 bench: bench-cache bench-channels bench-dns bench-gateway bench-grpc bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql \
 	bench-shards bench-telemetry bench-transactions
 
-# NAB names a clone of numenta/NAB, or a folder with its data/, windows.json and profiles.json. Only the cores are built.
+# NAB names a clone of numenta/NAB, or a folder with its data/, windows.json and profiles.json, and CLOUD a clone of
+# microsoft/cloud-monitoring-dataset. Both are optional. Only the cores are built.
 bench-anomaly:
-	@[[ -n "$(NAB)" && -d "$(NAB)/data" ]] || { echo 'name a clone of numenta/NAB, with its data/: make bench-anomaly NAB=DIRECTORY' >&2; exit 1; }
+	@[[ -z "$(NAB)" || -d "$(NAB)/data" ]] || { echo 'NAB must name a clone of numenta/NAB, with its data/' >&2; exit 1; }
+	@[[ -z "$(CLOUD)" || -d "$(CLOUD)/data" ]] || { echo 'CLOUD must name a clone of microsoft/cloud-monitoring-dataset, with its data/' >&2; exit 1; }
 	@scripts/prepare
 	swift build --configuration release --product anomaly-benchmark
-	@"$$(swift build --configuration release --show-bin-path)/anomaly-benchmark" "$(NAB)"
+	@"$$(swift build --configuration release --show-bin-path)/anomaly-benchmark" $(if $(NAB),"$(NAB)") $(if $(CLOUD),--cloud "$(CLOUD)")
 
 # TRACES names a clone of Caffeine, whose simulator has public traces. The last table is a simulated day with each defence.
 bench-cache:

@@ -1,31 +1,42 @@
-/// Turns evidence into a score that passes 0.5 once for each event, not once for each of its samples.
+/// Turns evidence into a score that passes 0.5 once per event, not once per sample.
 package struct AnomalyAlarm: Sendable {
-    /// Samples after an alarm in which only `escalation` times its evidence raises another.
-    static let quietSamples = 100
-    static let escalation = 8.0
-    private static let span = 3.0
-    /// The evidence that scores 0.5.
-    private static let threshold = 0.023
+    /// An event ends after a sixteenth of the history without enough evidence, within these bounds in samples.
+    static let quietSamples = 5...100
+    private static let historyPerQuietSample = 16
+    /// Within an event, another alarm needs this multiple of the event's highest evidence, which fades within about
+    /// one quiet period, so that the aftermath of one fault does not hide the next.
+    static let escalation = 3.0
+    /// The evidence that scores 0.5. The benchmark shows how little the results change around it.
+    private static let threshold = 0.22
 
-    private var last = (evidence: 0.0, quietFor: 0)
-    private var evidence = 0.0
+    private var samples = 0
+    private var peak = 0.0
+    private var quietFor = 0
+    /// Whether the last evidence was enough for an alarm, even if its event already had one.
+    private(set) var isRaised = false
 
     package init() {}
 
-    /// Whether the evidence is enough for an alarm, even if it is too soon for another.
-    var isRaised: Bool { evidence >= Self.threshold }
-
-    /// - Returns: 0 to 1, and 0 while the last alarm stands for the event.
+    /// - Returns: 0 to 1, and 0 for the rest of an event that has had its alarm.
     package mutating func score(_ newEvidence: Double) -> Double {
-        evidence += (newEvidence - evidence) / Self.span
-        if last.quietFor > 0 {
-            last.quietFor -= 1
-            guard evidence > last.evidence * Self.escalation else { return 0 }
-        }
-        if isRaised { last = (evidence, Self.quietSamples) }
-        return evidence / (evidence + Self.threshold)
+        let isNew = quietFor == 0 || newEvidence > peak * Self.escalation
+        samples += 1
+        isRaised = newEvidence >= Self.threshold
+        let quiet = min(
+            max(samples / Self.historyPerQuietSample, Self.quietSamples.lowerBound), Self.quietSamples.upperBound)
+        peak = max(newEvidence, quietFor == 0 ? 0 : peak - peak / Double(quiet), Self.threshold)
+        quietFor = isRaised ? quiet : max(quietFor - 1, 0)
+        return isNew ? newEvidence / (newEvidence + Self.threshold) : 0
     }
 
-    /// Whether a detector would have raised the alarm by itself.
-    static func suffices(_ evidence: Double) -> Bool { evidence >= threshold }
+    /// Whether a detector has its share of the evidence for an alarm. In every alarm, at least one has.
+    static func agrees(_ evidence: Double) -> Bool {
+        evidence >= threshold / Double(AnomalyVerdict.Detector.allCases.count)
+    }
+
+    mutating func transfer(_ archive: inout StateArchive) {
+        archive.transfer(&samples)
+        archive.transfer(&peak)
+        archive.transfer(&quietFor, in: 0...Self.quietSamples.upperBound)
+    }
 }

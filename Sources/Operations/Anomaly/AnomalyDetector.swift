@@ -8,8 +8,11 @@ public import ApusPrimitives
 /// if verdict.isAnomalous, verdict.direction == .above { print(verdict.reason) }
 /// ```
 ///
-/// An ensemble of four detectors (``AnomalyVerdict/Detector``) finds what is new, and a band of usual values tells how
-/// long it lasts. It is a value of fixed size with nothing on the heap, and the same samples give the same verdicts.
+/// An ensemble of four detectors (``AnomalyVerdict/Detector``) finds what is new, and a band of usual values measures how
+/// long it lasts. On white noise of any distribution, it is calibrated to less than one alarm in 10,000 samples.
+///
+/// It is a value of fixed size with nothing on the heap, and the same samples give the same verdicts. ``snapshot()`` saves
+/// what it has learned.
 public struct AnomalyDetector: Sendable {
     /// Larger magnitudes count as this, so that no sum overflows.
     public static let maxMagnitude = 1e290
@@ -28,6 +31,7 @@ public struct AnomalyDetector: Sendable {
     private var seasonal = SeasonalDetector()
     private var lstm = LSTMDetector()
     private var changePoint = ChangePointDetector()
+    private var whiteNoise = WhiteNoiseTest()
     private var alarm = AnomalyAlarm()
     private var band = UsualBand()
     private var findings = InlineArray<4, AnomalyVerdict.Finding?>(repeating: nil)
@@ -51,6 +55,7 @@ public struct AnomalyDetector: Sendable {
         let opinions: InlineArray<4, Opinion> = [
             range.observe(value), seasonal.observe(value, at: time), lstm.observe(value), changePoint.observe(value),
         ]
+        defer { whiteNoise.learn(value) }
         guard samples > max(settings.warmUpSamples, AnomalySettings.minWarmUpSamples) else {
             band.warmUp(value)
             verdict.status = .learning
@@ -60,6 +65,7 @@ public struct AnomalyDetector: Sendable {
         if tolerance == 0 || abs(value - band.level) > tolerance {
             for member in opinions.indices { verdict.evidence[member] = opinions[member].evidence }
         }
+        if verdict.evidence != .zero { verdict.evidence *= credibility(of: value) }
         verdict.score = alarm.score(verdict.evidence.sum())
         band.observe(value, around: normal, tolerance: tolerance)
         verdict.samplesOutside = band.excursion?.outside ?? 0
@@ -70,13 +76,19 @@ public struct AnomalyDetector: Sendable {
             verdict.status = alarm.isRaised || band.excursion != nil ? .unusual : .normal
         }
         for member in findings.indices {
-            if AnomalyAlarm.suffices(verdict.evidence[member]) { findings[member] = opinions[member].finding }
+            if AnomalyAlarm.agrees(verdict.evidence[member]) { findings[member] = opinions[member].finding }
             if verdict.status == .normal { findings[member] = nil }
             if let finding = findings[member] { verdict.findings.append(finding) }
         }
         verdict.confidence = confidence(votes: verdict.findings.count + verdict.samplesOutside)
         if let excursion = band.excursion, excursion.length >= settings.acceptAfterSamples { band.settle() }
         return verdict
+    }
+
+    /// Returns the share of the evidence that counts: none if white noise explains the sample.
+    private func credibility(of value: Double) -> Double {
+        if whiteNoise.isOutlier(value) { return 1 }
+        return whiteNoise.isCorrelated || changePoint.isSignificant ? Novelty.trust(after: samples) : 0
     }
 
     /// The level, and what earlier days had around this time: a rise that comes every morning is no anomaly.
@@ -93,5 +105,18 @@ public struct AnomalyDetector: Sendable {
     private func confidence(votes: Int) -> Double {
         let maturity = Double(samples) / (Double(samples) + Self.maturingSamples)
         return maturity * (1 - Elementary.exp(Double(votes) * Elementary.log(Self.doubt)))
+    }
+
+    mutating func transfer(_ archive: inout StateArchive) {
+        archive.transfer(&samples)
+        archive.transfer(&last)
+        range.transfer(&archive)
+        seasonal.transfer(&archive)
+        lstm.transfer(&archive)
+        changePoint.transfer(&archive)
+        whiteNoise.transfer(&archive)
+        alarm.transfer(&archive)
+        band.transfer(&archive)
+        for member in findings.indices { archive.transfer(&findings[member]) }
     }
 }

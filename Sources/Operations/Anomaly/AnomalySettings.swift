@@ -1,10 +1,9 @@
-/// What an ``AnomalyDetector`` may be told. The defaults need no knowledge of the metric.
+/// The settings of an ``AnomalyDetector``. The defaults need no knowledge of the metric.
 public struct AnomalySettings: Hashable, Sendable {
     /// The fewest samples of a warm-up.
     public static let minWarmUpSamples = 10
 
-    /// Samples that are only learned from; less than ``minWarmUpSamples`` counts as that. Until the 31st sample only the
-    /// usual band judges.
+    /// Samples that are only learned from; less than ``minWarmUpSamples`` counts as that.
     public var warmUpSamples: Int
     /// A difference from the expected value that never matters, in the metric's unit: `0.01` for a share of errors.
     /// Without it, any change of a metric that was constant counts. What is negative or not a number counts as 0.

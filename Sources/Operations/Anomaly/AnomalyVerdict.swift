@@ -1,6 +1,6 @@
-/// What an ``AnomalyDetector`` makes of one sample.
+/// An ``AnomalyDetector``'s assessment of one sample.
 ///
-/// It answers two questions. ``score`` says whether something new begins here: tell a person. ``status`` says whether
+/// It answers two questions. ``score`` says whether something new begins here: notify a person. ``status`` says whether
 /// the metric is away from normal now: act on it, and see whether that helped.
 public struct AnomalyVerdict: Hashable, Sendable {
     public enum Status: String, Sendable {
@@ -55,7 +55,7 @@ public struct AnomalyVerdict: Hashable, Sendable {
     public var expected: Double
     /// The band around ``expected`` that the metric usually keeps to.
     public var usual: ClosedRange<Double>
-    /// How new this is, from 0 to 1. After an alarm it is 0 for 100 samples, unless things get much worse.
+    /// How new this is, from 0 to 1. After an alarm it is 0 for the rest of the event, unless that gets much worse.
     public var score = 0.0
     /// How sure it is that something is wrong, from 0 (nothing speaks for it) to 1. It grows with the detectors that
     /// agree, the samples outside the band, and the samples learned from. It ranks verdicts, and is no probability.

@@ -98,4 +98,22 @@ struct UsualBand: Sendable {
             max(widened.below, widening(reach.below, to: ended.peak.below))
         )
     }
+
+    mutating func transfer(_ archive: inout StateArchive) {
+        let amounts = 0...StateArchive.maxMagnitude
+        recent.transfer(&archive)
+        archive.transfer(&deviation, in: amounts)
+        archive.transfer(&weight, in: 0...Self.span)
+        archive.transfer(&widened.above, in: amounts)
+        archive.transfer(&widened.below, in: amounts)
+        archive.transfer(&level)
+        var current = excursion ?? Excursion()
+        archive.transfer(&current.outside)
+        archive.transfer(&current.length)
+        archive.transfer(&current.calm)
+        archive.transfer(&current.isAbove)
+        archive.transfer(&current.peak.above, in: amounts)
+        archive.transfer(&current.peak.below, in: amounts)
+        excursion = current.outside > 0 ? current : nil
+    }
 }

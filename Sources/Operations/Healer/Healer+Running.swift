@@ -3,6 +3,7 @@ import ApusDeployment
 import ApusHealing
 import ApusKV
 import ApusPrimitives
+import ApusStorage
 import Foundation
 import Logging
 public import ServiceLifecycle
@@ -22,25 +23,29 @@ extension Healer: Service {
                 }
                 let timeline = ChangeFollower(runner.desk)
                 tasks.addTask { await timeline.run() }
-                await watch(timeline)
+                await watch(timeline, tasks: &tasks)
             }
         }
         await ownStore?.close()
     }
 
-    private func watch(_ timeline: ChangeFollower) async {
+    private func watch(_ timeline: ChangeFollower, tasks: inout DiscardingTaskGroup) async {
         var observer = SystemObserver(
             telemetry: telemetry, deployment: runner.deployment, directory: directory, timeline: timeline)
+        var detectors = DetectorStore(folder: log.installation.folder, logger: logger)
+        observer.judge = await detectors.load(at: now)
         var shift = HealerShift(self)
         var (next, patience) = (ContinuousClock.now, Optional(ContinuousClock.now + Self.startTakes))
         while (try? await Task.sleep(until: next)) != nil {
             var (view, symptoms) = await observer.look()
             if let failure = await shift.refresh() { view.blindness = view.blindness ?? failure }
-            guard !Task.isCancelled else { return }
+            guard !Task.isCancelled else { break }
             if view.blindness == nil || patience.map({ $0 < .now }) == true { patience = nil }
             if patience == nil { await shift.step(symptoms, in: view) }
+            detectors.saveIfDue(observer.judge, at: .now, in: &tasks)
             next = max(next + Self.interval, .now + Self.interval / 4)
         }
+        await detectors.save(observer.judge)
     }
 }
 

@@ -43,7 +43,7 @@ public final class Healer: Sendable {
     ///
     /// - Parameters:
     ///   - deployment: without one, nothing is restarted or scaled.
-    ///   - folder: for its audit log, and for its state if `sources` has no store.
+    ///   - folder: for its audit log and what its detectors have learned, and for its state if `sources` has no store.
     /// - Throws: `HealerError` without `sources.telemetry`, or if the folder cannot be used.
     public init(
         _ level: HealingLevel, playbooks: [Playbook] = Playbook.standard, joining sources: inout ConsoleSources,

@@ -20,7 +20,7 @@ struct SystemObserver {
     private let directory: ServiceDirectory?
     private let timeline: ChangeFollower
     private var reader = MetricReader()
-    private var judge = SymptomJudge()
+    var judge = SymptomJudge()
     private var revisions: [String: (text: String, change: Change?)] = [:]
     private var lastLook: Int64?
 

@@ -1,4 +1,5 @@
 import Foundation
+import NAB
 import TestSupport
 import Testing
 

@@ -3,7 +3,7 @@ import NAB
 import Testing
 
 struct NABScorerTests {
-    private let standard = NABScorer.Costs(tpWeight: 1, fpWeight: 0.11, fnWeight: 1)
+    private let standard = NABScorer.Costs.standard
 
     /// Of 100 rows, of which 15 are the probation.
     private func scorer(_ scores: [Int: Double], windows: [ClosedRange<Int>] = [40...49, 80...89]) -> NABScorer {

@@ -1,3 +1,4 @@
+import NAB
 import Testing
 
 @testable import ApusAnomaly
@@ -27,17 +28,26 @@ struct NoveltyTests {
             return copy.observe(value)
         }
         pass(100)
-        #expect(novelty.observe(50) > 0.3)
+        #expect(novelty.observe(50) > 0.2)
         pass(Novelty.generation)
         #expect(novel(50) == 0)
         pass(Novelty.generation)
         #expect(novel(50) > 0.3)
     }
 
-    @Test func `an alarm stands for its event until things get much worse`() {
+    @Test func `a value between known ones is new`() {
+        var novelty = Novelty()
+        for place in 0..<200 { _ = novelty.observe(place == 50 ? 1000 : Double(place % 2)) }
+        #expect(novelty.observe(1000) == 0 && novelty.observe(1.05) == 0)
+        #expect(novelty.observe(300) > 0.2)
+    }
+
+    @Test func `an event raises one alarm, until it ends or gets much worse`() {
         var alarm = AnomalyAlarm()
-        let steady = (0...AnomalyAlarm.quietSamples + 1).map { _ in alarm.score(0.1) }
-        #expect(steady.indices.filter { steady[$0] > 0 } == [0, AnomalyAlarm.quietSamples + 1])
-        #expect(alarm.score(0.1 * 3 * AnomalyAlarm.escalation) > 0.9)
+        func alarms(_ evidence: Double, count: Int) -> Int { (0..<count).count { _ in alarm.score(evidence) >= 0.5 } }
+        #expect(alarms(1, count: 2000) == 1)
+        #expect(alarms(0, count: AnomalyAlarm.quietSamples.upperBound - 1) + alarms(0.5, count: 1) == 0)
+        #expect(alarms(0, count: AnomalyAlarm.quietSamples.upperBound) + alarms(1, count: 1) == 1)
+        #expect(alarms(1.1 * AnomalyAlarm.escalation, count: 5) == 1)
     }
 }

@@ -1,22 +1,12 @@
-import ApusPrimitives
 public import Foundation
 
 /// The series of the Numenta Anomaly Benchmark, with the windows that its authors labelled and its cost profiles.
 public struct NABCorpus {
-    public struct Series {
-        public var name: String
-        /// Since 1970.
-        public var seconds: [Int64]
-        public var values: [Double]
-        /// Of rows, in order.
-        public var windows: [ClosedRange<Int>]
-    }
-
     public struct Unreadable: Error, CustomStringConvertible {
         public let description: String
     }
 
-    public let series: [Series]
+    public let series: [LabelledSeries]
     public let profiles: [String: NABScorer.Costs]
 
     /// - Parameter folder: has `data/`, and `windows.json` and `profiles.json` beside it, or as in a clone of NAB
@@ -42,30 +32,23 @@ public struct NABCorpus {
         }
     }
 
-    private static func series(_ name: String, text: String, windows: [[String]]) throws -> Series {
-        var series = Series(name: name, seconds: [], values: [], windows: [])
+    private static func series(_ name: String, text: String, windows: [[String]]) throws -> LabelledSeries {
+        var series = LabelledSeries(name: name, seconds: [], values: [], windows: [])
         for line in text.split(whereSeparator: \.isNewline).dropFirst() {
             let cells = line.split(separator: ",")
-            guard cells.count == 2, let seconds = seconds(cells[0]), let value = Double(cells[1]) else {
+            guard cells.count == 2, let seconds = LabelledSeries.seconds(cells[0]), let value = Double(cells[1]) else {
                 throw Unreadable(description: "data/\(name): '\(line)' is not a time and a value")
             }
             series.seconds.append(seconds)
             series.values.append(value)
         }
         series.windows = try windows.map { window in
-            let rows = window.compactMap { seconds($0[...]).flatMap(series.seconds.firstIndex(of:)) }
+            let rows = window.compactMap { LabelledSeries.seconds($0[...]).flatMap(series.seconds.firstIndex(of:)) }
             guard rows.count == 2, rows[0] <= rows[1] else {
                 throw Unreadable(description: "data/\(name) has no rows for the window \(window)")
             }
             return rows[0]...rows[1]
         }
         return series
-    }
-
-    private static func seconds(_ time: Substring) -> Int64? {
-        let parts = time.prefix(19).split { "- :".contains($0) }.compactMap { Int64($0) }
-        guard parts.count == 6 else { return nil }
-        let days = CivilDate(year: parts[0], month: parts[1], day: parts[2]).daysSince1970
-        return days * 86_400 + parts[3] * 3600 + parts[4] * 60 + parts[5]
     }
 }

@@ -4,6 +4,9 @@ import Foundation
 /// the sweep over all thresholds of its version 1.1.
 public struct NABScorer {
     public struct Costs: Decodable, Sendable {
+        /// The profile `standard`.
+        public static let standard = Costs(tpWeight: 1, fpWeight: 0.11, fnWeight: 1)
+
         public let tpWeight, fpWeight, fnWeight: Double
 
         public init(tpWeight: Double, fpWeight: Double, fnWeight: Double) {

@@ -1,7 +1,7 @@
-/// What one detector makes of a sample.
+/// One detector's assessment of a sample.
 struct Opinion {
-    /// The weighted sum of the novelties of its signals: 0 if all is as before.
+    /// The sum of the novelties of its signals: 0 if all is as before.
     let evidence: Double
-    /// What to tell people if the evidence suffices.
+    /// The explanation, for when the detector agrees with an alarm.
     let finding: AnomalyVerdict.Finding
 }

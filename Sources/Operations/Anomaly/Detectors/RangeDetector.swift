@@ -8,6 +8,12 @@ struct RangeDetector: Sendable {
 
     mutating func observe(_ value: Double) -> Opinion {
         mean.add(value, span: Self.span)
-        return Opinion(evidence: values.observe(value) + means.observe(mean.value) / 2, finding: .range)
+        return Opinion(evidence: values.observe(value) + means.observe(mean.value), finding: .range)
+    }
+
+    mutating func transfer(_ archive: inout StateArchive) {
+        values.transfer(&archive)
+        mean.transfer(&archive)
+        means.transfer(&archive)
     }
 }

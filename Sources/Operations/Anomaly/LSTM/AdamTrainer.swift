@@ -29,4 +29,14 @@ struct AdamTrainer: Sendable {
             weights[place] -= Float(Self.learningRate * step)
         }
     }
+
+    mutating func transfer(_ archive: inout StateArchive) {
+        for place in weights.indices {
+            archive.transfer(&weights[place], in: -Float.greatestFiniteMagnitude...Float.greatestFiniteMagnitude)
+            archive.transfer(&firstMoments[place], in: -1...1)
+            archive.transfer(&secondMoments[place], in: 0...1)
+        }
+        archive.transfer(&bias.first, in: 0...1)
+        archive.transfer(&bias.second, in: 0...1)
+    }
 }

@@ -4,14 +4,12 @@
 /// (truncated back-propagation through time) and is quantized anew.
 struct LSTMForecaster: Sendable {
     static let stretch = 12
-    /// Samples over which the inputs are centered and scaled.
-    private static let span = 500.0
     /// In mean deviations.
     private static let maxInput = 1000.0
     private static let untrained = LSTMNetwork.untrained(seed: 1)
 
     private var trainer = AdamTrainer(untrained)
-    private var quantized = QuantizedLSTM(untrained)
+    private var quantized = QuantizedLSTM(AdamTrainer(untrained).network)
     private var state = LSTMNetwork.State()
     private var stateBeforeInputs = LSTMNetwork.State()
     private var inputs = InlineArray<13, Double>(repeating: 0)
@@ -22,8 +20,8 @@ struct LSTMForecaster: Sendable {
     private(set) var forecast: Double?
 
     mutating func learn(_ value: Double) {
-        if !center.isEmpty { deviation.add(abs(value - center.value), span: Self.span) }
-        center.add(value, span: Self.span)
+        if !center.isEmpty { deviation.add(abs(value - center.value), span: MovingAverage.longSpan) }
+        center.add(value, span: MovingAverage.longSpan)
         let input = Self.compress((value - center.value).measured(in: deviation.value, limit: Self.maxInput))
         inputs[inputCount] = input
         inputCount += 1
@@ -44,5 +42,19 @@ struct LSTMForecaster: Sendable {
 
     private static func expand(_ x: Double) -> Double {
         Double(signOf: x, magnitudeOf: Elementary.exp(abs(x)) - 1)
+    }
+
+    mutating func transfer(_ archive: inout StateArchive) {
+        trainer.transfer(&archive)
+        quantized = QuantizedLSTM(trainer.network)
+        archive.transfer(&state.hidden)
+        archive.transfer(&state.cell)
+        archive.transfer(&stateBeforeInputs.hidden)
+        archive.transfer(&stateBeforeInputs.cell)
+        archive.transfer(&inputs)
+        archive.transfer(&inputCount, in: 0...Self.stretch)
+        center.transfer(&archive)
+        deviation.transfer(&archive)
+        archive.transfer(&forecast)
     }
 }

@@ -43,4 +43,12 @@ struct CoveredRanges: Sendable {
         while place < count, ranges[place].high < value { place += 1 }
         return place
     }
+
+    mutating func transfer(_ archive: inout StateArchive) {
+        for place in ranges.indices {
+            archive.transfer(&ranges[place].low)
+            archive.transfer(&ranges[place].high)
+        }
+        archive.transfer(&count, in: 0...Self.maxCount)
+    }
 }

@@ -1,9 +1,8 @@
-/// A two-sided CUSUM (Page, "Continuous Inspection Schemes", 1954) of a signal's distance from its own mean, judged
-/// against its own past instead of a fixed limit.
+/// A two-sided CUSUM (Page, "Continuous Inspection Schemes", 1954) of a signal's distance from its own mean.
 struct CumulativeSum: Sendable {
     private struct Side {
         var sum = 0.0
-        /// Since the sum was last zero.
+        /// The samples since the sum was last zero.
         var samples = 0
 
         mutating func add(_ step: Double) {
@@ -12,34 +11,40 @@ struct CumulativeSum: Sendable {
         }
     }
 
-    private static let span = 500.0
+    /// The most that one sample counts for, in mean deviations, so that an outlier is not taken for a change.
+    private static let maxStep = 3.0
+    /// Half of the smallest change to find, in mean deviations. The zeros of a sparse metric are half a mean deviation
+    /// below its mean, and must not add up.
+    private static let slack = 0.75
 
-    private let slack: Double
-    private let maxStep: Double
     private var level = MovingAverage()
     private var deviation = MovingAverage()
     private var rise = Side()
     private var fall = Side()
-    private var sums = Novelty()
 
-    /// - Parameters:
-    ///   - slack: how far each sample may be off for free, in mean deviations.
-    ///   - maxStep: the most that one sample counts for, in mean deviations.
-    init(slack: Double, maxStep: Double) { (self.slack, self.maxStep) = (slack, maxStep) }
+    /// The larger of the two sums, in mean deviations; negative for a fall.
+    var sum: Double { rise.sum >= fall.sum ? rise.sum : -fall.sum }
 
-    /// The likeliest change: its direction, and how many samples it is old, the last included.
+    /// The likeliest change: its direction, and its age in samples, the last included.
     var change: (direction: AnomalyVerdict.Direction, samples: Int) {
         rise.sum >= fall.sum ? (.above, rise.samples) : (.below, fall.samples)
     }
 
-    /// - Returns: the novelty of the larger sum.
-    mutating func observe(_ value: Double) -> Double {
+    mutating func add(_ value: Double) {
         let error = level.isEmpty ? 0 : value - level.value
-        let step = error.measured(in: deviation.value, limit: maxStep)
-        rise.add(step - slack)
-        fall.add(-step - slack)
-        level.add(value, span: Self.span)
-        deviation.add(abs(error), span: Self.span)
-        return sums.observe(max(rise.sum, fall.sum))
+        let step = error.measured(in: deviation.value, limit: Self.maxStep)
+        rise.add(step - Self.slack)
+        fall.add(-step - Self.slack)
+        level.add(value, span: MovingAverage.longSpan)
+        deviation.add(abs(error), span: MovingAverage.longSpan)
+    }
+
+    mutating func transfer(_ archive: inout StateArchive) {
+        level.transfer(&archive)
+        deviation.transfer(&archive)
+        archive.transfer(&rise.sum)
+        archive.transfer(&rise.samples)
+        archive.transfer(&fall.sum)
+        archive.transfer(&fall.samples)
     }
 }

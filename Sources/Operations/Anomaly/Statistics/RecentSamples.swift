@@ -1,17 +1,24 @@
-/// The last `capacity` samples.
-struct RecentSamples<let capacity: Int>: Sendable {
-    private var samples = InlineArray<capacity, Double>(repeating: 0)
-    private var added = 0
+/// The last `size` samples.
+struct RecentSamples<let size: Int>: Sendable {
+    private var samples = InlineArray<size, Double>(repeating: 0)
+    /// The number of samples so far, including those that had to make room.
+    private(set) var added = 0
+
+    var capacity: Int { samples.count }
 
     /// In no particular order.
     var all: [Double] { (0..<min(added, capacity)).map { samples[$0] } }
 
-    /// - Returns: the oldest sample, if it had to make room.
-    @discardableResult
-    mutating func add(_ sample: Double) -> Double? {
-        let oldest = added < capacity ? nil : samples[added % capacity]
+    /// Returns one of the samples; 0 is the newest.
+    subscript(ago age: Int) -> Double { samples[(added - 1 - age) % capacity] }
+
+    mutating func add(_ sample: Double) {
         samples[added % capacity] = sample
         added += 1
-        return oldest
+    }
+
+    mutating func transfer(_ archive: inout StateArchive) {
+        archive.transfer(&samples)
+        archive.transfer(&added)
     }
 }

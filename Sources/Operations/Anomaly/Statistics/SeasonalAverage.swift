@@ -36,4 +36,11 @@ struct SeasonalAverage<let slots: Int>: Sendable {
         let period = slotNanoseconds * Int64(slots)
         return Int((time.nanoseconds % period + period) % period / slotNanoseconds)
     }
+
+    mutating func transfer(_ archive: inout StateArchive) {
+        archive.transfer(&averages)
+        for slot in visits.indices { archive.transfer(&visits[slot], in: 0...span) }
+        archive.transfer(&open.slot, in: 0...slots - 1)
+        open.mean.transfer(&archive)
+    }
 }

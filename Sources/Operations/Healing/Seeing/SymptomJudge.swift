@@ -3,7 +3,7 @@ import ApusPrimitives
 
 /// Finds the symptoms in a sequence of looks, with an `AnomalyDetector` for each metric of each instance and edge.
 public struct SymptomJudge: Sendable {
-    private struct Key: Hashable, Comparable {
+    struct Key: Hashable, Comparable {
         let place: Place
         let peer: String?
         let signal: Signal
@@ -13,7 +13,7 @@ public struct SymptomJudge: Sendable {
         }
     }
 
-    private struct Metric {
+    struct Metric {
         var detector: AnomalyDetector
         var sampledAt: Int64
         /// Between its last two samples.
@@ -21,6 +21,8 @@ public struct SymptomJudge: Sendable {
         /// When it left its usual band, and the calls that have failed since.
         var excursion: (since: Int64, errors: Double)?
         var symptom: Symptom?
+        /// The samples that a restored detector has yet to skip.
+        var samplesToSkip: Int = 0
     }
 
     private struct Life {
@@ -46,7 +48,7 @@ public struct SymptomJudge: Sendable {
     private static let startTakes: Int64 = 60_000
     private static let clockSlackSeconds = 30.0
 
-    private var metrics: [Key: Metric] = [:]
+    var metrics: [Key: Metric] = [:]
     private var gathered: [Key: (calls: SystemView.Calls, since: Int64)] = [:]
     private var lives: [Place: Life] = [:]
     private var clocks: [Place: Double] = [:]
@@ -99,10 +101,14 @@ public struct SymptomJudge: Sendable {
         guard value.isFinite, metrics[key] != nil || metrics.count < Self.maximumMetrics else { return }
         let (settings, scale, unit) = Self.measure(of: key.signal)
         var metric = metrics[key] ?? Metric(detector: AnomalyDetector(settings), sampledAt: now)
-        let verdict = metric.detector.observe(value * scale, at: MonotonicTime(nanoseconds: now &* 1_000_000))
         // A pause in its calls is not its pace.
         (metric.pace, metric.sampledAt) = (min(now - metric.sampledAt, 2 * metric.pace + Self.gathering), now)
         defer { metrics[key] = metric }
+        guard metric.samplesToSkip == 0 else {
+            metric.samplesToSkip -= 1
+            return
+        }
+        let verdict = metric.detector.observe(value * scale, at: MonotonicTime(nanoseconds: now &* 1_000_000))
         guard verdict.samplesOutside > 0, verdict.direction == .above else {
             (metric.excursion, metric.symptom) = (nil, nil)
             return
@@ -120,7 +126,7 @@ public struct SymptomJudge: Sendable {
     }
 
     /// The tolerances are what nobody would want to be told of, however unusual it is.
-    private static func measure(of signal: Signal) -> (AnomalySettings, scale: Double, unit: String) {
+    static func measure(of signal: Signal) -> (AnomalySettings, scale: Double, unit: String) {
         let (tolerance, relative, scale, unit): (Double, Double, Double, String) =
             switch signal {
             case .errors: (5, 0, 1, "percent")

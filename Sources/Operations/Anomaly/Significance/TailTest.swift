@@ -1,0 +1,90 @@
+/// Tests whether a value is too far out for the tail of a metric's distribution.
+///
+/// The largest distances from the mean are fitted with a Pareto tail (Hill's estimator), which is the heaviest kind, so
+/// the test is conservative for all others. Until there are enough samples to have a tail, the rule is a multiple of the
+/// standard deviation that grows quickly if the samples are not normal.
+struct TailTest: Sendable {
+    private typealias Distances = InlineArray<17, Double>
+
+    /// The rate of false alarms that this test may cause: a third of the detector's 1 in 10,000 samples.
+    private static let falseAlarmRate = 1.0 / 30_000
+    /// A short history cannot support that rate, and is allowed this many false alarms divided by its length.
+    private static let youngFalseAlarms = 0.02
+    /// The number of samples from which the largest are far enough out to show the tail.
+    private static let tailSamples = 200
+    /// The rule of the standard deviation applies up to this many samples, when the fit has become as sensitive.
+    private static let youngSamples = 500
+    /// With this multiple, fewer than one in twenty histories of 60 samples raise an alarm, even with a heavy tail.
+    private static let youngDeviations = 7.5
+    /// The ratio of the standard deviation to the mean deviation is 1.25 for a normal distribution, and higher for a
+    /// heavy tail. Beyond this ratio, the multiple grows with the fourth power of the excess, up to `maxWidening`.
+    private static let normalRatio = 1.3
+    private static let maxWidening = 2.0
+
+    private var recent = RecentSamples<256>()
+    /// The largest distances of this generation and of the one before, descending.
+    private var current = Distances(repeating: 0)
+    private var previous = Distances(repeating: 0)
+    /// The smallest step between two samples, such as 1 for a count. It is 0 while the metric is constant.
+    private var resolution = 0.0
+
+    /// - Parameters:
+    ///   - level: the mean of the metric.
+    ///   - deviation: the mean distance from it.
+    func rejects(_ value: Double, level: Double, deviation: Double) -> Bool {
+        guard resolution > 0 else { return value != level }
+        if recent.added < Self.youngSamples, isFarFromRecent(value) { return true }
+        guard recent.added >= Self.tailSamples else { return false }
+
+        let generation = Novelty.generation
+        let count = Double(recent.added < generation ? recent.added : generation + recent.added % generation)
+        // In a short history the largest distances are still in the body, which an offset keeps from looking heavy.
+        let offset = resolution + deviation * Double(Self.tailSamples) / count
+        let largest = current.indices.flatMap { [current[$0], previous[$0]] }.sorted(by: >).prefix(current.count)
+        let threshold = largest[current.count - 1]
+        func excess(_ distance: Double) -> Double {
+            Elementary.log(distance + offset) - Elementary.log(threshold + offset)
+        }
+        guard abs(value - level) > threshold else { return false }
+        // Equal values of a count stand for a range of half a step, and do not mean that the tail ends there.
+        let excesses = largest.dropLast().map { excess($0 + resolution / 2) }
+        // The chance of a further exponential excess, with its unknown rate integrated out: (1 + excess / sum)^-k.
+        let ratio = excess(abs(value - level)).measured(in: excesses.reduce(0, +), limit: AnomalyDetector.maxMagnitude)
+        let chance = Elementary.exp(-Double(excesses.count) * Elementary.log(1 + max(ratio, 0)))
+        return chance * Double(current.count) / count < max(Self.falseAlarmRate, Self.youngFalseAlarms / count)
+    }
+
+    /// - Parameter distance: from the mean of the earlier values.
+    mutating func learn(_ value: Double, distance: Double) {
+        let step = recent.added == 0 ? 0 : abs(value - recent[ago: 0])
+        if step > 0, resolution == 0 || step < resolution { resolution = step }
+        recent.add(value)
+        var carried = distance
+        if carried > current[current.count - 1] {
+            for index in current.indices where carried > current[index] { swap(&carried, &current[index]) }
+        }
+        if recent.added % Novelty.generation == 0 {
+            previous = current
+            current = Distances(repeating: 0)
+        }
+    }
+
+    mutating func transfer(_ archive: inout StateArchive) {
+        recent.transfer(&archive)
+        archive.transfer(&current)
+        archive.transfer(&previous)
+        archive.transfer(&resolution)
+    }
+
+    private func isFarFromRecent(_ value: Double) -> Bool {
+        let samples = recent.all.sorted()
+        let median = samples[samples.count / 2]
+        let mean = samples.reduce(0) { $0 + abs($1 - median) } / Double(samples.count)
+        // In mean deviations, so that the squares cannot overflow.
+        let scaled = samples.map { ($0 - median).measured(in: mean, limit: Double(samples.count)) }
+        let ratio = (scaled.reduce(0) { $0 + $1 * $1 } / Double(samples.count)).squareRoot()
+        let excess = max(1, ratio / Self.normalRatio)
+        let deviation = max(mean * ratio * min(excess * excess * excess * excess, Self.maxWidening), resolution / 2)
+        return abs(value - median) > Self.youngDeviations * deviation
+    }
+}
