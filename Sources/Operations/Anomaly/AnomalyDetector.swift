@@ -9,7 +9,7 @@ public import ApusPrimitives
 /// ```
 ///
 /// An ensemble of four detectors (``AnomalyVerdict/Detector``) finds what is new, and a band of usual values measures how
-/// long it lasts. On white noise of any distribution, it is calibrated to less than one alarm in 10,000 samples.
+/// long it lasts. On white noise, it is calibrated to less than one alarm in 10,000 samples.
 ///
 /// It is a value of fixed size with nothing on the heap, and the same samples give the same verdicts. ``snapshot()`` saves
 /// what it has learned.

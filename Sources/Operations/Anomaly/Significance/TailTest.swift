@@ -1,7 +1,7 @@
 /// Tests whether a value is too far out for the tail of a metric's distribution.
 ///
-/// The largest distances from the mean are fitted with a Pareto tail (Hill's estimator), which is the heaviest kind, so
-/// the test is conservative for all others. Until there are enough samples to have a tail, the rule is a multiple of the
+/// The largest distances from the mean are fitted with a Pareto tail (Hill's estimator), so the test is
+/// conservative for lighter tails. Until there are enough samples to have a tail, the rule is a multiple of the
 /// standard deviation that grows quickly if the samples are not normal.
 struct TailTest: Sendable {
     private typealias Distances = InlineArray<17, Double>

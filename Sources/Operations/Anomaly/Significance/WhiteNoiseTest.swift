@@ -2,7 +2,7 @@
 ///
 /// Noise keeps setting records, so novelty alone would raise alarms on it. If the samples of a metric are independent,
 /// a record means nothing unless it is too far out for the tail of their distribution. This test bounds the rate of false
-/// alarms, whatever that distribution is.
+/// alarms without knowing that distribution.
 struct WhiteNoiseTest: Sendable {
     /// A self-normalized correlation: the mean of the products of two centered signals, in standard errors.
     private struct Correlation {
