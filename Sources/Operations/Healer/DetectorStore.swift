@@ -45,7 +45,8 @@ struct DetectorStore: Sendable {
     }
 
     /// Saves in the background when `saveInterval` has passed, so that a slow disk does not delay the evaluation.
-    mutating func saveIfDue(_ judge: SymptomJudge, at now: ContinuousClock.Instant, in tasks: inout DiscardingTaskGroup) {
+    mutating func saveIfDue(_ judge: SymptomJudge, at now: ContinuousClock.Instant, in tasks: inout DiscardingTaskGroup)
+    {
         guard now - savedAt >= Self.saveInterval, !isSaving.withLock({ $0 }) else { return }
         savedAt = now
         isSaving.withLock { $0 = true }

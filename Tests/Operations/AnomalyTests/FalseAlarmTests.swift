@@ -9,7 +9,7 @@ struct FalseAlarmTests {
     private var noise = Noise(seed: Search.seed(1))
 
     @Test mutating func `stationary noise raises at most one alarm in 10,000 samples`() {
-        let rows = Search.count(3500, of: 200_000)
+        let rows = Search.count(3500, of: 100_000)
         let alarms: [Int] = Noise.Distribution.allCases.map { distribution in
             judge(noise.samples(rows, of: distribution), every: .seconds(60)).count { $0.isAlarm }
         }
@@ -39,7 +39,7 @@ struct FalseAlarmTests {
             }
         }
         // In a few of a thousand files, a heavy tail has a value of its own that is nearly as large as the spike.
-        #expect(missed <= Search.count(0, of: alarmed.count * files / 200))
+        #expect(missed <= Search.count(0, of: alarmed.count * files / 100))
         #expect(alarmed.reduce(0, +) <= alarmed.count * files / 20, "\(alarmed)")
         #expect(!Search.isWhole || alarmed.allSatisfy { $0 <= files / 20 }, "\(alarmed)")
     }

@@ -59,9 +59,9 @@ struct SnapshotTests {
     }
 
     @Test func `a valid checksum does not excuse another version or a field out of range`() throws {
-        let format = AnomalyDetector.snapshotFormat
+        let format = AnomalyDetector.envelope
         let content = Array(try format.open(Self.snapshot(after: 0)))
-        #expect(code(SnapshotFormat(signature: "apus-detector", version: 2).seal(content)) == .unsupportedVersion)
+        #expect(code(SnapshotEnvelope(signature: "apus-detector", version: 2).seal(content)) == .unsupportedVersion)
         for wrong in [content + [0], Array(content.dropLast()), [UInt8](repeating: 0xFF, count: content.count)] {
             #expect(code(format.seal(wrong)) == .damaged)
         }
@@ -71,7 +71,7 @@ struct SnapshotTests {
     @Test func `format 1 keeps its layout`() throws {
         var detector = AnomalyDetector()
         for index in 0..<100 { _ = detector.observe(Double(index * index % 17), at: .zero + .seconds(600 * index)) }
-        let content = try AnomalyDetector.snapshotFormat.open(detector.snapshot())
+        let content = try AnomalyDetector.envelope.open(detector.snapshot())
         #expect(content.count == 13_363)
         #expect(CRC32C.checksum(content) == 168_425_433)
     }

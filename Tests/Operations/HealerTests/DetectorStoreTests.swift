@@ -72,7 +72,8 @@ struct DetectorStoreTests {
     @Test func `the detectors are saved once per interval`() async throws {
         var store = DetectorStore(folder: folder, logger: logger)
         let due = ContinuousClock.now + DetectorStore.saveInterval
-        for (time, isSaved) in [(due - DetectorStore.saveInterval / 2, false), (due, true), (due + .seconds(1), false)] {
+        for (time, isSaved) in [(due - DetectorStore.saveInterval / 2, false), (due, true), (due + .seconds(1), false)]
+        {
             try folder.remove(DetectorStore.name)
             await withDiscardingTaskGroup { store.saveIfDue(SymptomJudge(), at: time, in: &$0) }
             #expect(folder.has(DetectorStore.name) == isSaved)

@@ -1,7 +1,7 @@
 import ApusPrimitives
 
 extension AnomalyDetector {
-    static let snapshotFormat = SnapshotFormat(signature: "apus-detector", version: 1)
+    static let envelope = SnapshotEnvelope(signature: "apus-detector", version: 1)
 
     /// Restores a detector, which then gives the same verdicts as the one that made the snapshot.
     ///
@@ -11,7 +11,7 @@ extension AnomalyDetector {
     /// - Throws: ``AnomalySnapshotError`` if the bytes are damaged, or in a format that this release does not read.
     public init(snapshot: [UInt8], settings: AnomalySettings = AnomalySettings()) throws(AnomalySnapshotError) {
         self.init(settings)
-        var archive = StateArchive(reading: try Self.snapshotFormat.open(snapshot))
+        var archive = StateArchive(reading: try Self.envelope.open(snapshot))
         transfer(&archive)
         guard archive.isComplete else {
             throw AnomalySnapshotError(.damaged, "the snapshot has a field that is missing, extra or out of range")
@@ -24,6 +24,6 @@ extension AnomalyDetector {
         var archive = StateArchive()
         var copy = self
         copy.transfer(&archive)
-        return Self.snapshotFormat.seal(archive.writer.bytes)
+        return Self.envelope.seal(archive.writer.bytes)
     }
 }

@@ -3,7 +3,7 @@ import ApusPrimitives
 /// Writes learned state to bytes, or reads it back.
 ///
 /// Each type lists its fields once, in a `transfer` method that serves both directions, so that the two cannot differ.
-/// Any change of those lists needs a new version in `AnomalyDetector.snapshotFormat`.
+/// Any change of those lists needs a new version in `AnomalyDetector.envelope`.
 struct StateArchive {
     /// The largest magnitude in any state, with room to add a few of them.
     static let maxMagnitude = 1e300
@@ -60,7 +60,8 @@ struct StateArchive {
         return bits
     }
 
-    private mutating func accept<Value: Comparable>(_ new: Value?, in range: ClosedRange<Value>, as value: inout Value) {
+    private mutating func accept<Value: Comparable>(_ new: Value?, in range: ClosedRange<Value>, as value: inout Value)
+    {
         if let new, range.contains(new) { value = new } else { hasFailed = true }
     }
 }

@@ -2,7 +2,7 @@ import ApusAnomaly
 import ApusPrimitives
 
 extension SymptomJudge {
-    private static let snapshotFormat = SnapshotFormat(signature: "apus-symptoms", version: 1)
+    private static let envelope = SnapshotEnvelope(signature: "apus-symptoms", version: 1)
 
     /// Restores the detectors of all metrics.
     ///
@@ -13,7 +13,7 @@ extension SymptomJudge {
     /// - Throws: `AnomalySnapshotError`, or `ByteReader.Malformed`.
     public init(snapshot: [UInt8], at now: Int64) throws {
         self.init()
-        var reader = ByteReader(try Self.snapshotFormat.open(snapshot))
+        var reader = ByteReader(try Self.envelope.open(snapshot))
         while reader.remaining > 0, metrics.count < Self.maximumMetrics {
             let place = Place(try reader.readString(), try reader.readOptionalString())
             let peer = try reader.readOptionalString()
@@ -36,7 +36,7 @@ extension SymptomJudge {
             writer.write(key.signal.rawValue)
             writer.write(Bytes(metrics[key]?.detector.snapshot() ?? []))
         }
-        return Self.snapshotFormat.seal(writer.bytes)
+        return Self.envelope.seal(writer.bytes)
     }
 }
 

@@ -1,7 +1,7 @@
 import ApusPrimitives
 
 /// The envelope of a snapshot: a signature, a 16-bit version, the content, and a CRC-32C of all three.
-package struct SnapshotFormat: Sendable {
+package struct SnapshotEnvelope: Sendable {
     private let signature: [UInt8]
     private let version: UInt16
 
