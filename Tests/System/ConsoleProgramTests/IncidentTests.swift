@@ -18,8 +18,7 @@ struct IncidentTests {
               summary: "A charge takes {{ $value | humanizeDuration }}."
         """
 
-    @Test func `in Chromium, an alert leads to a trace, a log line and the setting, which is taken back`() async throws
-    {
+    @Test func `in Chromium, an alert leads to a trace, a log line and the setting, which is reverted`() async throws {
         let folder = try TemporaryDirectory()
         try Self.rules.write(toFile: folder.file("rules.yml"), atomically: false, encoding: .utf8)
         let shop = try BackgroundProgram([
