@@ -124,7 +124,7 @@ extension ConsoleAssets {
         .break { flex-basis: 100%; margin-top: -12px; }
         ::placeholder { color: var(--muted); }
         .query label:first-child { flex-basis: 100%; }
-        .query [name="query"] { font-family: ui-monospace, monospace; line-height: 2; }
+        .query [name="query"] { font-family: ui-monospace, monospace; height: auto; line-height: 34px; }
         input, select, button, .button { padding: 7px 13px; border: 1px solid var(--line); border-radius: 7px; }
         input, select, button, .button { min-width: 0; background: var(--card); color: var(--text); font: 14px/1.4 system-ui; }
         label > :is(input, select) { width: 100%; height: 36px; padding-block: 0; line-height: normal; }
