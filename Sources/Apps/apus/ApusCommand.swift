@@ -27,8 +27,8 @@ struct ApusCommand: AsyncParsableCommand {
             CommandGroup(
                 name: "Deployment",
                 subcommands: [
-                    UpCommand.self, PsCommand.self, ScaleCommand.self, RestartCommand.self, StopCommand.self,
-                    StartCommand.self, ChaosCommand.self,
+                    UpCommand.self, PsCommand.self, ScaleCommand.self, RestartCommand.self, RollbackCommand.self,
+                    StopCommand.self, StartCommand.self, ChaosCommand.self,
                 ]),
             CommandGroup(
                 name: "Observability",

@@ -7,6 +7,8 @@ public struct DeployedService: Hashable, Codable, Sendable {
     public var replicaRange: ClosedRange<Int>
     /// That of the instances that start now. Only its equality means anything.
     public var revision: String
+    /// The most recent earlier revision that a rollback can restore, or nil if there is none.
+    public var previousRevision: String?
     public var instances: [DeployedInstance]
 
     public init(

@@ -27,9 +27,22 @@ public protocol Deployment: Sendable {
     ///   grace period first.
     /// - Throws: `.refused` if a disruption budget forbids it.
     func restart(instance: String, force: Bool) async throws
+
+    /// Returns a service to an earlier revision, with a rolling update. Without effect if it has that revision already.
+    ///
+    /// - Parameters:
+    ///   - current: the revision that the service must still have, so that a later deploy is not overwritten.
+    ///   - revision: usually its `previousRevision`.
+    /// - Throws: `.conflict` if the service has another revision than `current`; `.notFound` if `revision` is not kept.
+    func rollBack(_ service: String, from current: String, to revision: String) async throws
 }
 
 extension Deployment {
+    /// Throws `.notFound`, for an engine that keeps no earlier revisions.
+    public func rollBack(_ service: String, from current: String, to revision: String) async throws {
+        throw DeploymentError.unknown("revision", revision, among: [])
+    }
+
     /// - Throws: `.notFound`, and what `services()` throws.
     public func service(_ name: String) async throws -> DeployedService {
         let all = try await services()

@@ -34,6 +34,10 @@ public struct DeploymentError: Error, Hashable, Codable, Sendable, CustomStringC
 
     public var description: String { message }
 
+    package static func redeployed(_ service: String, since revision: String) -> DeploymentError {
+        DeploymentError(.conflict, "\(service) no longer has the revision \(revision)")
+    }
+
     package static func unknown(_ kind: String, _ name: String, among names: [String]) -> DeploymentError {
         let known = names.isEmpty ? "none" : names.prefix(30).joined(separator: ", ") + (names.count > 30 ? ", …" : "")
         return DeploymentError(.notFound, "there is no \(kind) '\(name)' (there are: \(known))")

@@ -82,6 +82,23 @@ public struct KubernetesDeployment: Deployment {
         }
     }
 
+    /// Restores the pod template, as `kubectl rollout undo` does.
+    ///
+    /// - Throws: also `.refused`, as `restart(service:)` does.
+    public func rollBack(_ service: String, from current: String, to revision: String) async throws {
+        try await change(workload(named: service)) { workload in
+            guard workload.object.revision != revision else { return }
+            guard workload.object.revision == current else { throw DeploymentError.redeployed(service, since: current) }
+            guard let template = workload.history.first(where: { $0.revision == revision }) else {
+                throw DeploymentError.unknown("revision", revision, among: workload.history.map(\.revision))
+            }
+            if let obstacle = workload.restartObstacle { throw DeploymentError(.refused, obstacle) }
+            let metadata: JSONValue = ["resourceVersion": .string(workload.object.metadata.resourceVersion)]
+            let spec: JSONValue = ["template": template.patch(replacing: workload.object.spec.template)]
+            try await api.send(.PATCH, path(of: workload), ["metadata": metadata, "spec": spec])
+        }
+    }
+
     private func snapshot() async throws -> [(kind: KubernetesWorkload.Kind, service: DeployedService)] {
         // In this order, the owner of every pod is listed.
         let pods: [PodObject] = try await api.list(api.path(Self.core, "pods"))
@@ -104,7 +121,30 @@ public struct KubernetesDeployment: Deployment {
                         name: taken.contains(name) ? "\(kind)/\(name)" : name, kind: kind, object: object))
             }
         }
+        let needsRevisions: Bool = workloads.contains { [.statefulset, .daemonset].contains($0.kind) }
+        var templates: [(owner: String?, number: Int, template: JSONValue)] = sets.map { set in
+            let number: String? = set.metadata.annotations?["deployment.kubernetes.io/revision"]
+            return (set.metadata.controller, number.flatMap { Int($0) } ?? 0, set.spec.template)
+        }
+        for revision in needsRevisions ? try await controllerRevisions() : [] {
+            guard let template = revision.data?.spec?.template else { continue }
+            templates.append((revision.metadata.controller, revision.revision, template))
+        }
+        let byOwner = Dictionary(grouping: templates.sorted { $0.number > $1.number }, by: \.owner)
+        for index in workloads.indices {
+            let own = byOwner[workloads[index].object.metadata.uid, default: []]
+            workloads[index].history = own.map { PodTemplate($0.template) }
+        }
         return (workloads, sets)
+    }
+
+    private func controllerRevisions() async throws -> [ControllerRevisionObject] {
+        do {
+            return try await api.list(api.path(Self.apps, "controllerrevisions"))
+        } catch let error as DeploymentError where error.code == .permissionDenied {
+            // Only a rollback needs them.
+            return []
+        }
     }
 
     private func list(_ kind: KubernetesWorkload.Kind) async throws -> [WorkloadObject] {
@@ -143,12 +183,17 @@ public struct KubernetesDeployment: Deployment {
             ])
     }
 
-    /// Calls `write` with the workload, and again after a conflict, which every update of its status can cause.
     private func resize(_ service: String, write: (KubernetesWorkload) async throws -> Void) async throws {
-        var workload: KubernetesWorkload = try await workload(named: service)
+        let workload: KubernetesWorkload = try await workload(named: service)
         guard workload.kind != .daemonset else {
             throw DeploymentError(.invalid, "\(service) is a DaemonSet, whose nodes determine its number of instances")
         }
+        try await change(workload, write: write)
+    }
+
+    /// Calls `write` with the workload, and again after a conflict, which every update of its status can cause.
+    private func change(_ workload: KubernetesWorkload, write: (KubernetesWorkload) async throws -> Void) async throws {
+        var workload: KubernetesWorkload = workload
         for attempt in 1...Self.maxAttempts {
             do {
                 return try await write(workload)

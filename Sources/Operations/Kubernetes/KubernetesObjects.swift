@@ -1,5 +1,4 @@
 import ApusJSON
-import ApusPrimitives
 import Foundation
 
 // Of each object, the fields that are read.
@@ -54,20 +53,22 @@ struct WorkloadObject: Decodable {
 
     /// A checksum of the pod template, equal for a Deployment and its newest ReplicaSet. The annotation
     /// `deployment.kubernetes.io/revision` would not do: it lags behind a change until the controller has seen it.
-    var revision: String {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = .sortedKeys
-        let template = spec.template.removing(["metadata", "labels", "pod-template-hash"])
-        return String(format: "%08x", CRC32C.checksum((try? encoder.encode(template)) ?? Data()))
-    }
+    var revision: String { PodTemplate(spec.template).revision }
 }
 
-extension JSONValue {
-    fileprivate func removing(_ path: ArraySlice<String>) -> JSONValue {
-        guard case .object(var members) = self, let name = path.first else { return self }
-        members[name] = path.count == 1 ? .none : members[name]?.removing(path.dropFirst())
-        return .object(members)
+/// An earlier or the current pod template of a StatefulSet or DaemonSet.
+struct ControllerRevisionObject: Decodable {
+    struct Patch: Decodable {
+        struct Spec: Decodable {
+            let template: JSONValue?
+        }
+
+        let spec: Spec?
     }
+
+    let metadata: ObjectMeta
+    let revision: Int
+    let data: Patch?
 }
 
 struct PodObject: Decodable {

@@ -15,6 +15,8 @@ struct KubernetesWorkload {
     let name: String
     let kind: Kind
     var object: WorkloadObject
+    /// The pod templates that its controller keeps, newest first.
+    var history: [PodTemplate] = []
 
     var replicas: Int { kind == .daemonset ? object.status?.desiredNumberScheduled ?? 0 : object.spec.replicas ?? 1 }
 
@@ -50,9 +52,11 @@ struct KubernetesWorkload {
                 $0.instance(of: name, revision: earlierRevision(of: $0) ?? revision)
             }
         }
-        return DeployedService(
+        var service = DeployedService(
             name: name, replicas: replicas, replicaRange: replicaRange, revision: object.revision,
             instances: instances.sorted { $0.name < $1.name })
+        service.previousRevision = history.lazy.map(\.revision).first { [current = service.revision] in $0 != current }
+        return service
     }
 
     /// Returns the controller's hash of the pod's template, unless the pod is known to have its owner's current one.

@@ -63,6 +63,26 @@ struct RestartCommand: AsyncParsableCommand {
     }
 }
 
+struct RollbackCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "rollback", abstract: "Roll a service back to its previous revision.")
+
+    @Argument(help: "The name of the service.") var service: String
+    @Option(help: ArgumentHelp("Roll back to this revision instead.", valueName: "revision")) var to: String?
+    @OptionGroup var options: ChangeOptions
+
+    func run() async throws {
+        try await options.run { deployment in
+            let deployed: DeployedService = try await deployment.service(service)
+            guard let revision = to ?? deployed.previousRevision else {
+                throw DeploymentError(.notFound, "\(service) has no earlier revision that differs from the current one")
+            }
+            try await deployment.rollBack(service, from: deployed.revision, to: revision)
+            return service
+        }
+    }
+}
+
 struct StopCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(commandName: "stop", abstract: "Stop all instances of a service.")
 

@@ -7,6 +7,7 @@ struct ControlRequest: Codable {
         case start(service: String)
         case restartService(String)
         case restartInstance(String, force: Bool)
+        case rollBack(service: String, from: String, to: String)
         case faults
         /// The fault lasts until the next line, which is answered too, or until the connection ends; at most for `duration`.
         case inject(ChaosFault, instances: [String], duration: Duration, seed: UInt64)

@@ -102,6 +102,7 @@ struct ControlServer: Sendable {
             case .start(let service): try supervisor.start(service)
             case .restartService(let service): try supervisor.restart(service: service)
             case .restartInstance(let instance, let force): try supervisor.restart(instance: instance, force: force)
+            case .rollBack(let service, let from, let to): try await supervisor.rollBack(service, from: from, to: to)
             case .faults: answer.faults = supervisor.faultBoard.active
             case .inject(let fault, let instances, let duration, let seed):
                 try await supervisor.withFault(fault, on: instances, for: duration, seed: seed) {

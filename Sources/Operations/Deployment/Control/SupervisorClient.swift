@@ -32,6 +32,10 @@ public struct SupervisorClient: Deployment {
         try await call(.restartInstance(instance, force: force))
     }
 
+    public func rollBack(_ service: String, from current: String, to revision: String) async throws {
+        try await call(.rollBack(service: service, from: current, to: revision))
+    }
+
     /// The faults that are in force, the oldest first.
     public func faults() async throws -> [ActiveFault] { try await call(.faults).faults ?? [] }
 

@@ -9,6 +9,7 @@ extension LocalSupervisor: Deployment {
         let (services, children) = state.withLock { ($0.machine.view, $0.children) }
         return services.map { service in
             var service = service
+            service.previousRevision = history.revision(of: service.name, before: service.revision)
             for (index, instance) in service.instances.enumerated() {
                 guard let child = children[instance.name] else { continue }
                 service.instances[index].address = child.plan.address()
@@ -28,6 +29,12 @@ extension LocalSupervisor: Deployment {
 
     public func restart(instance: String, force: Bool) throws {
         try change { try $0.restart(instance: instance, force: force) }
+    }
+
+    public func rollBack(_ service: String, from current: String, to revision: String) async throws {
+        guard try await self.service(service).revision != revision else { return }
+        try await history.restore(revision, of: service)
+        try change { try $0.rollBack(service, from: current, to: revision) }
     }
 
     /// Waits until every instance has been ready.

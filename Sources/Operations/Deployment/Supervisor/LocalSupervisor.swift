@@ -23,6 +23,7 @@ public final class LocalSupervisor: Service {
     public let folder: String
     let state: Locked<State>
     let faultBoard: FaultBoard
+    let history: RevisionHistory
     private let plans: [ServicePlan]
     private let onEvent: @Sendable (SupervisorEvent) -> Void
     private let wakes = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
@@ -41,6 +42,7 @@ public final class LocalSupervisor: Service {
         self.folder = URL(filePath: folder).standardizedFileURL.path
         (self.plans, self.onEvent) = (plans, onEvent)
         state = Locked(State(machine: SupervisorMachine(plans)))
+        history = RevisionHistory(directory: self.folder + "/revisions")
         faultBoard = FaultBoard(folder: self.folder + "/faults", library: allowsChaos ? try FaultFile.library() : nil)
     }
 
@@ -52,7 +54,10 @@ public final class LocalSupervisor: Service {
     /// - Throws: `DeploymentError` if the folder cannot be used, or another supervisor has it.
     public func run() async throws {
         let server = try await ControlServer(for: self)
-        defer { server.close() }
+        defer {
+            history.removeFiles()
+            server.close()
+        }
         await withTaskCancellationHandler {
             await withGracefulShutdownHandler {
                 // A task of its own, so that it goes on after a cancellation until every process has ended.
@@ -104,7 +109,9 @@ public final class LocalSupervisor: Service {
         if !isAgain { rename(log(of: name), log(of: name) + ".old") }
         do {
             let plan = try plans[id.service].instance(id.number)
-            let child = try await ChildProcess.start(faultBoard.equip(plan.command, of: name), log: log(of: name))
+            let revision: String = state.withLock { $0.machine.revision(of: id) } ?? ""
+            let command: ProcessCommand = history.command(plan.command, of: plans[id.service].name, at: revision)
+            let child = try await ChildProcess.start(faultBoard.equip(command, of: name), log: log(of: name))
             state.withLock { $0.children[name] = (child, plan) }
             change { $0.started(id, process: child.id, at: now, date: .now) }
             tell(.started(instance: name, process: child.id, isAgain: isAgain))

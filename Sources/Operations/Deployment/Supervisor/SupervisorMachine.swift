@@ -55,7 +55,9 @@ struct SupervisorMachine {
         let plan: ServicePlan
         var replicas: Int
         var replicasBeforeStop: Int
-        var revision = 1
+        var revision: String = "1"
+        /// A rollback does not lower it, so that no number is used twice.
+        var highestRevision: Int = 1
         /// Those that it comes after have been ready.
         var mayStart = false
         /// By number.
@@ -81,7 +83,7 @@ struct SupervisorMachine {
         services.map {
             DeployedService(
                 name: $0.plan.name, replicas: $0.replicas, replicaRange: $0.plan.replicaRange,
-                revision: "\($0.revision)",
+                revision: $0.revision,
                 instances: $0.instances.map(\.view))
         }.sorted { $0.name < $1.name }
     }
@@ -93,6 +95,9 @@ struct SupervisorMachine {
         }
         return id
     }
+
+    /// Returns the revision that the instance was last started from.
+    func revision(of id: ID) -> String? { services[id.service].instances.first { $0.id == id }?.view.revision }
 
     // MARK: What the operator wants
 
@@ -111,7 +116,14 @@ struct SupervisorMachine {
 
     mutating func restart(service name: String) throws(DeploymentError) {
         let index = try index(of: name)
-        services[index].revision += 1
+        services[index].highestRevision += 1
+        services[index].revision = "\(services[index].highestRevision)"
+    }
+
+    mutating func rollBack(_ name: String, from current: String, to revision: String) throws(DeploymentError) {
+        let index = try index(of: name)
+        guard [current, revision].contains(services[index].revision) else { throw .redeployed(name, since: current) }
+        services[index].revision = revision
     }
 
     mutating func restart(instance name: String, force: Bool) throws(DeploymentError) {
@@ -189,9 +201,7 @@ struct SupervisorMachine {
         defer { services[index].instances[position] = instance }
         switch (instance.phase, instance.ending) {
         case (.waiting(let until), _) where service.mayStart && !isShuttingDown && (until ?? now) <= now:
-            (instance.phase, instance.view.state, instance.view.revision) = (
-                .launching, .starting, "\(service.revision)"
-            )
+            (instance.phase, instance.view.state, instance.view.revision) = (.launching, .starting, service.revision)
             return .start(instance.id)
         case (.running, .wanted(force: false)):
             instance.ending = .terminated(killAt: now + service.plan.grace)
@@ -221,7 +231,7 @@ struct SupervisorMachine {
         for number in stride(from: 1, through: replicas, by: 1)
         where !instances.contains(where: { $0.id.number == number }) {
             let id = ID(service: index, number: number, description: "\(name)-\(number)")
-            let view = DeployedInstance(name: id.description, service: name, state: .waiting, revision: "\(revision)")
+            let view = DeployedInstance(name: id.description, service: name, state: .waiting, revision: revision)
             instances.append(Instance(id: id, view: view))
         }
         services[index].instances = instances.sorted { $0.id.number < $1.id.number }
@@ -230,7 +240,7 @@ struct SupervisorMachine {
     /// An old instance that serves goes only while all others serve: a revision that never gets ready costs one instance.
     private mutating func roll(_ index: Int) {
         let service = services[index]
-        let old = service.instances.filter { $0.view.revision != "\(service.revision)" }
+        let old = service.instances.filter { $0.view.revision != service.revision }
         for instance in service.instances.allSatisfy(\.isReady) ? Array(old.prefix(1)) : old.filter({ !$0.isReady }) {
             change(instance.id) { $0.end() }
         }
