@@ -43,13 +43,14 @@ extension ComponentContext {
                 }.value
             }
         }
-        let work = PeriodicWork(
+        var work = PeriodicWork(
             name: "the job '\(name)'",
             pause: { [clock] in min(interval, .milliseconds(max(0, due.withLock { $0 } - clock.milliseconds))) },
             time: time, logger: logger
         ) { [partition] in
             if let partition { try await partition.betweenMoves(runIfDue) } else { try await runIfDue() }
         }
+        work.isJob = true
         declare("the job '\(name)'") { $0.services.append(work) }
     }
 }

@@ -12,7 +12,7 @@ public struct AfterPeers: Service {
     private let peers: [String]
     private let directory: ServiceDirectory
     private let partition: Partition?
-    private let work: any Service
+    let work: any Service
     private let time: TimeSource
 
     /// - Parameters:

@@ -240,6 +240,11 @@ public struct AppRuntime: Sendable {
             guard !peers.isEmpty, service is SagaCoordinator || service is PeriodicWork else { return service }
             return AfterPeers(peers: peers, directory: directory, partition: partition, work: service)
         }
+        // Only its owner can do the work of a partition.
+        for (index, work) in services.enumerated() where partition == nil && PausedWhileDrained.applies(to: work) {
+            services[index] = PausedWhileDrained(
+                work: work, instance: context.instance, directory: directory, logger: logger)
+        }
         // The fronts receive the events of a partitioned component.
         if context.partitionKey == nil { services += try subscribers(of: context) }
         if let config = context.config {

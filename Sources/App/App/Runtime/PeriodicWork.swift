@@ -6,6 +6,8 @@ public import ServiceLifecycle
 public struct PeriodicWork: Service {
     package let name: String
     package let time: TimeSource
+    /// Whether it is a job, which runs in any one instance of its component.
+    var isJob: Bool = false
     private let task: PeriodicTask
     private let work: @Sendable () async throws -> Void
 
