@@ -695,7 +695,7 @@ house.tests(
     "Healer",
     on: [
         "Primitives", "KV", "Healing", "Observability", "Coordination", "Hosting", "Config", "TelemetryStore",
-        "Console", "Healer", "Storage",
+        "Console", "Healer", "Storage", "Deployment",
     ], support: ["TestSupport"], using: [.lifecycle, .logging])
 house.tests(
     "Alerting", on: ["Primitives", "Resilience", "PromQL", "Alerting", "Documents", "JSON"], support: ["TestSupport"],

@@ -2,8 +2,8 @@ import ApusConsole
 import ApusHealing
 import ApusPrimitives
 
-/// Reads the timeline of changes beside the looks. A reading is several requests to the control plane, one after the other,
-/// and takes longest when the system is in trouble: a look that waited for it could not check a remedy meanwhile.
+/// Polls the change timeline independently of evaluation. A poll is several requests to the control plane, and is slowest
+/// during an incident, so an evaluation that waited for it could not verify a remediation.
 final class ChangeFollower: Sendable {
     private static let patience = Duration.seconds(15)
     /// A look waits for a reading for at most `glances` times `glance`.

@@ -1,8 +1,10 @@
 public import ApusAlerting
 import ApusDocuments
 import ApusHealing
+import ApusPrimitives
 import ApusPromQL
 import ApusTelemetryStore
+import Logging
 
 extension Healer {
     fileprivate static let noticeMetric = "apus_healer_notice"
@@ -27,6 +29,18 @@ extension Healer {
             }
         }
         if !series.isEmpty { telemetry.append(series) }
+    }
+
+    /// Publishes the state for the page and as a metric, and logs its changes.
+    func report(isTelemetryLate isLate: Bool) {
+        let sample = Sample(time: now, value: isLate ? 1 : 0)
+        telemetry.append([Series(labels: Labels(name: "apus_healer_telemetry_late", [:]), samples: [sample])])
+        guard isTelemetryLate.withLock({ exchange(&$0, with: isLate) }) != isLate else { return }
+        if isLate {
+            logger.warning("telemetry is late: remediation is suspended")
+        } else {
+            logger.notice("telemetry is on time again")
+        }
     }
 
     private static func isNews(_ event: Incident.Event, of incident: Incident, at now: Int64) -> Bool {

@@ -38,6 +38,7 @@ extension Healer: Service {
         var (next, patience) = (ContinuousClock.now, Optional(ContinuousClock.now + Self.startTakes))
         while (try? await Task.sleep(until: next)) != nil {
             var (view, symptoms) = await observer.look()
+            report(isTelemetryLate: observer.isTelemetryLate)
             if let failure = await shift.refresh() { view.blindness = view.blindness ?? failure }
             guard !Task.isCancelled else { break }
             if view.blindness == nil || patience.map({ $0 < .now }) == true { patience = nil }
@@ -81,9 +82,9 @@ private struct HealerShift {
                 (machine.ledger, stored, self.revision) = (ledger, ledger, revision)
                 healer.stories.withLock { $0.current = ledger.incidents }
             }
-            return hasWriteFailed ? "its state cannot be stored" : nil
+            return hasWriteFailed ? "the healer's state cannot be stored" : nil
         } catch {
-            return (error as? HealerError)?.description ?? "its state cannot be read"
+            return (error as? HealerError)?.description ?? "the healer's state cannot be read"
         }
     }
 
@@ -101,7 +102,7 @@ private struct HealerShift {
         var failure: String?
         do {
             for step in order.steps {
-                guard healer.now <= order.notAfter else { throw HealerError("the healer was held up") }
+                guard healer.now <= order.notAfter else { throw HealerError("the healer was stalled") }
                 try await withTimeLimit(Self.stepTakes) { [runner = healer.runner] in
                     try await runner.run(step, reason: "incident \(order.incident)")
                 }
@@ -143,7 +144,7 @@ private struct HealerShift {
             hasWriteFailed = false
         } catch {
             if !hasWriteFailed {
-                healer.logger.error("the healer's state was not stored", metadata: ["error": "\(error)"])
+                healer.logger.error("cannot store the healer's state", metadata: ["error": "\(error)"])
             }
             hasWriteFailed = true
         }

@@ -38,11 +38,12 @@ public final class Healer: Sendable {
     let log: HealerLog
     let logger: Logger
     let stories = Locked(Stories())
+    let isTelemetryLate: Locked<Bool> = Locked(false)
 
     /// Adds its pages and its entries in the timeline of changes to `sources`.
     ///
     /// - Parameters:
-    ///   - deployment: without one, nothing is restarted or scaled.
+    ///   - deployment: without one, nothing is restarted, scaled or deployed.
     ///   - folder: for its audit log and what its detectors have learned, and for its state if `sources` has no store.
     /// - Throws: `HealerError` without `sources.telemetry`, or if the folder cannot be used.
     public init(

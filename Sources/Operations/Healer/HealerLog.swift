@@ -56,7 +56,7 @@ final class HealerLog: Sendable {
         let data = Data(lines.compactMap { try? JSONEncoder.sorted.encode($0) + [0x0A] }.joined())
         await queue.perform { [self] in
             do { try append(data) } catch {
-                logger.error("the healer's audit log was not written", metadata: ["error": "\(error)"])
+                logger.error("cannot write the healer's audit log", metadata: ["error": "\(error)"])
             }
         }
     }

@@ -12,7 +12,7 @@ public struct HealerSettings: Sendable {
 
     /// - Parameters:
     ///   - playbookFile: a YAML file that replaces the standard playbooks.
-    ///   - deployment: without one, nothing is restarted or scaled.
+    ///   - deployment: without one, nothing is restarted, scaled or deployed.
     public init(_ level: HealingLevel, playbookFile: String? = nil, deployment: (any Deployment)? = nil) {
         self.level = level
         self.playbookFile = playbookFile

@@ -1,6 +1,7 @@
 import ApusConsole
 import ApusHealing
 import ApusJSON
+import ApusPrimitives
 import Foundation
 
 /// The incidents, the story of each, and the buttons to approve or refuse.
@@ -41,6 +42,13 @@ struct IncidentsSection: ConsoleSection, AuditSource {
         }
     }
 
+    private var lateNotice: HTML? {
+        guard healer.isTelemetryLate.withLock({ $0 }) else { return nil }
+        return .notice(
+            "Telemetry is late, so remediation is suspended. Check the CPU of the console, and the network to it.",
+            .warning)
+    }
+
     private var list: ConsolePage {
         let incidents = HTML.table(
             ["Incident", "State", "Started", "Root cause"], healer.incidents, whenEmpty: "No incidents."
@@ -63,13 +71,13 @@ struct IncidentsSection: ConsoleSection, AuditSource {
         return ConsolePage(
             title: tab.title, subtitle: "The healer runs at the level “\(healer.level.rawValue)”.",
             refresh: .seconds(2),
-            content: "<section class='card'>\(incidents)</section>\(HTML.card("Playbooks", playbooks))")
+            content: "\(lateNotice)<section class='card'>\(incidents)</section>\(HTML.card("Playbooks", playbooks))")
     }
 
     private func page(of incident: Incident, mayAnswer: Bool) -> ConsolePage {
-        let story = HTML.table(["After", "Step", "Details"], incident.events, whenEmpty: "") { event in
+        let story = HTML.table(["Elapsed", "Event", "Details"], incident.events, whenEmpty: "") { event in
             [
-                "\(Int((event.time - incident.began + 500) / 1_000)) s", .badge(event.kind.rawValue, event.kind.tone),
+                "\(Int((event.time - incident.began + 500) / 1_000)) s", .badge(event.kind.title, event.kind.tone),
                 "\(event.text)\(event.person.map { " (by \($0))" } ?? "")",
             ]
         }
@@ -95,7 +103,7 @@ struct IncidentsSection: ConsoleSection, AuditSource {
             title: "Incident \(incident.number)", subtitle: "Started at \(HTML.time(Self.date(incident.began))).",
             refresh: incident.ended == nil && form == nil ? .seconds(2) : nil,
             content: """
-                <p>\(Self.state(of: incident))</p>\(form)\(HTML.card("Timeline", story))
+                \(lateNotice)<p>\(Self.state(of: incident))</p>\(form)\(HTML.card("Timeline", story))
                 \(HTML.card("Possible root causes, most likely first", causes))
                 """)
     }
@@ -111,7 +119,7 @@ struct IncidentsSection: ConsoleSection, AuditSource {
 
     private static func state(of incident: Incident) -> HTML {
         if incident.ended != nil {
-            return incident.events.contains { $0.kind == .helped } ? .badge("healed", .good) : .badge("resolved")
+            return incident.events.contains { $0.kind == .helped } ? .badge("remediated", .good) : .badge("resolved")
         }
         return incident.question?.isApproved == false ? .badge("awaiting approval", .warning) : .badge("open", .bad)
     }
@@ -122,6 +130,22 @@ struct IncidentsSection: ConsoleSection, AuditSource {
 }
 
 extension Incident.Event.Kind {
+    fileprivate var title: String {
+        switch self {
+        case .seen: "detected"
+        case .cause: "diagnosed"
+        case .would: "proposed"
+        case .asked: "approval requested"
+        case .refused: "rejected"
+        case .held: "on hold"
+        case .acted: "executed"
+        case .helped: "verified"
+        case .undone: "reverted"
+        case .ended: "resolved"
+        case .approved, .failed: rawValue
+        }
+    }
+
     fileprivate var tone: HTML.Tone {
         switch self {
         case .seen, .failed: .bad

@@ -59,7 +59,7 @@ struct LedgerStore: Sendable {
             throw HealerError("\(entry.key) has format \(found); this version reads \(version)")
         }
         guard let stored = try? JSONDecoder().decode(Stored<Content>.self, from: data) else {
-            throw HealerError("\(entry.key) is damaged; delete it to begin anew")
+            throw HealerError("\(entry.key) is corrupt; delete it to reset the healer")
         }
         return stored.content
     }

@@ -4,6 +4,7 @@ public import ApusConsole
 public import ApusCoordination
 import ApusHosting
 import ApusOTLP
+import ApusPrimitives
 import ApusTelemetryStore
 public import Foundation
 public import Logging
@@ -95,7 +96,8 @@ public struct LocalConsole: Sendable {
 
     /// Returns the environment of a child process that sends its telemetry only to the console on `port`.
     ///
-    /// Unless `inherited` says otherwise, it traces every request, and with a healer it exports metrics every second.
+    /// Unless `inherited` says otherwise, it traces every request, and with a healer it exports metrics every second, and
+    /// keeps all spans of 200 ms or more.
     public static func environment(
         _ inherited: [String: String], port: Int, hasHealer: Bool = false, token: String? = nil
     ) -> [String: String] {
@@ -110,7 +112,11 @@ public struct LocalConsole: Sendable {
     /// A developer looks for the one request that they sent, and a healer needs three samples to detect anything.
     private static func addingDefaults(to environment: [String: String], hasHealer: Bool) -> [String: String] {
         var defaults: [String: String] = ["OTEL_TRACES_SAMPLER_ARG": "1"]
-        if hasHealer { defaults["OTEL_METRIC_EXPORT_INTERVAL"] = "1000" }
+        if hasHealer {
+            defaults["OTEL_METRIC_EXPORT_INTERVAL"] = "1000"
+            // Only spans name the instance that was called, so the slow ones must be kept whether or not they are sampled.
+            defaults["APUS_TRACES_SLOW_MS"] = "\(SystemObserver.slowSpan.milliseconds)"
+        }
         return environment.merging(defaults) { given, standard in given.isEmpty ? standard : given }
     }
 }

@@ -11,6 +11,8 @@ struct MetricReader {
         var heard: Int64
         /// Between its exports; nil until it has sent twice.
         var pace: Int64?
+        /// The lowest recent age of an export on arrival, which is mostly the offset between the clocks.
+        var offset: (value: Int64, measured: Int64)
     }
 
     private struct Edge: Hashable {
@@ -22,6 +24,16 @@ struct MetricReader {
     private static let memory = "process_resident_memory_bytes"
     private static let connectionWait = "db_client_connection_wait_time_seconds"
 
+    /// An export is overdue this long after it was expected, in milliseconds.
+    private static let maxDelay: Int64 = 1_500
+    /// Telemetry counts as late for this long after it was, because the backlog distorts the next samples.
+    private static let recoveryTime: Int64 = 5_000
+    /// The offset of a clock is measured again after this long, since clocks drift and are set.
+    private static let offsetLifetime: Int64 = 300_000
+
+    /// Whether the exports of many instances are overdue, which points to the collector or its host, and not to them.
+    private(set) var isLate: Bool = false
+    private var lastLate: Int64?
     private var totals: [Labels: TelemetryStore.Total] = [:]
     private var processes: [Place: Process] = [:]
 
@@ -43,12 +55,14 @@ struct MetricReader {
         }
         var edges: [Edge: SystemView.Calls] = [:]
         for call in store.callTotals {
-            guard let (count, seconds, _) = growth(call.total) else { continue }
+            guard let (count, seconds, interval) = growth(call.total) else { continue }
+            let slow: Double = call.total.slowCount - (interval == nil ? 0 : totals[call.total.labels]?.slowCount ?? 0)
             // In a process with several services, the instance is the process's and not the service's.
             let place = call.total.process.service == call.service ? call.total.process : Place(call.service)
             let edge = Edge(place: place, peer: call.peer)
             var sum = edges[edge] ?? SystemView.Calls(at: place, peer: call.peer, count: 0, errors: 0, seconds: 0)
             (sum.count, sum.seconds) = (sum.count + count, sum.seconds + seconds)
+            sum.slow += slow
             if call.isError { sum.errors += count }
             edges[edge] = sum
         }
@@ -74,22 +88,40 @@ struct MetricReader {
         let now = view.time
         for (place, export) in exports {
             guard let known = processes[place] else {
-                processes[place] = Process(export: export, heard: now)
+                processes[place] = Process(export: export, heard: now, offset: (now - export, now))
                 continue
             }
             // Some exporters give each series a time of its own.
             guard export > known.export + 200 else { continue }
             let gap = export - known.export
-            processes[place] = Process(export: export, heard: now, pace: min(gap, 2 * (known.pace ?? gap)))
+            let keepsOffset: Bool =
+                known.offset.value < now - export && now - known.offset.measured < Self.offsetLifetime
+            processes[place] = Process(
+                export: export, heard: now, pace: min(gap, 2 * (known.pace ?? gap)),
+                offset: keepsOffset ? known.offset : (now - export, now))
             view.gauges.append(.init(.clock, at: place, Double(export - now) / 1_000))
         }
+        if isMostlyOverdue(view) { lastLate = now }
+        isLate = lastLate.map { (0..<Self.recoveryTime).contains(now - $0) } ?? false
         for (index, instance) in view.instances.enumerated() {
-            if instance.state == .starting { processes[instance.place]?.heard = now }
+            // An exporter backs off after a slow collector, so its silence counts from the recovery.
+            if instance.state == .starting || isLate { processes[instance.place]?.heard = now }
             guard let process = processes[instance.place], let pace = process.pace else { continue }
             view.instances[index].isSilent = now - process.heard > 3 * pace + 1_000
         }
         let present = Set(view.instances.map(\.place))
         processes = processes.filter { present.contains($0.key) || exports[$0.key] != nil }
+    }
+
+    /// Returns whether more than a third of the ready instances, in several services, or all of them are overdue.
+    private func isMostlyOverdue(_ view: SystemView) -> Bool {
+        let ready: [Place] = view.instances.filter { $0.state == .ready && processes[$0.place]?.pace != nil }
+            .map(\.place)
+        let overdue: [Place] = ready.filter { place in
+            guard let process = processes[place], let pace = process.pace else { return false }
+            return view.time - process.export - process.offset.value > pace + Self.maxDelay
+        }
+        return 3 * overdue.count > ready.count && (overdue == ready || Set(overdue.map(\.service)).count > 1)
     }
 }
 

@@ -90,7 +90,7 @@ extension Playbook.Action {
     fileprivate var answerable: [Cause.Kind] {
         switch self {
         case .restart, .drain, .eject: [.instance]
-        case .rollBack: [.setting, .route, .canary]
+        case .rollBack: [.setting, .route, .canary, .deploy]
         case .scale, .shed, .failOver: Cause.Kind.allCases
         }
     }

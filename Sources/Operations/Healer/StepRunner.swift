@@ -19,11 +19,18 @@ struct StepRunner: Sendable {
         case .scale(let service, let from, let to):
             guard try await requiredDeployment.service(service).replicas == from else { return }
             try await requiredDeployment.scale(service, to: to)
-        case .rollBack(let handle): try await desk.takeBack(origin(handle), reason: reason)
-        case .reapply(let handle): try await desk.reapply(origin(handle), reason: reason)
+        case .rollBack(let handle):
+            guard let deploy = deploy(handle) else { return try await desk.takeBack(origin(handle), reason: reason) }
+            try await requiredDeployment.rollBack(deploy.service, from: deploy.revision, to: deploy.previousRevision)
+        case .reapply(let handle):
+            guard let deploy = deploy(handle) else { return try await desk.reapply(origin(handle), reason: reason) }
+            guard try await requiredDeployment.service(deploy.service).revision == deploy.previousRevision else {
+                return
+            }
+            try await requiredDeployment.rollBack(deploy.service, from: deploy.previousRevision, to: deploy.revision)
         case .set(let setting, let value):
             guard try await replace(nil, by: value, of: setting, reason: reason) else {
-                throw HealerError("somebody has set \(setting) already")
+                throw HealerError("\(setting) already has a value")
             }
         case .reset(let setting, let value): _ = try await replace(value, by: nil, of: setting, reason: reason)
         }
@@ -34,6 +41,10 @@ struct StepRunner: Sendable {
             guard let deployment else { throw HealerError("this healer has no deployment") }
             return deployment
         }
+    }
+
+    private func deploy(_ handle: String) -> DeployTracker.Handle? {
+        try? JSONDecoder().decode(DeployTracker.Handle.self, from: Data(handle.utf8))
     }
 
     private func origin(_ handle: String) throws -> ChangeOrigin {
@@ -53,13 +64,13 @@ struct StepRunner: Sendable {
         let key = ServiceInstance.keyPrefix + Bytes("\(place.service)/\(place.instance ?? "")")
         guard let entry = try await registry.get(key) else { return }
         guard var fields = try JSONSerialization.jsonObject(with: Data(entry.value.array)) as? [String: Any] else {
-            throw HealerError("the registration of \(place) is no JSON object")
+            throw HealerError("the registration of \(place) is not a JSON object")
         }
         guard isOn ? fields["drainedBy"] != nil : fields["draining"] as? Bool != true else { return }
         fields["draining"] = isOn ? nil : true
         fields["drainedBy"] = isOn ? nil : Healer.author
         let value = try JSONSerialization.data(withJSONObject: fields, options: [.sortedKeys, .withoutEscapingSlashes])
         guard try await registry.compareAndSwap(key, Bytes(value), since: entry.modRevision, lease: entry.lease) != nil
-        else { throw HealerError("the registration of \(place) has just changed") }
+        else { throw HealerError("the registration of \(place) was changed concurrently") }
     }
 }

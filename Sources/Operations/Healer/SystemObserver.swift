@@ -10,8 +10,10 @@ import Foundation
 struct SystemObserver {
     static let patience = Duration.seconds(2)
     private static let clueWindowNanoseconds: Int64 = 8_000_000_000
-    private static let cluesOfAKind = 200
-    private static let slowSpan = Duration.milliseconds(200)
+    /// Longer, because a slow disk allows only about one commit a second.
+    private static let transactionWindowNanoseconds: Int64 = 15_000_000_000
+    private static let cluesOfAKind = 500
+    static let slowSpan = Duration.milliseconds(200)
     /// After a longer time between two looks, the healer itself was held up.
     private static let longestGap: Int64 = 15_000
 
@@ -21,8 +23,10 @@ struct SystemObserver {
     private let timeline: ChangeFollower
     private var reader = MetricReader()
     var judge = SymptomJudge()
-    private var revisions: [String: (text: String, change: Change?)] = [:]
+    private var deploys: DeployTracker = DeployTracker()
     private var lastLook: Int64?
+
+    var isTelemetryLate: Bool { reader.isLate }
 
     init(
         telemetry: TelemetryStore, deployment: (any Deployment)?, directory: ServiceDirectory?, timeline: ChangeFollower
@@ -34,36 +38,36 @@ struct SystemObserver {
         var (services, blindness) = ([DeployedService](), String?.none)
         do {
             services = try await withTimeLimit(Self.patience) { [deployment] in try await deployment?.services() ?? [] }
+            deploys.update(services, at: telemetry.nowUnixNanoseconds / 1_000_000)
         } catch {
-            blindness = "the deployment does not answer"
+            blindness = "the deployment is unavailable"
         }
         var view = SystemView(time: telemetry.nowUnixNanoseconds / 1_000_000)
-        if let directory, directory.freshness != .live { blindness = "the registry does not answer" }
-        if let lastLook, !(0...Self.longestGap).contains(view.time - lastLook) { blindness = "the healer was held up" }
+        if let directory, directory.freshness != .live { blindness = "the registry is unavailable" }
+        if let lastLook, !(0...Self.longestGap).contains(view.time - lastLook) { blindness = "the healer was stalled" }
         (lastLook, view.blindness) = (view.time, blindness)
         add(services, to: &view)
         reader.read(telemetry, into: &view)
+        if reader.isLate { view.blindness = blindness ?? "telemetry is late" }
         let symptoms = judge.judge(view)
-        guard !symptoms.isEmpty, blindness == nil else { return (view, symptoms) }
-        let lately = telemetry.nowUnixNanoseconds - Self.clueWindowNanoseconds ... .max
-        (view.clues, view.transactions) = (await clues(in: lately), await transactions(in: lately))
+        guard !symptoms.isEmpty, view.blindness == nil else { return (view, symptoms) }
+        let now: Int64 = telemetry.nowUnixNanoseconds
+        view.clues = await clues(in: now - Self.clueWindowNanoseconds ... .max)
+        view.transactions = await transactions(in: now - Self.transactionWindowNanoseconds ... .max)
         (view.changesAsOf, view.changes) = await timeline.changes(at: view.time)
-        view.changes += revisions.sorted { $0.key < $1.key }.compactMap(\.value.change)
+        view.changes += deploys.changes
         return (view, symptoms)
     }
 
-    private mutating func add(_ services: [DeployedService], to view: inout SystemView) {
+    private func add(_ services: [DeployedService], to view: inout SystemView) {
         for service in services {
             view.sizes[service.name] = ServiceSize(replicas: service.replicas, maximum: service.replicaRange.upperBound)
-            if revisions[service.name]?.text != service.revision {
-                let change = Change(.deploy, of: service.name, by: "the deployment", at: view.time)
-                revisions[service.name] = (service.revision, revisions[service.name].map { _ in change })
-            }
             for deployed in service.instances {
                 var instance = InstanceView(Place(service.name, deployed.name))
                 // One that is being replaced is as good as its successor, which starts.
                 instance.state = deployed.state == .ready ? .ready : deployed.state == .unready ? .unready : .starting
                 instance.crashes = deployed.restarts
+                instance.isOutdated = deployed.revision != service.revision
                 view.instances.append(instance)
             }
         }
@@ -101,7 +105,9 @@ struct SystemObserver {
             }
             let outcome =
                 span.error.map { "failed: \($0.prefix(200))" } ?? "took \(span.durationNanoseconds / 1_000_000) ms"
-            return SpanClue(at: place, text: "\(span.name.prefix(100)) \(outcome)", traceID: "\(span.traceID)")
+            var clue = SpanClue(at: place, text: "\(span.name.prefix(100)) \(outcome)", traceID: "\(span.traceID)")
+            if span.error == nil { clue.slowAt = (span.startUnixNanoseconds &+ span.durationNanoseconds) / 1_000_000 }
+            return clue
         }
     }
 }

@@ -76,6 +76,22 @@ struct HealerTests {
         }
     }
 
+    @Test func `late telemetry is reported on the page and as a metric`() async throws {
+        let folder = try TemporaryDirectory()
+        defer { withExtendedLifetime(folder) {} }
+        let telemetry = try TelemetryStore(folder: folder.file("data"), logger: logger)
+        var sources = ConsoleSources(telemetry: telemetry)
+        let healer = try Healer(.act, joining: &sources, folder: folder.file("healer"), logger: logger)
+        let server = ConsoleServer(sources, settings: ConsoleSettings(port: 0), logger: logger)
+        async let _ = server.run()
+        healer.report(isTelemetryLate: true)
+        let request: String = "GET /incidents HTTP/1.1\r\nHost: localhost\r\n\r\n"
+        let page = try await RawConnection.exchange(request, port: server.boundAddress.port)
+        #expect(page.bodyText.contains("Telemetry is late"))
+        #expect(telemetry.totals(named: ["apus_healer_telemetry_late"]).map(\.count) == [1])
+        await healer.ownStore?.close()
+    }
+
     @Test func `a ledger of a later version is not overwritten`() async throws {
         let store = EmbeddedStore(time: ManualTime().source, logger: logger)
         let ledgers = LedgerStore(store: store)

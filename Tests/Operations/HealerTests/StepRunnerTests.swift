@@ -2,6 +2,7 @@ import ApusConfig
 import ApusConsole
 import ApusCoordination
 import ApusHealing
+import ApusHosting
 import ApusKV
 import ApusPrimitives
 import Foundation
@@ -40,6 +41,15 @@ struct StepRunnerTests {
         let changes = try #require(await runner.desk.entries(within: .seconds(60))).compactMap(Change.init)
         #expect(changes.map(\.kind) == [kind])
         return try #require(changes.first?.handle)
+    }
+
+    @Test func `shedding limits the rate of any host, until it is reverted`() async throws {
+        let host = ServiceHost("hello", store: store, settings: HostSettings(), logger: logger) { _ in }
+        async let _ = host.run()
+        try await run(.set("hello/apus.maxRequestsPerSecond", to: "50"))
+        try await eventually { host.currentSettings.rateLimit != nil }
+        try await run(.reset("hello/apus.maxRequestsPerSecond", from: "50"))
+        try await eventually { host.currentSettings.rateLimit == nil }
     }
 
     @Test func `a live setting is rolled back and reapplied, unless somebody has changed it since`() async throws {

@@ -76,8 +76,8 @@ struct DiagnosisTests {
                 }
             }.first
         }
-        #expect(first(leaders: [payment1, payment2, payment2, payment2]) == "the instance payment-2")
-        #expect(first(leaders: [payment2, payment2, payment2]) == "the service payment")
+        #expect(first(leaders: [payment1] + Array(repeating: payment2, count: 7)) == "the instance payment-2")
+        #expect(first(leaders: [payment1, payment2, payment2, payment2]) == "the service payment")
         #expect(first(leaders: [payment1, payment2, payment2, payment1, payment2]) == "the service payment")
     }
 

@@ -69,7 +69,7 @@ struct HealingMachineTests {
         var ward = Ward()
         ward.system.faults = [.paused(cart1)]
         ward.run(seconds: 300)
-        #expect(ward.steps == [.route(cart1, isOn: false)] && ward.said("cart-1 is still ill, and stays drained"))
+        #expect(ward.steps == [.route(cart1, isOn: false)] && ward.said("cart-1 is still unhealthy, and stays drained"))
         ward.run(seconds: 30)
         #expect(ward.steps.prefix(2) == [.route(cart1, isOn: false), .restart(instance: "cart-1", force: true)])
         #expect(ward.system.faults.isEmpty && ward.story.contains(.ended))
@@ -126,7 +126,7 @@ struct HealingMachineTests {
         var ward = Ward()
         ward.breakSetting(of: "payment")
         ward.run(seconds: 20) { ($0.changes, $0.changesAsOf) = ([], 0) }
-        #expect(ward.story == [.seen, .held] && ward.said("the timeline of changes does not answer"))
+        #expect(ward.story == [.seen, .held] && ward.said("the change timeline is unavailable"))
         while ward.steps.isEmpty { ward.run(seconds: 1) { $0.changesAsOf -= 4_000 } }
         ward.run(seconds: 5) { $0.changesAsOf = 0 }
         #expect(ward.steps == [.rollBack("payment")] && ward.story.contains(.helped))
@@ -236,12 +236,12 @@ struct HealingMachineTests {
             var ward = Ward()
             ward.breakSetting(of: "payment")
             ward.run(seconds: 60, blindfold)
-            #expect(ward.steps.isEmpty && ward.said("it cannot see"))
+            #expect(ward.steps.isEmpty && ward.said("remediation is suspended"))
         }
         var ward = Ward()
         ward.system.faults = Set(ModelSystem.services.map { .saturated($0) })
         ward.run(seconds: 60)
-        #expect(ward.steps.isEmpty && ward.said("everything looks ill"))
+        #expect(ward.steps.isEmpty && ward.said("most services are unhealthy"))
     }
 
     @Test func `a used up budget is told, and an undoing that keeps failing is left to people`() {
@@ -250,12 +250,12 @@ struct HealingMachineTests {
             ward.breakSetting(of: "payment")
             ward.run(seconds: 20)
         }
-        #expect(ward.steps.count == 3 && ward.said("its budget of 3 in 3600 s is used up"))
+        #expect(ward.steps.count == 3 && ward.said("its budget of 3 in 3600 s is exhausted"))
 
         ward = Ward()
         ward.breakSetting(of: "payment")
         ward.run(seconds: 60, failure: "no store")
-        #expect(ward.steps.count == 1 + HealingMachine.maximumUndoings && ward.said("which is left to you: no store"))
+        #expect(ward.steps.count == 1 + HealingMachine.maximumUndoings && ward.said("which needs manual action: no store"))
     }
 
     @Test func `a service that has lost its calls has not been helped`() {
@@ -263,7 +263,7 @@ struct HealingMachineTests {
         ward.breakSetting(of: "payment")
         while ward.steps.isEmpty { ward.run(seconds: 1) }
         ward.run(seconds: 40) { $0.calls = [] }
-        #expect(ward.said("payment gets no more calls") && ward.steps.last == .reapply("payment"))
+        #expect(ward.said("payment no longer receives calls") && ward.steps.last == .reapply("payment"))
     }
 
     @Test func `a story is bounded, and keeps its beginning`() {

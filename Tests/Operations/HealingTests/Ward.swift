@@ -15,8 +15,8 @@ struct Ward {
     }
 
     /// With the real detectors, whose symptoms outlast their samples.
-    static func withDetectors() -> Ward {
-        var ward = Ward()
+    static func withDetectors(seed: UInt64 = 1) -> Ward {
+        var ward = Ward(seed: seed)
         ward.detectors = SymptomJudge()
         ward.run(seconds: 15)
         return ward

@@ -41,19 +41,19 @@ struct ShopHealingTests {
             changes = try await curl("\(console)/changes")
             guard let number = changes.firstMatch(of: /incident (\d+): roll back/)?.1 else { return false }
             story = try await curl("\(console)/incidents/\(number)")
-            return story.contains(">ended<")
+            return story.contains(">resolved<")
         }
         var rest = story[...]
         for words in [
-            ">seen<", ">cause<", "the setting resilience/payment-host: API at 127.0.0.1 changed it", ">acted<",
-            "roll back resilience/payment-host", ">helped<", "payment is well", ">ended<",
+            ">detected<", ">diagnosed<", "the setting resilience/payment-host: API at 127.0.0.1 changed it", ">executed<",
+            "roll back resilience/payment-host", ">verified<", "payment is healthy", ">resolved<",
         ] {
             rest = rest[try #require(rest.firstRange(of: words), "\(words) in \(story)").upperBound...]
         }
         #expect(changes.contains("reverts change 1"))
         #expect(try await !curl("\(dashboard)/internal/settings").contains("deadlineMilliseconds"))
         try await eventually {
-            (try? String(contentsOfFile: folder.file("told"), encoding: .utf8))?.contains("payment is well") == true
+            (try? String(contentsOfFile: folder.file("told"), encoding: .utf8))?.contains("payment is healthy") == true
         }
         // A shell keeps the blocked SIGTERM that it inherits from a test's thread.
         try await buyer.end(9)

@@ -29,6 +29,8 @@ struct ShopCluster: Sendable, Equatable {
     let controlPlane: ControlPlaneAccess
     /// `shop run`, with what all parts have in common.
     private let run: ProcessCommand
+    /// The names in `SHOP_ZONES`, which the instances of each service take in turn.
+    private let zones: [String]
 
     /// Whether the partitioned parts run together, in the processes `shop-1`, `shop-2` and so on.
     var isPartitioned: Bool = false
@@ -62,6 +64,7 @@ struct ShopCluster: Sendable, Equatable {
         var inherited = environment.filter { name, _ in
             !["SHOP_", "ETCD_", "APUSCTL_", "ETCDCTL_"].contains { name.hasPrefix($0) }
         }
+        zones = environment["SHOP_ZONES"]?.split(separator: ",").map(String.init) ?? []
         let data = settings.data.path(percentEncoded: false)
         let certificate = settings.isInMesh ? MeshCredentials.certificateFile(in: settings.meshDirectory) : nil
         localControlPlane = nodePorts.map {
@@ -103,7 +106,9 @@ struct ShopCluster: Sendable, Equatable {
     }
 
     func member(_ role: ClusterRole, _ number: Int) -> ClusterMember {
-        Self.member(role, number, of: run, isPartitioned ? ["--partitioned"] : [])
+        var run: ProcessCommand = run
+        if !zones.isEmpty { run.environment["SHOP_ZONE"] = zones[(number - 1) % zones.count] }
+        return Self.member(role, number, of: run, isPartitioned ? ["--partitioned"] : [])
     }
 
     private static func member(

@@ -1,5 +1,6 @@
 import ApusApp
 import ApusCoordination
+import ApusHosting
 import ApusMesh
 import ApusPostgres
 import ArgumentParser
@@ -22,6 +23,7 @@ extension RunSettings {
         // The gateway is among the instances, so that its name is locked too.
         var settings = RuntimeSettings(instances: ShopPart.allCases.flatMap(componentInstances), data: dataSettings)
         settings.broker = broker
+        settings.host.zone = zone
         // Each mail is a file of its own, so the order of a buyer's events does not matter.
         settings.prefersLocalEventLog = true
         settings.controlPlane = controlPlane

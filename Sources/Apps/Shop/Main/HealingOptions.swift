@@ -4,13 +4,13 @@ import ArgumentParser
 struct HealingOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "Run a healer beside the console: it tells what it would do, asks first, or acts.",
+            "Run a healer, which only notifies (tell), waits for approval (ask) or remediates (act).",
             discussion: "Environment: SHOP_HEAL. Default: no healer.", valueName: "tell|ask|act"))
     var heal: String?
 
     @Option(
         help: ArgumentHelp(
-            "The healer's playbooks, in YAML.", discussion: "Environment: SHOP_PLAYBOOKS. Default: the standard ones.",
+            "The healer's playbooks, in YAML.", discussion: "Environment: SHOP_PLAYBOOKS. Default: the built-in ones.",
             valueName: "file"))
     var playbooks: String?
 }

@@ -42,6 +42,7 @@ extension RunSettings {
 
     /// How others know and reach the instances; after `broker`, `parts` and `instances`.
     mutating func readPresence(_ flags: Given, _ environment: [String: String]) throws {
+        zone = environment["SHOP_ZONE"].flatMap { $0.isEmpty ? nil : $0 }
         if let (text, name) = Self.pick(flags.internalHost, "--internal-host", environment, "SHOP_INTERNAL_HOST") {
             guard text.wholeMatch(of: /[A-Za-z0-9_.:\-]{1,253}/) != nil, !["0.0.0.0", "::"].contains(text) else {
                 throw ValidationError("\(name): '\(text)' is not an address at which others can reach this host")

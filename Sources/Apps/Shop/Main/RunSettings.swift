@@ -42,6 +42,8 @@ struct RunSettings: Sendable, Equatable {
     var site: SiteChoice?
     /// Where the services listen, and what they register.
     var internalHost = "127.0.0.1"
+    /// The zone that the instances register.
+    var zone: String?
     /// The first of `internalPorts`; 0 takes any free ones.
     var internalPort = 0
     /// Tells this process from those of other hosts.

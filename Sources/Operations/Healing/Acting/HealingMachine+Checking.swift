@@ -1,6 +1,8 @@
 extension HealingMachine {
     /// A service without symptoms has lost its calls if none is seen for this long.
     private static let callsTake: Int64 = 10_000
+    /// The longest wait for a rollout before its verification begins; the default progress deadline of Kubernetes.
+    private static let maxRollout: Int64 = 600_000
 
     mutating func review(_ attempt: HealingLedger.Attempt, _ diagnosis: Diagnosis, _ view: SystemView, isWarm: Bool) {
         let (now, remedy) = (view.time, attempt.remedy)
@@ -15,8 +17,13 @@ extension HealingMachine {
         switch attempt.phase {
         case .checking where !isWarm: prolong(attempt, at: now)
         case .checking where isOvertaken(attempt, diagnosis, at: now):
-            ledger.note(.failed, "a later change has spoilt the check of “\(remedy.words)”", of: attempt, at: now)
+            ledger.note(.failed, "a later change invalidated the verification of “\(remedy.words)”", of: attempt, at: now)
             takeBack(attempt, at: now)
+        case .checking
+        where remedy.isRollout == true && now - attempt.began < Self.maxRollout
+            && view.instances(of: remedy.target).contains { $0.isOutdated || $0.state == .starting }:
+            recovery = nil
+            prolong(attempt, at: now)
         case .checking(let until): check(attempt, until: until, diagnosis, view)
         case .kept(let until):
             // An instance that registers anew has lost its mark.
@@ -84,14 +91,14 @@ extension HealingMachine {
         // Undoing it for what is only slow or busy would bring the failures back.
         let isBetter =
             attempt.hadErrors && hasCalls && !left.isEmpty
-            && left.allSatisfy { [.latency, .cpu, .memory].contains($0.signal) }
+            && left.allSatisfy(\.signal.isDegradation)
         guard isWell || isBetter else {
-            let reason = flaw ?? "\(remedy.service) gets no more calls"
+            let reason = flaw ?? "\(remedy.service) no longer receives calls"
             ledger.note(.failed, "“\(remedy.words)” did not help: \(reason)", of: attempt, at: now)
             return takeBack(attempt, at: now)
         }
         let outcome =
-            isWell ? "is well after “\(remedy.words)”" : "no longer fails after “\(remedy.words)”, but \(left[0])"
+            isWell ? "is healthy after “\(remedy.words)”" : "no longer fails after “\(remedy.words)”, but \(left[0])"
         ledger.note(.helped, "\(remedy.service) \(outcome)", of: attempt, at: now)
         ledger.move(attempt, to: attempt.keep.map { .kept(until: now + $0) })
     }

@@ -7,6 +7,8 @@ extension HealingMachine {
     private static let settling: Int64 = 900
     /// People are told when the timeline of changes is this far behind.
     private static let changesTake: Int64 = 5_000
+    /// New instances are slow until their caches and connections are warm, so a deploy that is only slow gets this long.
+    private static let coldStart: Int64 = 10_000
 
     mutating func name(_ diagnosis: Diagnosis, _ view: SystemView) {
         let now = view.time
@@ -20,7 +22,7 @@ extension HealingMachine {
         if view.changesAsOf >= since {
             record(diagnosis, at: now)
         } else if now - since >= Self.changesTake {
-            ledger.open?.noteOnce(.held, "it cannot see: the timeline of changes does not answer", at: now)
+            ledger.open?.noteOnce(.held, "remediation is suspended: the change timeline is unavailable", at: now)
         }
     }
 
@@ -33,7 +35,9 @@ extension HealingMachine {
             for playbook in candidates(for: cause) {
                 guard let remedy = remedy(playbook, for: cause, diagnosis, view) else { continue }
                 // It keeps its turn while it waits, or the order of the playbooks would mean nothing.
-                guard now - since >= playbook.after.milliseconds, view.changesAsOf >= since,
+                let mayBeCold: Bool =
+                    cause.kind == .deploy && cause.signals.allSatisfy(\.isDegradation)
+                guard now - since >= max(playbook.after.milliseconds, mayBeCold ? Self.coldStart : 0), view.changesAsOf >= since,
                     diagnosis.isFresh(cause, in: playbook.signals)
                 else { return nil }
                 record(diagnosis, at: now)
@@ -50,7 +54,7 @@ extension HealingMachine {
 
     private mutating func record(_ diagnosis: Diagnosis, at now: Int64) {
         guard let first = diagnosis.causes.first, let incident = ledger.open,
-            !incident.events.contains(where: { $0.kind == .cause && $0.subject == first.subject })
+            !incident.events.contains(where: { $0.kind == .cause && $0.text.hasPrefix("\(first):") })
         else { return }
         ledger.open?.causes = diagnosis.causes
         ledger.open?.note(.cause, "\(first): \(first.reasons.joined(separator: "; "))", on: first.subject, at: now)
@@ -74,10 +78,10 @@ extension HealingMachine {
             else { return nil }
             guard ledger.uses.count(where: { $0.playbook == playbook.name }) < playbook.times else {
                 let seconds = playbook.period.components.seconds
-                throw .init(reason: "its budget of \(playbook.times) in \(seconds) s is used up")
+                throw .init(reason: "its budget of \(playbook.times) in \(seconds) s is exhausted")
             }
             guard ledger.attempts.count(where: { $0.playbook == playbook.name }) < playbook.atOnce else {
-                throw .init(reason: "as many of its remedies are in force as it allows at once (\(playbook.atOnce))")
+                throw .init(reason: "its limit of \(playbook.atOnce) concurrent remediations is reached")
             }
             // Each undoing expects the number that its own remedy left.
             guard
@@ -89,7 +93,7 @@ extension HealingMachine {
             return remedy
         } catch {
             if view.time - (suspected[cause.description] ?? view.time) >= playbook.after.milliseconds {
-                ledger.open?.noteOnce(.held, "\(playbook.name) is not run: \(error.reason)", at: view.time)
+                ledger.open?.noteOnce(.held, "\(playbook.name) was skipped: \(error.reason)", at: view.time)
             }
             return nil
         }

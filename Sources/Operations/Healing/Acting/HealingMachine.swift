@@ -64,7 +64,7 @@ public struct HealingMachine: Sendable {
         }
         if ledger.open == nil, let first = blindness ?? symptoms.first?.description { begin(with: first, at: now) }
         if let blindness {
-            hold("it cannot see: \(blindness)", at: now)
+            hold("remediation is suspended: \(blindness)", at: now)
             (recovery, calmSince) = (nil, nil)
             for attempt in ledger.attempts where attempt.isChecking { prolong(attempt, at: now) }
             return nil
@@ -82,7 +82,7 @@ public struct HealingMachine: Sendable {
             return nil
         }
         guard !diagnosis.isEverythingIll else {
-            hold("everything looks ill at once, so the cause is probably something that all services stand on", at: now)
+            hold("most services are unhealthy, so the cause is probably shared infrastructure", at: now)
             return nil
         }
         return choose(diagnosis, view)
@@ -100,7 +100,7 @@ public struct HealingMachine: Sendable {
             ledger.note(.undone, words, of: attempt, at: now)
             ledger.move(attempt, to: nil)
         case (.undoing(let tries, _), let failure?) where tries >= Self.maximumUndoings:
-            ledger.note(.failed, "could not undo “\(words)”, which is left to you: \(failure)", of: attempt, at: now)
+            ledger.note(.failed, "could not undo “\(words)”, which needs manual action: \(failure)", of: attempt, at: now)
             ledger.move(attempt, to: nil)
         default: break
         }
@@ -119,7 +119,7 @@ public struct HealingMachine: Sendable {
         let away = view.instances.filter { drained.contains($0.place) && $0.isRouted != true }.map(\.place)
         for place in away
         where symptoms.contains(where: { $0.place == place && $0.course == .fresh && !$0.signal.travels }) {
-            ledger.open?.noteOnce(.held, "\(place) is still ill, and stays drained", at: view.time)
+            ledger.open?.noteOnce(.held, "\(place) is still unhealthy, and stays drained", at: view.time)
         }
         var rest = view
         rest.clues.removeAll { away.contains($0.place) }
@@ -174,7 +174,7 @@ public struct HealingMachine: Sendable {
 
     private mutating func end(at now: Int64) {
         let wasHelped = ledger.open?.events.contains { $0.kind == .helped } ?? false
-        ledger.open?.note(.ended, wasHelped ? "no symptom is left" : "the symptoms went away", at: now)
+        ledger.open?.note(.ended, wasHelped ? "resolved after remediation" : "resolved without remediation", at: now)
         ledger.open?.ended = now
         if ledger.attempts.isEmpty { ledger.ownedUntil = 0 }
     }

@@ -20,7 +20,7 @@ public struct Playbook: Hashable, Sendable {
         case drain
         /// Drains an instance, and starts another in its place.
         case eject
-        /// Takes back a setting or a file, or stops a canary.
+        /// Reverts a setting, a file or a deploy, or stops a canary.
         case rollBack
         /// Gives a live setting (`application/key`) that has its default a value which limits the load. `${service}` in its
         /// name stands for the ill service.
@@ -63,7 +63,7 @@ public struct Playbook: Hashable, Sendable {
             case .restart: ([.instance], [.errors, .latency, .cpu, .memory, .down], nil)
             case .scale: ([.service], [.connections, .cpu], .seconds(1_800))
             case .drain, .eject: ([.instance], unfit, .seconds(300))
-            case .rollBack: ([.setting, .route, .canary], [.errors, .latency, .connections, .crashed, .down], nil)
+            case .rollBack: ([.setting, .route, .canary, .deploy], [.errors, .latency, .connections, .crashed, .down], nil)
             case .shed: ([.service], [.latency, .connections], .seconds(300))
             case .failOver: ([.service, .instance], unfit, .seconds(300))
             }

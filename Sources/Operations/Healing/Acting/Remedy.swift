@@ -36,6 +36,8 @@ struct Remedy: Hashable, Codable, Sendable {
     /// Such as "drain order-2".
     let words: String
     let steps: [HealingStep]
+    /// True if it replaces all instances of the service. Optional, because earlier releases did not store it.
+    var isRollout: Bool?
 
     var undoing: [HealingStep] { steps.reversed().compactMap(\.opposite) }
     var drained: [Place] { steps.compactMap { if case .route(let place, false) = $0 { place } else { nil } } }
@@ -78,16 +80,25 @@ struct Remedy: Hashable, Codable, Sendable {
             guard let size = view.sizes[service] else { return nil }
             let grow = HealingStep.scale(service: service, from: size.replicas, to: try size.grown(by: 1, service))
             return remedy("eject", cause.subject, " and start another", [drain, grow])
+        case .rollBack where cause.kind == .deploy:
+            guard let handle = cause.handle else {
+                throw .init(reason: "the deployment has no earlier revision of \(cause.subject) to restore")
+            }
+            return Remedy(
+                service: service, target: cause.subject, words: "roll back the deploy of \(cause.subject)",
+                steps: [.rollBack(handle)], isRollout: true)
         case .rollBack:
             return cause.handle.map { remedy("roll back", cause.subject, "", [.rollBack($0)]) }
         case .shed(let pattern, let value):
             let setting = pattern.replacing("${service}", with: service)
             return remedy("shed load of", service, " by \(setting)", [.set(setting, to: value)])
         case .failOver:
-            let ill = instances.filter { instance in
-                instance.place == suspect?.place || symptoms.contains { $0.place == instance.place }
-            }
-            guard let zone = ill.first?.zone, ill.allSatisfy({ $0.zone == zone }) else { return nil }
+            let affected: [Place] =
+                symptoms.flatMap { [$0.place] + $0.sharedWith } + view.persistentlySlowInstances(of: service)
+            let ill: [InstanceView] = instances.filter { $0.place == suspect?.place || affected.contains($0.place) }
+            // One instance that is no outlier says nothing about its zone.
+            guard suspect != nil || ill.count > 1, let zone = ill.first?.zone, ill.allSatisfy({ $0.zone == zone })
+            else { return nil }
             let leaving = instances.filter { $0.zone == zone && $0.isRouted == true }.map(\.place)
             guard !leaving.isEmpty else { return nil }
             try view.spare(leaving, symptoms)
@@ -117,7 +128,7 @@ extension SystemView {
         let service = leaving[0].service
         let (good, all) = (goodInstances(of: service, symptoms).count { !leaving.contains($0) }, instances(of: service))
         guard good * 2 >= all.count else {
-            throw .init(reason: "only \(good) of the \(all.count) instances of \(service) would be left in good order")
+            throw .init(reason: "only \(good) of the \(all.count) instances of \(service) would remain healthy")
         }
     }
 }

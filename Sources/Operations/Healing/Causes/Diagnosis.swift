@@ -46,7 +46,9 @@ public struct Diagnosis: Sendable {
     /// the peer: the trouble is on the caller's side of the wire.
     func blamed(for symptom: Symptom) -> String {
         guard let peer = symptom.peer else { return symptom.place.service }
-        let isConfirmed = symptoms.contains { $0.place.service == peer || $0.peer == peer && $0.place != symptom.place }
+        let isConfirmed =
+            !symptom.sharedWith.isEmpty
+            || symptoms.contains { $0.place.service == peer || $0.peer == peer && $0.place != symptom.place }
         let hasOtherCallers = view.calls.contains { $0.peer == peer && $0.place != symptom.place }
         // A caller's own wire would slow its calls to all instances and all peers.
         let answerers = view.clues.filter { $0.place.service == peer }.map(\.place)
@@ -86,16 +88,19 @@ public struct Diagnosis: Sendable {
             signals: Signal.allCases.filter { signal in direct.contains { $0.signal == signal } }, score: score,
             reasons: Self.words(direct), traceID: clues.first?.traceID)
         if !callers.isEmpty {
-            whole.reasons.append("its callers suffer with it: \(callers.sorted().joined(separator: ", "))")
+            whole.reasons.append("affected callers: \(callers.sorted().joined(separator: ", "))")
         }
         if let clue = clues.first { whole.reasons.append("one of \(clues.count) failed or slow spans: \(clue.text)") }
-        let instance = suspect(in: whole, direct: direct, clues: clues)
+        let instance = self.suspect(in: whole, direct: direct, clues: clues)
         let isLocal = instance.map { $0.score > score } ?? false
         // The median, since a symptom may have begun with a blip that had nothing to do with it.
         let failures = direct.filter { $0.signal == .errors }
         let beginnings = (failures.isEmpty ? direct + echoes : failures).map(\.since).sorted()
         let onset = beginnings[beginnings.count / 2]
-        let changes = view.changes.compactMap { cause($0, of: whole, onset: onset, isLocal: isLocal) }
+        let suspect: InstanceView? = view.instances(of: service).first { $0.place.description == instance?.subject }
+        // A deploy does not explain a fault of an instance that it has not reached.
+        let changes: [Cause] = view.changes.filter { $0.kind != .deploy || !isLocal || suspect?.isOutdated != true }
+            .compactMap { cause($0, of: whole, onset: onset, isLocal: isLocal) }
         if isLocal { whole.score *= 0.7 }
         return [whole] + [instance].compactMap(\.self) + changes
     }
@@ -117,7 +122,8 @@ public struct Diagnosis: Sendable {
         // All spans together count as much as two symptoms, and a few count less.
         let clueWeight = 3 / Double(max(clues.count, 3))
         let votes = Set(own.map(\.place) + clues.map(\.place)).filter { $0.instance != nil }.sorted().map { place in
-            let weights = own.filter { $0.place == place }.reduce(0) { $0 + $1.weight * ($1.signal.travels ? 1 : 4) }
+            let unshared: [Symptom] = own.filter { $0.place == place && $0.sharedWith.isEmpty }
+            let weights: Double = unshared.reduce(0) { $0 + $1.weight * ($1.signal.travels ? 1 : 4) }
             return (place: place, weight: weights + clueWeight * Double(clues.count { $0.place == place }))
         }
         let holder = LockHolder(of: whole.service, in: view)
@@ -125,11 +131,16 @@ public struct Diagnosis: Sendable {
         else { return nil }
         let holdsLock = most.place == holder?.place
         let (its, spans) = (own.filter { $0.place == most.place }, clues.filter { $0.place == most.place })
-        // One that gets no calls looks well whatever is wrong.
-        let hasSiblings = view.instances(of: whole.service).contains { $0.place != most.place && $0.isRouted != false }
+        // One that gets no calls, or sends no telemetry, looks healthy whatever is wrong.
+        let hasSiblings = view.instances(of: whole.service).contains {
+            $0.place != most.place && $0.isRouted != false && $0.isSilent != true
+        }
+        let isOutlier: Bool =
+            its.contains { holdsLock || $0.sharedWith.isEmpty } || spans.count { holdsLock || $0.slowAt == nil } >= 3
+            || view.persistentlySlowInstances(of: whole.service) == [most.place]
         let isSingledOut =
             (holdsLock || most.weight >= Self.majority * votes.reduce(0) { $0 + $1.weight })
-            && (!its.isEmpty || spans.count >= 3)
+            && isOutlier
             && (hasSiblings || its.contains { !$0.signal.travels })
         var cause = whole
         (cause.kind, cause.subject, cause.traceID) = (.instance, most.place.description, spans.first?.traceID)
@@ -139,13 +150,13 @@ public struct Diagnosis: Sendable {
         cause.reasons = Self.words(its + complaints)
         if let span = spans.first {
             cause.reasons.append(
-                "\(spans.count) of the \(clues.count) failed or slow spans of \(whole.service) are its, such as \(span.text)"
+                "\(spans.count) of the \(clues.count) failed or slow spans of \(whole.service) belong to it, such as \(span.text)"
             )
         }
         if holdsLock, let holder {
             cause.reasons.insert(holder.reason, at: 0)
         } else if isSingledOut, hasSiblings {
-            cause.reasons.append("the other instances of \(whole.service) look better")
+            cause.reasons.append("the other instances of \(whole.service) look healthier")
         }
         return cause
     }
@@ -153,7 +164,10 @@ public struct Diagnosis: Sendable {
     private func cause(_ change: Change, of whole: Cause, onset: Int64, isLocal: Bool) -> Cause? {
         guard (onset - Self.changeWindow...onset + Self.clockSlack).contains(change.time) else { return nil }
         let lead = max(0, onset - change.time)
-        let isRelated = Self.words(in: change.subject).containsInARow(Self.words(in: whole.service))
+        let isRelated: Bool =
+            change.kind == .deploy
+            ? change.subject == whole.service
+            : Self.words(in: change.subject).containsInARow(Self.words(in: whole.service))
         // Any route may send calls where they fail. Settings and routes reach all instances alike.
         let reach = isRelated || change.kind == .route ? 1.5 : 0.65
         let fit = isLocal && (change.kind == .setting || change.kind == .route) ? 0.5 : 1
@@ -163,7 +177,7 @@ public struct Diagnosis: Sendable {
         cause.score *= reach * fit / (1 + Double(lead) / Self.changeHalfLife)
         cause.reasons =
             ["\(change.author) changed it \(lead / 1_000) s before the symptoms"]
-            + (isRelated ? ["it concerns \(whole.service), where the trouble begins"] : []) + whole.reasons
+            + (isRelated ? ["it concerns \(whole.service), where the symptoms originate"] : []) + whole.reasons
         return cause
     }
 

@@ -5,8 +5,9 @@
 struct LockHolder {
     /// A longer pause between two ends, in nanoseconds, begins a new round.
     private static let pause: Int64 = 100_000_000
-    /// Fewer with several instances in them may be stalls of the machine, after which any instance is first.
-    private static let leastRounds = 4
+    /// The number of rounds by which it must lead the others. After a stall of the machine any instance is first, and one of two
+    /// is first in three of four rounds more often than not.
+    private static let minLead: Int = 6
     private static let majority = 0.75
 
     let place: Place
@@ -21,8 +22,8 @@ struct LockHolder {
         }
         let leaders = rounds.filter { Set($0).count > 1 }.map { $0[0] }
         func leads(_ place: Place) -> Int { leaders.count { $0 == place } }
-        guard leaders.count >= Self.leastRounds,
-            let place = leaders.first(where: { Double(leads($0)) >= Self.majority * Double(leaders.count) })
+        guard let place = leaders.first(where: { Double(leads($0)) >= Self.majority * Double(leaders.count) }),
+            2 * leads(place) - leaders.count >= Self.minLead
         else { return nil }
         self.place = place
         reason = "the other instances waited for its commit \(leads(place)) of \(leaders.count) times"

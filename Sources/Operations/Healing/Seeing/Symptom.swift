@@ -2,7 +2,7 @@
 public enum Signal: String, CaseIterable, Codable, Sendable {
     /// The share of calls that fail.
     case errors
-    /// The mean time of a call.
+    /// The mean duration of a call, raised to 250 ms if one call in twenty takes longer than that.
     case latency
     /// The mean wait for a connection to a database.
     case connections
@@ -19,6 +19,9 @@ public enum Signal: String, CaseIterable, Codable, Sendable {
 
     /// Whether it may be the echo of trouble in a service that is called.
     var travels: Bool { self == .errors || self == .latency }
+
+    /// Whether the service still works, though it is slow or busy.
+    var isDegradation: Bool { self == .latency || self == .cpu || self == .memory }
 }
 
 /// Something that is wrong now.
@@ -45,6 +48,8 @@ public struct Symptom: Hashable, Sendable, CustomStringConvertible {
     /// The numbers behind it.
     public var detail: String
     public var course = Course.fresh
+    /// The other instances of its service whose recent samples are about as bad, whether or not they have a symptom yet.
+    public var sharedWith: [Place] = []
 
     public init(
         _ signal: Signal, at place: Place, peer: String? = nil, since: Int64, confidence: Double = 1,
@@ -60,9 +65,9 @@ public struct Symptom: Hashable, Sendable, CustomStringConvertible {
             switch signal {
             case .errors: "\(calls) fail"
             case .latency: "\(calls) are slow"
-            case .connections: "the database connections of \(place) are used up"
-            case .cpu: "\(place) takes more CPU"
-            case .memory: "\(place) takes more memory"
+            case .connections: "the database connections of \(place) are exhausted"
+            case .cpu: "\(place) uses more CPU"
+            case .memory: "\(place) uses more memory"
             case .down: "\(place) is not ready"
             case .crashed: "\(place) has crashed"
             case .silent: "\(place) sends no telemetry"
@@ -71,5 +76,5 @@ public struct Symptom: Hashable, Sendable, CustomStringConvertible {
         return detail.isEmpty ? what : "\(what) (\(detail))"
     }
 
-    var weight: Double { (signal == .latency || signal == .cpu || signal == .memory ? 1 : 2) * (0.5 + confidence / 2) }
+    var weight: Double { (signal.isDegradation ? 1 : 2) * (0.5 + confidence / 2) }
 }

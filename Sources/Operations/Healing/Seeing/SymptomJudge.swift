@@ -37,6 +37,8 @@ public struct SymptomJudge: Sendable {
     /// Calls are gathered until there are this many, or for `gathering`: one call alone makes a wild sample.
     private static let callsOfASample = 4.0
     private static let gathering: Int64 = 2_000
+    /// The share of slow calls that makes a sample slow. A balancer sends few calls to a slow instance, so it hardly moves the mean.
+    private static let slowShare: Double = 0.05
     /// Fewer failures are bad luck, whatever their share.
     private static let leastErrors = 5.0
     /// A symptom ends when its metric has had no sample for this long, and for three times its pace.
@@ -52,12 +54,14 @@ public struct SymptomJudge: Sendable {
     private var gathered: [Key: (calls: SystemView.Calls, since: Int64)] = [:]
     private var lives: [Place: Life] = [:]
     private var clocks: [Place: Double] = [:]
+    private var peers: PeerComparison = PeerComparison()
 
     public init() {}
 
     /// - Returns: what is wrong now, the oldest first.
     public mutating func judge(_ view: SystemView) -> [Symptom] {
         let now = view.time
+        peers.removeExpired(at: now)
         gather(view.calls, at: now)
         for gauge in view.gauges where gauge.signal != .clock {
             observe(gauge.value, of: Key(place: gauge.place, peer: nil, signal: gauge.signal), at: now)
@@ -67,6 +71,7 @@ public struct SymptomJudge: Sendable {
         for index in metrics.indices {
             guard var symptom = metrics.values[index].symptom else { continue }
             let (age, pace) = (now - metrics.values[index].sampledAt, metrics.values[index].pace)
+            symptom.sharedWith = peers.instances(sharing: symptom)
             if symptom.course == .fresh, age > pace + Self.jitter { symptom.course = .stale }
             if age <= max(Self.staleAfter, 3 * pace) { symptoms.append((metrics.keys[index], symptom)) }
         }
@@ -87,18 +92,22 @@ public struct SymptomJudge: Sendable {
             sum.calls.count += calls.count
             sum.calls.errors += calls.errors
             sum.calls.seconds += calls.seconds
+            sum.calls.slow += calls.slow
             gathered[key] = sum
         }
         for (key, (calls, since)) in gathered.sorted(by: { $0.key < $1.key })
         where calls.count >= Self.callsOfASample || now - since >= Self.gathering {
             gathered[key] = nil
             observe(100 * calls.errors / calls.count, of: key, at: now, errors: calls.errors)
-            observe(calls.seconds / calls.count, of: Key(place: key.place, peer: key.peer, signal: .latency), at: now)
+            let tail: Double = calls.slow >= Self.slowShare * calls.count ? SystemView.Calls.slowSeconds : 0
+            let latency: Double = max(calls.seconds / calls.count, tail)
+            observe(latency, of: Key(place: key.place, peer: key.peer, signal: .latency), at: now)
         }
     }
 
     private mutating func observe(_ value: Double, of key: Key, at now: Int64, errors: Double = 0) {
         guard value.isFinite, metrics[key] != nil || metrics.count < Self.maximumMetrics else { return }
+        peers.record(value, of: key.signal, at: key.place, peer: key.peer, time: now)
         let (settings, scale, unit) = Self.measure(of: key.signal)
         var metric = metrics[key] ?? Metric(detector: AnomalyDetector(settings), sampledAt: now)
         // A pause in its calls is not its pace.

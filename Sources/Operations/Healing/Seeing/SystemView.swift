@@ -9,6 +9,11 @@ public struct SystemView: Sendable {
         public var errors: Double
         /// Of all together.
         public var seconds: Double
+        /// The number of calls that took longer than `slowSeconds`.
+        public var slow: Double = 0
+
+        /// The duration above which a call counts as slow.
+        public static let slowSeconds: Double = 0.25
 
         public init(at place: Place, peer: String? = nil, count: Double, errors: Double, seconds: Double) {
             (self.place, self.peer) = (place, peer)
@@ -48,12 +53,24 @@ public struct SystemView: Sendable {
     public var changes: [Change] = []
     /// `changes` has all that was changed before this; reading them may take longer than a look.
     public var changesAsOf: Int64
-    /// Why this look cannot be trusted, such as "the registry does not answer".
+    /// Why this look cannot be trusted, such as "the registry is unavailable".
     public var blindness: String?
 
     public init(time: Int64) { (self.time, changesAsOf) = (time, time) }
 
     func instances(of service: String) -> [InstanceView] { instances.filter { $0.place.service == service } }
+
+    /// Returns the instances of a service that have had slow spans in many seconds, if its other instances have had few.
+    ///
+    /// Seconds are counted instead of spans, because one stall delays all calls that are in flight.
+    func persistentlySlowInstances(of service: String) -> [Place] {
+        let (minSeconds, minRatio): (Int, Int) = (5, 4)
+        let byPlace = Dictionary(grouping: clues.filter { $0.place.service == service }, by: \.place)
+        let seconds: [Place: Int] = byPlace.mapValues { Set($0.compactMap { $0.slowAt.map { $0 / 1_000 } }).count }
+        let slow: [Place: Int] = seconds.filter { $0.key.instance != nil && $0.value >= minSeconds }
+        let others: Int = seconds.filter { $0.key.instance != nil && slow[$0.key] == nil }.values.max() ?? 0
+        return slow.filter { $0.value >= minRatio * others }.keys.sorted()
+    }
 }
 
 /// An instance, by what its deployment and the registry say.
@@ -71,6 +88,8 @@ public struct InstanceView: Sendable {
     public var crashes = 0
     /// Whether its telemetry is overdue; nil if it has never sent any.
     public var isSilent: Bool?
+    /// Whether it runs another revision than its service has now, as during a rollout.
+    public var isOutdated: Bool = false
 
     public init(_ place: Place) { self.place = place }
 }
@@ -90,6 +109,8 @@ public struct SpanClue: Sendable {
     /// Its name, and its error or duration.
     public var text: String
     public var traceID: String
+    /// When a slow span ended, in Unix milliseconds; nil for a span that failed.
+    public var slowAt: Int64?
 
     public init(at place: Place, text: String, traceID: String) {
         (self.place, self.text, self.traceID) = (place, text, traceID)

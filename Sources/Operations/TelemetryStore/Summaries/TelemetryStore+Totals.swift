@@ -11,6 +11,8 @@ extension TelemetryStore {
         package var count: Double
         /// Of a histogram.
         package let sum: Double
+        /// Of a histogram: the observations in the buckets above `slowCallSeconds`.
+        package var slowCount: Double = 0
     }
 
     /// The total of some calls, and whose they are.
@@ -21,6 +23,9 @@ extension TelemetryStore {
         package let peer: String?
         package let isError: Bool
     }
+
+    /// A bound of the default buckets.
+    package static let slowCallSeconds: Double = 0.25
 
     package func totals(named names: [String]) -> [Total] {
         metrics.withLock { $0.table.streams(named: names) }.compactMap(\.total)
@@ -36,10 +41,16 @@ extension TelemetryStore {
 }
 
 extension SampleStream {
+    private func slowCount(in values: [Double]) -> Double {
+        guard let bounds = key.bounds, let last = bounds.firstIndex(where: { $0 >= TelemetryStore.slowCallSeconds })
+        else { return 0 }
+        return values.sum(of: last + 1..<bounds.count + 1)
+    }
+
     fileprivate var total: TelemetryStore.Total? {
         guard let values = lastValues else { return nil }
         return TelemetryStore.Total(
             labels: key.labels, time: lastTime, count: values.sum(of: 0..<(key.bounds?.count ?? 0) + 1),
-            sum: key.bounds == nil ? 0 : values[values.count - 1])
+            sum: key.bounds == nil ? 0 : values[values.count - 1], slowCount: slowCount(in: values))
     }
 }
