@@ -20,6 +20,7 @@ ATTACK_SECONDS ?= 300
 SEED ?= 1
 
 # The seeds of the lab of three sites; each has all faults.
+HEALING_SEEDS ?= $(SEED)
 SITE_SEEDS ?= 1 2 3
 
 # How long the control plane and etcd are soaked, each.
@@ -65,7 +66,7 @@ help:
 	@echo '  bench-anomaly       score the anomaly detector on synthetic series, noise and public data;  NAB=DIRECTORY CLOUD=DIRECTORY'
 	@echo '  bench-edge          take a fleet through updates and failures;  EDGE_NODES=5000 EDGE_SECONDS=600 CONFIGURATION=debug'
 	@echo '  bench-growth        memory, start time, audit and disk of the shop at 50,000 and 500,000 orders;  PACKAGE=DIRECTORY'
-	@echo '  bench-healing       twelve faults with and without the healer, exhausted connections, and quiet days;  SEED=1'
+	@echo '  bench-healing       faults, bad deploys, overload and a busy core under the healer;  HEALING_SEEDS="1 2 3" FAULT=deploy'
 	@echo '  bench-scale         the shop on 1, 2 and 4 partitions under equal CPU caps, and a resharding;  PROGRAMS=DIRECTORY'
 	@echo '  bench-sites         failover times of three sites, as root;  SITE_SEEDS="1 2 3"'
 	@echo '  profile-orders      profile an order, as root'
@@ -219,11 +220,16 @@ bench-grpc:
 	Benchmarks/Network/grpc/run.py
 
 # On the debug build; takes a quarter of an hour.
-bench-healing:
+# FAULT, a regular expression, runs only those faults. Fails if a goal in the header of the script is missed.
+HEALING = Benchmarks/Operations/healing/run.py --programs "$(UNPACKED)/bin"
+bench-healing: unpacked
+ifdef FAULT
+	$(HEALING) matrix --only '$(FAULT)' --seeds $(HEALING_SEEDS)
+else
 	@scripts/prepare
-	scripts/build
 	swift run --configuration release quiet-day 101
-	status=0; Benchmarks/Operations/healing/run.py connections || status=1; Benchmarks/Operations/healing/run.py matrix --seed $(SEED) && exit $$status
+	status=0; for case in connections shed busy matrix; do $(HEALING) $$case --seeds $(HEALING_SEEDS) || status=1; done; exit $$status
+endif
 
 # The control plane beside etcd 3.5.1, both with fsync, directly and under kube-apiserver; takes a quarter of an hour.
 bench-kv: unpacked
