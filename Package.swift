@@ -369,7 +369,8 @@ house.core("Healing", on: ["Primitives", "Anomaly"])
 house.system("CSpawn")
 house.preloaded("ApusFaults")
 house.platform(
-    "Deployment", on: ["Primitives", "Channels", "Text", "CSpawn", "Documents", "Net", "Resilience", "Storage"],
+    "Deployment",
+    on: ["Primitives", "Channels", "Text", "CSpawn", "Documents", "Net", "Resilience", "Storage", "Runtime"],
     using: [.asyncHTTPClient, .configuration, .lifecycle, .nioCore, .nioHTTP1, .nioPosix])
 house.platform(
     "Alerting",

@@ -1,3 +1,4 @@
+import ApusChannels
 import ApusCoordination
 import ApusPrimitives
 import ServiceLifecycle
@@ -21,7 +22,7 @@ struct DrainedInstanceTests {
         let coordinator = SagaCoordinator(database: database, owner: "loans-1", logger: logger)
         let starts: Locked<Int> = Locked(0)
         let step = SagaStep<String>("wait", timeout: .seconds(600)) { _, _ in
-            if starts.withLock({ exchange(&$0, with: $0 + 1) }) == 0 { try await Task.sleep(for: .seconds(600)) }
+            if starts.withLock({ exchange(&$0, with: $0 + 1) }) == 0 { try await Signal<Void>().value }
         }
         let saga = Saga("lend", steps: [step])
         coordinator.register(saga)

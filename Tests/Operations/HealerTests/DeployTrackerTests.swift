@@ -10,7 +10,8 @@ import Testing
 @testable import ApusHealer
 
 struct DeployTrackerTests {
-    @Test func `a deploy is rolled back and reapplied on a supervisor, and the rollback is not a suspect`() async throws {
+    @Test func `a deploy is rolled back and reapplied on a supervisor, and the rollback is not a suspect`() async throws
+    {
         let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
         let files = try TemporaryDirectory()
         defer { withExtendedLifetime(files) {} }

@@ -10,7 +10,9 @@ struct DeployRollbackTests {
         view.changes = view.changes.map { Change(.deploy, of: "cart", by: "ada", at: $0.time, handle: $0.handle) }
     }
 
-    @Test(arguments: HealingLevel.allCases) func `a bad deploy is rolled back only at the level act`(level: HealingLevel) {
+    @Test(arguments: HealingLevel.allCases) func `a bad deploy is rolled back only at the level act`(
+        level: HealingLevel
+    ) {
         var ward = Ward(level)
         ward.breakSetting(of: "cart")
         ward.run(seconds: 20, asDeploy)

@@ -255,7 +255,8 @@ struct HealingMachineTests {
         ward = Ward()
         ward.breakSetting(of: "payment")
         ward.run(seconds: 60, failure: "no store")
-        #expect(ward.steps.count == 1 + HealingMachine.maximumUndoings && ward.said("which needs manual action: no store"))
+        #expect(
+            ward.steps.count == 1 + HealingMachine.maximumUndoings && ward.said("which needs manual action: no store"))
     }
 
     @Test func `a service that has lost its calls has not been helped`() {

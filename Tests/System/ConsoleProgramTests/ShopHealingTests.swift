@@ -45,7 +45,8 @@ struct ShopHealingTests {
         }
         var rest = story[...]
         for words in [
-            ">detected<", ">diagnosed<", "the setting resilience/payment-host: API at 127.0.0.1 changed it", ">executed<",
+            ">detected<", ">diagnosed<", "the setting resilience/payment-host: API at 127.0.0.1 changed it",
+            ">executed<",
             "roll back resilience/payment-host", ">verified<", "payment is healthy", ">resolved<",
         ] {
             rest = rest[try #require(rest.firstRange(of: words), "\(words) in \(story)").upperBound...]

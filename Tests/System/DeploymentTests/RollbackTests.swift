@@ -32,7 +32,9 @@ struct RollbackTests {
         case binary, scriptInPlace, symbolicLink
     }
 
-    @Test(arguments: Release.allCases) func `the supervisor runs the earlier program again`(release: Release) async throws {
+    @Test(arguments: Release.allCases) func `the supervisor runs the earlier program again`(release: Release)
+        async throws
+    {
         let files = try TemporaryDirectory()
         defer { withExtendedLifetime(files) {} }
         let manager: FileManager = FileManager.default

@@ -13,7 +13,9 @@ struct HealerOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp("A YAML file of playbooks.", discussion: "Default: the built-in ones.", valueName: "file"))
     var playbooks: String?
-    @Option(help: ArgumentHelp("Restart, scale and roll back through the `apus up` with this data directory.", valueName: "path"))
+    @Option(
+        help: ArgumentHelp(
+            "Restart, scale and roll back through the `apus up` with this data directory.", valueName: "path"))
     var supervisor: String?
     @Flag(help: "Restart, scale and roll back through Kubernetes, found by KUBECONFIG, ~/.kube/config or this pod.")
     var kubernetes = false

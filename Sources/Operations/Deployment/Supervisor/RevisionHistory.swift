@@ -1,4 +1,5 @@
 import ApusPrimitives
+import ApusRuntime
 import Foundation
 
 /// The programs that the revisions of a supervisor's services were first started from.
@@ -16,7 +17,7 @@ final class RevisionHistory: Sendable {
     private let directory: String
     /// By service, in the order in which they were started or restored.
     private let entries: Locked<[String: [Entry]]> = Locked([:])
-    private let copying: DispatchQueue = DispatchQueue(label: "apus.revisions")
+    private let copying: BlockingQueue = BlockingQueue("apus.revisions")
 
     init(directory: String) { self.directory = directory }
 
@@ -25,7 +26,9 @@ final class RevisionHistory: Sendable {
         if let entry = entry(revision, of: service) {
             return entry.restoredPath.map { entry.version.applied(to: command, at: $0) } ?? command
         }
-        if let version = ProgramVersion(of: command) { append(Entry(revision: revision, version: version), to: service) }
+        if let version = ProgramVersion(of: command) {
+            append(Entry(revision: revision, version: version), to: service)
+        }
         return command
     }
 
@@ -40,9 +43,7 @@ final class RevisionHistory: Sendable {
 
     /// Makes `command` return the program that a revision was first started from.
     func restore(_ revision: String, of service: String) async throws {
-        try await withCheckedThrowingContinuation { (continuation: CheckedContinuation<Void, any Error>) in
-            copying.async { continuation.resume(with: Result { try self.copy(revision, of: service) }) }
-        }
+        try await copying.perform { Result<Void, any Error> { try self.copy(revision, of: service) } }.get()
     }
 
     func removeFiles() {

@@ -17,7 +17,8 @@ extension HealingMachine {
         switch attempt.phase {
         case .checking where !isWarm: prolong(attempt, at: now)
         case .checking where isOvertaken(attempt, diagnosis, at: now):
-            ledger.note(.failed, "a later change invalidated the verification of “\(remedy.words)”", of: attempt, at: now)
+            ledger.note(
+                .failed, "a later change invalidated the verification of “\(remedy.words)”", of: attempt, at: now)
             takeBack(attempt, at: now)
         case .checking
         where remedy.isRollout == true && now - attempt.began < Self.maxRollout

@@ -37,7 +37,8 @@ extension HealingMachine {
                 // It keeps its turn while it waits, or the order of the playbooks would mean nothing.
                 let mayBeCold: Bool =
                     cause.kind == .deploy && cause.signals.allSatisfy(\.isDegradation)
-                guard now - since >= max(playbook.after.milliseconds, mayBeCold ? Self.coldStart : 0), view.changesAsOf >= since,
+                guard now - since >= max(playbook.after.milliseconds, mayBeCold ? Self.coldStart : 0),
+                    view.changesAsOf >= since,
                     diagnosis.isFresh(cause, in: playbook.signals)
                 else { return nil }
                 record(diagnosis, at: now)

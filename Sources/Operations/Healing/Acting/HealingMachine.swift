@@ -100,7 +100,8 @@ public struct HealingMachine: Sendable {
             ledger.note(.undone, words, of: attempt, at: now)
             ledger.move(attempt, to: nil)
         case (.undoing(let tries, _), let failure?) where tries >= Self.maximumUndoings:
-            ledger.note(.failed, "could not undo “\(words)”, which needs manual action: \(failure)", of: attempt, at: now)
+            ledger.note(
+                .failed, "could not undo “\(words)”, which needs manual action: \(failure)", of: attempt, at: now)
             ledger.move(attempt, to: nil)
         default: break
         }

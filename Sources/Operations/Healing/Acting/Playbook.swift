@@ -63,7 +63,8 @@ public struct Playbook: Hashable, Sendable {
             case .restart: ([.instance], [.errors, .latency, .cpu, .memory, .down], nil)
             case .scale: ([.service], [.connections, .cpu], .seconds(1_800))
             case .drain, .eject: ([.instance], unfit, .seconds(300))
-            case .rollBack: ([.setting, .route, .canary, .deploy], [.errors, .latency, .connections, .crashed, .down], nil)
+            case .rollBack:
+                ([.setting, .route, .canary, .deploy], [.errors, .latency, .connections, .crashed, .down], nil)
             case .shed: ([.service], [.latency, .connections], .seconds(300))
             case .failOver: ([.service, .instance], unfit, .seconds(300))
             }
