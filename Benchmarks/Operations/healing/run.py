@@ -406,7 +406,9 @@ def report(fault: Fault, on: Outcome, off: Outcome | None) -> list[str]:
     named = next((event["subject"] for event in during if event["kind"] == "cause"), "none")
     seen = next((event["time"] for event in during if event["kind"] in ("seen", "cause")), None)
     # What is verified before any action belongs to the fault before.
-    verified = [event for event in itertools.dropwhile(lambda event: event["kind"] != "acted", during) if event["kind"] == "helped"]
+    # A deploy does not end by itself, so a rollback that began in time counts however long its rollout takes.
+    window = on.story if fault.name in RELEASES and any(event["kind"] == "acted" for event in during) else during
+    verified = [event for event in itertools.dropwhile(lambda event: event["kind"] != "acted", window) if event["kind"] == "helped"]
     actions = ", ".join(f"{event['text'].split(' (')[0]} at {event['time']:.1f} s" for event in on.story if event["kind"] == "acted")
     right = right_cause(fault, on)
     visits = (f"{on.last_bad} / {off.last_bad} | {pair(on.visits, off.visits)} | {pair(on.last_visits, off.last_visits)}" if off
