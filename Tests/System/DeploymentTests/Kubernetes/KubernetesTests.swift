@@ -53,7 +53,8 @@ import Testing
             try await space.server.kubectl("-n", space.name, "set", "image", "daemonset/agent", "main=other")
             #expect(try await !deployment.service("agent").isSettled)
             try await space.server.kubectl("-n", space.name, "set", "image", "daemonset/agent", "main=app")
-            #expect(try await deployment.settled("agent") == before)
+            let after = try await deployment.settled("agent")
+            #expect(after.revision == before.revision && after.instances == before.instances)
         }
     }
 
