@@ -13,6 +13,7 @@
             typealias InboundIn = ByteBuffer
 
             let isHolding = Locked(false)
+            let isAnswering = Locked(false)
             let bytes = Locked<[UInt8]>([])
             let errors = Locked<[CInt?]>([])
 
@@ -20,6 +21,7 @@
 
             func channelRead(context: ChannelHandlerContext, data: NIOAny) {
                 bytes.withLock { $0 += unwrapInboundIn(data).readableBytesView }
+                if isAnswering.withLock({ $0 }) { context.writeAndFlush(NIOAny(ByteBuffer(string: "!")), promise: nil) }
             }
 
             func errorCaught(context: ChannelHandlerContext, error: any Error) {
@@ -31,6 +33,7 @@
             let server: any Channel
             let peer: any Channel
             let reader: Reader
+            let answers: Reader
         }
 
         /// The channels do not read by themselves, so input arrives only through the batch.
@@ -50,9 +53,14 @@
             defer { server.close(promise: nil) }
             var all: [Connection] = []
             for index in 0...WriteBatch.busyWriters {
-                let peer = try await ClientBootstrap(group: loop).connect(to: #require(server.localAddress)).get()
+                let answers = Reader()
+                let peer = try await ClientBootstrap(group: loop).channelInitializer { $0.pipeline.addHandler(answers) }
+                    .connect(to: #require(server.localAddress)).get()
                 try await eventually { accepted.withLock { $0.count > index && $0[index].0.isActive } }
-                all.append(accepted.withLock { Connection(server: $0[index].0, peer: peer, reader: $0[index].1) })
+                all.append(
+                    accepted.withLock {
+                        Connection(server: $0[index].0, peer: peer, reader: $0[index].1, answers: answers)
+                    })
             }
             try await body(all)
             for channel in all.flatMap({ [$0.server, $0.peer] }) { try? await channel.close() }
@@ -92,6 +100,16 @@
                 #expect(all[0].reader.bytes.withLock(\.isEmpty))
                 for connection in all { try await connection.server.setOption(.autoRead, value: true).get() }
                 try await eventually { all.allSatisfy { $0.reader.bytes.withLock { $0 == sent } } }
+            }
+        }
+
+        @Test func `the answer to a read that fills its buffer is sent without further traffic`() async throws {
+            try await withConnections { all in
+                all[0].reader.isAnswering.withLock { $0 = true }
+                try await all[0].peer.writeAndFlush(ByteBuffer(repeating: 0, count: DirectSocket.inputBytes.upperBound))
+                try await write(to: all)
+                try #require(!all[0].reader.bytes.withLock(\.isEmpty))
+                try await eventually { all[0].answers.bytes.withLock { $0.elementsEqual("?!".utf8) } }
             }
         }
 

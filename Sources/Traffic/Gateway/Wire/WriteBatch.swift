@@ -59,9 +59,11 @@ final class WriteBatch {
         isBusy = writers.count >= Self.busyWriters
         write()
         var total = 0
-        while isBusy, total < Self.maxReads, let count = reads?.read(), count > 0 {
-            total += count
+        while isBusy, total < Self.maxReads, let count = reads?.read() {
+            // A read that returns 0 may still have delivered input, and nobody else would send what that caused.
             write()
+            guard count > 0 else { break }
+            total += count
         }
         isBusy = false
         isScheduled = false
