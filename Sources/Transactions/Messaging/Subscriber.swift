@@ -71,6 +71,18 @@ public struct Subscriber: Service {
     }
 
     private func serve(_ consumer: any MessageConsumer) async throws {
+        // An error in a task group cancels its other tasks, but not the loop that adds them, which would receive for ever.
+        let failure: Signal<Void> = Signal()
+        try await withThrowingTaskGroup(of: Void.self) { tasks in
+            defer { tasks.cancelAll() }
+            tasks.addTask { try await failure.value }
+            tasks.addTask { try await dispatch(from: consumer, failure: failure) }
+            try await tasks.next()
+        }
+    }
+
+    /// - Parameter failure: gets the error of an acknowledgement.
+    private func dispatch(from consumer: any MessageConsumer, failure: Signal<Void>) async throws {
         // The broker renews the credit of a delivery that timed out, though its handler may ignore the cancellation.
         let places = Semaphore(permits: credit)
         try await withThrowingDiscardingTaskGroup { handlers in
@@ -82,11 +94,16 @@ public struct Subscriber: Service {
                         try await places.acquire(batch.count)
                         handlers.addTask {
                             defer { places.release(batch.count) }
-                            try await settle(batch, failures: handle(batch, by: deadline), with: consumer)
+                            do {
+                                try await settle(batch, failures: handle(batch, by: deadline), with: consumer)
+                            } catch {
+                                failure.fail(error)
+                                throw error
+                            }
                         }
                     }
                 } catch is CancellationError {
-                    // Lets the group throw the error that cancelled it.
+                    // A graceful shutdown waits for the handlers.
                     return
                 }
             }
