@@ -97,6 +97,12 @@ struct House {
         systems.insert(name)
     }
 
+    /// A library in C that a module links.
+    mutating func clang(_ name: String) {
+        targets.append(.target(name: name, path: "\(directory)/\(name)"))
+        systems.insert(name)
+    }
+
     /// An app: a module, and the executable `product` that starts it. Without `packageAccess`, it sees only public API.
     mutating func app(
         _ name: String, product: String, packageAccess: Bool = true, on modules: [String],
@@ -461,9 +467,14 @@ house.adapter(
         .argumentParser, .asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore,
         .nioHTTP1, .nioPosix, .nioSSL,
     ])
+house.clang("CSimulation")
 house.adapter(
-    "Testing", on: ["App", "Channels", "Coordination", "Primitives", "Runtime"],
-    using: [.httpTypes, .lifecycle, .nioCore, .nioEmbedded])
+    "Testing",
+    on: [
+        "App", "CSimulation", "CSpawn", "Channels", "Coordination", "Hosting", "KV", "Primitives", "RPC", "Runtime",
+        "SQL",
+    ],
+    using: [.httpTypes, .lifecycle, .nioCore, .nioEmbedded, .nioPosix])
 
 house.enter("Sources/Apps")
 house.app(

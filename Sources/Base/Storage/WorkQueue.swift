@@ -19,10 +19,17 @@ package final class WorkQueue<Job: Sendable>: Sendable {
     private let maximumBytes: Int
     private let state = Locked(State())
     private let arrived = DispatchSemaphore(value: 0)
+    private let notify: (@Sendable () -> Void)?
 
-    package init(maximumJobs: Int, maximumBytes: Int) {
+    package convenience init(maximumJobs: Int, maximumBytes: Int) {
+        self.init(maximumJobs: maximumJobs, maximumBytes: maximumBytes, notify: nil)
+    }
+
+    /// - Parameter notify: is called when there is something to take, for a taker that must not block.
+    package init(maximumJobs: Int, maximumBytes: Int, notify: (@Sendable () -> Void)?) {
         self.maximumJobs = maximumJobs
         self.maximumBytes = maximumBytes
+        self.notify = notify
     }
 
     /// A job that nothing waits before is taken whatever its size.
@@ -36,7 +43,7 @@ package final class WorkQueue<Job: Sendable>: Sendable {
             state.jobs.append(job)
             return state.jobs.count == 1
         }
-        if isFirst { arrived.signal() }
+        if isFirst { signal() }
     }
 
     /// The last job from outside.
@@ -47,7 +54,7 @@ package final class WorkQueue<Job: Sendable>: Sendable {
             state.jobs.append(job)
             return state.jobs.count == 1
         }
-        if isFirst { arrived.signal() }
+        if isFirst { signal() }
     }
 
     /// From the store's own helpers: taken whatever waits, also after the queue was closed.
@@ -56,7 +63,7 @@ package final class WorkQueue<Job: Sendable>: Sendable {
             state.jobs.append(job)
             return state.jobs.count == 1
         }
-        if isFirst { arrived.signal() }
+        if isFirst { signal() }
     }
 
     /// Blocks the thread until there is something to do, or until `deadline`, and takes all that is there.
@@ -69,5 +76,10 @@ package final class WorkQueue<Job: Sendable>: Sendable {
             swap(&state.jobs, &jobs)
             state.bytes = 0
         }
+    }
+
+    private func signal() {
+        arrived.signal()
+        notify?()
     }
 }

@@ -11,17 +11,20 @@ import NIOPosix
 import ServiceLifecycle
 
 extension ServiceHost {
+    /// Returns the declared services within authentication, admission and metrics, as they are served by one protocol.
+    func services(by wire: String, metrics: RequestMetrics) -> [RPCService] {
+        let logger: Logger = logger
+        return rpc.map { service in
+            service.authenticating(by: settings.authenticate).withinEach(method: { method in
+                CallResponder(method, wire: wire, settings: live, policy: policy, metrics: metrics, logger: logger)
+            })
+        }
+    }
+
     /// The port for RPC: gRPC with health and reflection for who begins with HTTP/2, else what the first bytes say.
     func rpcServer(metrics: PrometheusRegistry, logger: Logger) throws -> RPCPort {
         let requestMetrics = RequestMetrics(origin: origin, registry: metrics)
-        func services(by wire: String) -> [RPCService] {
-            rpc.map { service in
-                service.authenticating(by: settings.authenticate).withinEach(method: { method in
-                    CallResponder(
-                        method, wire: wire, settings: live, policy: policy, metrics: requestMetrics, logger: logger)
-                })
-            }
-        }
+        func services(by wire: String) -> [RPCService] { self.services(by: wire, metrics: requestMetrics) }
 
         var server = GRPCServerSettings(host: settings.host, port: settings.rpcPort ?? 0)
         server.eventLoopGroup = MultiThreadedEventLoopGroup.singleton

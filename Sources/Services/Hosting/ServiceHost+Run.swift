@@ -42,8 +42,10 @@ extension ServiceHost {
 
         let metrics = metrics.registry
         let registry = ServiceRegistry(store: store, leaseTTLSeconds: settings.leaseTTLSeconds, logger: logger)
-        let server = try await server(metrics: metrics, logger: logger)
-        let rpcPort = hasRPCPort ? try rpcServer(metrics: metrics, logger: logger) : nil
+        let simulated = (Simulation.world as? any SimulatedListener).map { SimulatedPort(host: self, listener: $0) }
+        let server: any Service =
+            if let simulated { simulated } else { try await server(metrics: metrics, logger: logger) }
+        let rpcPort = hasRPCPort && simulated == nil ? try rpcServer(metrics: metrics, logger: logger) : nil
         defer { rpcPort?.local.close() }
         let presence = Presence(host: self, local: rpcPort?.local, registry: registry, logger: logger)
 

@@ -147,6 +147,11 @@ extension ServiceClient {
         if priority != .normal {
             message.headers.replaceOrAdd(name: RequestPriority.headerName, value: priority.headerValue)
         }
+        if let network = Simulation.world as? any SimulatedNetwork {
+            var complete: ServiceRequest = request
+            complete.headers = message.headers.map { ($0.name, $0.value) }
+            return try await network.send(complete, to: instance.port)
+        }
         if let body = request.body { message.body = .bytes(ByteBuffer(bytes: body)) }
         let response = try await http.execute(message, timeout: TimeAmount(left) + .milliseconds(1))
         let body = try await response.body.collect(upTo: settings.maxResponseBytes)

@@ -1,5 +1,4 @@
 import ApusPrimitives
-import ApusRabbitMQ
 public import ServiceLifecycle
 
 /// The destination of an application's events: RabbitMQ, or the `EventLog` of each subscriber.
@@ -11,11 +10,11 @@ public protocol EventBrokers: Service {
 }
 
 struct SharedBroker: EventBrokers {
-    let broker: RabbitMQBroker
+    let broker: any MessageBroker & Service
     let subscriptions: [EventSubscription]
     let declaredTopics: Locked<Set<String>> = Locked([])
 
-    func run() async { await broker.run() }
+    func run() async throws { try await broker.run() }
 
     func current() -> [(name: String, broker: any MessageBroker)] { [("RabbitMQ", broker)] }
 

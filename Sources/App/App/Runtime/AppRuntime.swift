@@ -3,6 +3,7 @@ import ApusEtcd
 import ApusHTTP
 import ApusKV
 import ApusObservability
+import ApusPrimitives
 import ApusRabbitMQ
 public import ApusRuntime
 public import ServiceLifecycle
@@ -64,10 +65,12 @@ public struct AppRuntime: Sendable {
         self.layout = layout
         self.settings = settings
         self.logger = logger
-        let remote = try settings.controlPlane?.openStore(logger: logger)
+        let simulated: (any SimulatedEngines)? = Simulation.world as? any SimulatedEngines
+        let remote: (any CoordinationStore & Service)? =
+            try simulated?.connectStore() ?? settings.controlPlane?.openStore(logger: logger)
         let files = try DataDirectory(layout, at: settings.data.directory)
         let logOwners = settings.instances.filter { instance in
-            settings.broker == nil && subscriptions.contains { $0.group.name == instance.component }
+            settings.broker == nil && simulated == nil && subscriptions.contains { $0.group.name == instance.component }
         }
         let directories =
             (remote == nil ? ["coordination"] : []) + logOwners.map(EventLog.directory) + settings.directories
@@ -99,7 +102,9 @@ public struct AppRuntime: Sendable {
         }
         eventLogs = opened.logs
         resources = opened
-        if let url = settings.broker {
+        if let simulated {
+            events = SharedBroker(broker: simulated.connectBroker(), subscriptions: subscriptions)
+        } else if let url = settings.broker {
             events = SharedBroker(broker: try RabbitMQBroker(url: url, logger: logger), subscriptions: subscriptions)
         } else {
             events = RegisteredLogs(

@@ -50,7 +50,10 @@ public struct TimeSource: Sendable {
     /// Runs `action` at `moment` at the earliest, unless the alarm is cancelled before. On the machine's clock this allocates
     /// nothing, and wakes a thread only if no other alarm is due earlier.
     package func setAlarm(at moment: MonotonicTime, _ action: @escaping @Sendable () -> Void) -> Alarm {
-        if case .shared(let alarms) = alarms { return Alarm(kind: .shared(alarms, alarms.set(moment, action))) }
+        // The one task of the shared alarms would end with the simulated process that happened to start it.
+        if case .shared(let alarms) = alarms, Simulation.world == nil {
+            return Alarm(kind: .shared(alarms, alarms.set(moment, action)))
+        }
         if case .custom(let alarms) = alarms { return Alarm(kind: .custom(cancel: alarms.set(moment, action))) }
         let sleeper = Task {
             try await sleep(until: moment)

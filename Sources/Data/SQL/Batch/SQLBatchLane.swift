@@ -20,6 +20,7 @@ final class SQLBatchLane: Identifiable, Sendable {
 
     private static let all = Locked<[Key: Reference]>([:])
 
+    let scheduler: SQLBatchScheduler = .current
     private let database: any SQLDatabase
     private let writes: Bool
     private let attempt = Locked(Attempt())
@@ -56,7 +57,7 @@ final class SQLBatchLane: Identifiable, Sendable {
     /// - Parameter groups: the transactions that are still to run, in order.
     private func start(_ groups: [[SQLBatchPart]]) {
         let groups = groups.filter { !$0.isEmpty }
-        guard let parts = groups.first else { return SQLBatchScheduler.shared.finish(self, count: 0) }
+        guard let parts = groups.first else { return scheduler.finish(self, count: 0) }
         let number = attempt.withLock { attempt in
             attempt.parts = parts
             return attempt.number
@@ -66,7 +67,7 @@ final class SQLBatchLane: Identifiable, Sendable {
             attempt.withLock { $0 = Attempt(number: number + 1) }
             let rest = (again ?? []) + groups.dropFirst()
             // First, so that the next lane works while these callers do.
-            if rest.isEmpty { SQLBatchScheduler.shared.finish(self, count: parts.reduce(0) { $0 + $1.count }) }
+            if rest.isEmpty { scheduler.finish(self, count: parts.reduce(0) { $0 + $1.count }) }
             if again == nil { for part in parts { part.answer(error) } }
             if !rest.isEmpty { start(rest.map { $0.compactMap { $0.droppingCancelled() } }) }
         }

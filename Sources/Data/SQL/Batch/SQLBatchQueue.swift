@@ -64,7 +64,7 @@ final class SQLBatchQueue: Sendable {
             defer { if waiting.count < Self.maxWaiting { waiting.append(call) } }
             return waiting.count
         }
-        if ahead < Self.maxWaiting { return SQLBatchScheduler.shared.add(1, to: lane, from: ahead == 0 ? self : nil) }
+        if ahead < Self.maxWaiting { return lane.scheduler.add(1, to: lane, from: ahead == 0 ? self : nil) }
         call.waiter?.answer(.failure(SQLError(.overloaded, "\(ahead) inputs are already waiting")))
     }
 
@@ -75,7 +75,7 @@ final class SQLBatchQueue: Sendable {
             waiting.removeFirst(taken.count)
             return (taken, waiting.count)
         }
-        if left > 0 { SQLBatchScheduler.shared.add(left, to: lane, from: self) }
+        if left > 0 { lane.scheduler.add(left, to: lane, from: self) }
         let calls = taken.filter { $0.waiter?.begin() == true }
         return calls.isEmpty ? nil : SQLBatchPart(calls: calls, queue: self)
     }

@@ -17,7 +17,10 @@ final class SQLBatchScheduler: Sendable {
         }
     }
 
-    static let shared = SQLBatchScheduler()
+    private static let shared = SQLBatchScheduler()
+
+    /// The scheduler for a new lane. The processes of a simulation must not share one, since they crash separately.
+    static var current: SQLBatchScheduler { Simulation.world == nil ? shared : SQLBatchScheduler() }
 
     private let state: Locked<State>
     private let time = TimeSource.continuous

@@ -35,6 +35,7 @@ public final class SQLiteDatabase: SQLDatabase {
     private let reads: SQLiteReadQueue
     private let shortReads: SQLiteShortReads?
     private let texts = SQLiteKeptTexts()
+    private let simulator: (any SQLSimulator)? = Simulation.world as? any SQLSimulator
 
     /// Opens the file at `path`, or creates it and its missing directories.
     ///
@@ -84,11 +85,13 @@ public final class SQLiteDatabase: SQLDatabase {
     public func transaction<T: Sendable>(
         _ body: @escaping @Sendable (any SQLConnection) throws -> T
     ) async throws -> T {
-        try await SQLSpan("transaction", on: "sqlite").around(body) { try await queueWrite($0) }
+        if let simulator { return try await simulator.transaction(on: path, body) { try await queueWrite($0) } }
+        return try await SQLSpan("transaction", on: "sqlite").around(body) { try await queueWrite($0) }
     }
 
     public func read<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
-        try await SQLSpan("read", on: "sqlite").around(body) { try await queueRead($0) }
+        if let simulator { return try await simulator.read(on: path, body) { try await queueRead($0) } }
+        return try await SQLSpan("read", on: "sqlite").around(body) { try await queueRead($0) }
     }
 
     private func queueWrite<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T
@@ -135,6 +138,7 @@ public final class SQLiteDatabase: SQLDatabase {
 
     public func query(_ query: SQLQuery) async throws -> [SQLRow] {
         try Task.checkCancellation()
+        guard simulator == nil else { return try await read { try $0.query(query) } }
         return try await SQLSpan("query", on: "sqlite").around(query) {
             if let rows = shortReads?.rows(of: query, texts) { return rows }
             return try await queueRead { try $0.query(query) }

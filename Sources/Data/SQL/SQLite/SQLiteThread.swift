@@ -17,6 +17,8 @@ final class SQLiteThread: Sendable {
     private let wake = DispatchSemaphore(value: 0)
 
     static func run(_ work: @escaping @Sendable () -> Void) {
+        // A simulation runs the blocks of all queues on its one thread.
+        guard Simulation.world == nil else { return DispatchQueue.global().async(execute: work) }
         let thread = idle.withLock { $0.popLast() } ?? start()
         thread.job.withLock { $0 = Job(run: work) }
         thread.wake.signal()

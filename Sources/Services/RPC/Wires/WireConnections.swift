@@ -99,7 +99,10 @@ final class WireConnections: Sendable {
     }
 
     private func open(_ key: Key, _ mesh: MutualTLS.Dialing?) throws -> any WireConnection {
-        switch key.wire {
+        if key.wire == .frames, let network = Simulation.world as? any SimulatedNetwork {
+            return SimulatedConnection(to: key.port, over: network)
+        }
+        return switch key.wire {
         case .grpc: try GRPCWireConnection(host: key.host, port: key.port, mesh: mesh, maxAnswerBytes: maxAnswerBytes)
         case .frames:
             FrameWireConnection(host: key.host, port: key.port, mesh: mesh, maxAnswerBytes: maxAnswerBytes, time: time)

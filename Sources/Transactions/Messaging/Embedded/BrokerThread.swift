@@ -1,4 +1,5 @@
 import ApusChannels
+import ApusPrimitives
 import ApusStorage
 import Dispatch
 import Foundation
@@ -7,6 +8,7 @@ import Foundation
 final class BrokerThread {
     /// Does its work, and returns what answers its caller after the commit, or with the broker's failure.
     typealias Job = @Sendable (BrokerThread) -> ((MessagingError?) -> Void)?
+    typealias Wakes = (stream: AsyncStream<Void>, continuation: AsyncStream<Void>.Continuation)
 
     struct Member {
         let reader: GroupReader
@@ -24,9 +26,37 @@ final class BrokerThread {
 
     init(_ folder: TopicFolder) { self.folder = folder }
 
+    /// How long the next turn may wait for jobs, in milliseconds.
+    private var pause: Int { end == nil ? min(max(0, folder.nextDue - folder.now), 1000) : 1000 }
+
     /// Returns after a job has set `end` to `closed`.
     func run(_ queue: WorkQueue<Job>, failed: (MessagingError) -> Void) {
         var jobs: [Job] = []
+        while end?.code != .closed {
+            queue.take(into: &jobs, until: .now() + .milliseconds(pause))
+            turn(jobs, failed: failed)
+        }
+        folder.unlock()
+    }
+
+    /// Does the same as `run` without blocking, for a simulation, which has only one thread.
+    ///
+    /// - Parameter wakes: gets an element whenever `queue` has something to take.
+    func run(_ queue: WorkQueue<Job>, wakes: Wakes, failed: (MessagingError) -> Void) async {
+        let time: TimeSource = .continuous
+        var jobs: [Job] = []
+        var alarm: TimeSource.Alarm?
+        for await _ in wakes.stream {
+            alarm?.cancel()
+            queue.take(into: &jobs, until: .now())
+            turn(jobs, failed: failed)
+            if end?.code == .closed { break }
+            alarm = time.setAlarm(at: time.now() + .milliseconds(max(1, pause))) { wakes.continuation.yield() }
+        }
+        folder.unlock()
+    }
+
+    private func turn(_ jobs: [Job], failed: (MessagingError) -> Void) {
         func write(_ work: () throws -> Void) -> MessagingError? {
             do { try work() } catch {
                 let failure = MessagingError(.failed, "\(error)", mayHaveHappened: true, cause: error)
@@ -36,25 +66,20 @@ final class BrokerThread {
             }
             return nil
         }
-        while end?.code != .closed {
-            let pause = end == nil ? min(max(0, folder.nextDue - folder.now), 1000) : 1000
-            queue.take(into: &jobs, until: .now() + .milliseconds(pause))
-            var failure = end ?? write { try folder.advance(to: Date().unixTime) }
-            let answers = jobs.map { $0(self) }
-            failure =
-                failure
-                ?? write {
-                    folder.moveDeadLetters()
-                    try folder.commit()
-                    if end != nil { try folder.sync() }
-                }
-            for answer in answers { answer?(failure) }
-            if end == nil, !receivers.isEmpty { _ = write(deliver) }
-            guard let end else { continue }
-            for receiver in receivers { receiver.waiter.answer(.failure(end)) }
-            receivers = []
-        }
-        folder.unlock()
+        var failure = end ?? write { try folder.advance(to: Date().unixTime) }
+        let answers = jobs.map { $0(self) }
+        failure =
+            failure
+            ?? write {
+                folder.moveDeadLetters()
+                try folder.commit()
+                if end != nil { try folder.sync() }
+            }
+        for answer in answers { answer?(failure) }
+        if end == nil, !receivers.isEmpty { _ = write(deliver) }
+        guard let end else { return }
+        for receiver in receivers { receiver.waiter.answer(.failure(end)) }
+        receivers = []
     }
 
     func member(_ number: Int) throws(MessagingError) -> Member {

@@ -13,7 +13,7 @@ public final class EmbeddedBroker: ReplayableBroker, Service {
     /// Calls that wait for a disk that hangs; publishers are bounded by their bytes long before.
     private static let maxWaitingCalls = 2_000_000
 
-    private let queue = WorkQueue<BrokerThread.Job>(maximumJobs: maxWaitingCalls, maximumBytes: .max)
+    private let queue: WorkQueue<BrokerThread.Job>
     private let window: PublishWindow
     private let members = Atomic(0)
     private let stopped = Signal<Void>()
@@ -35,13 +35,27 @@ public final class EmbeddedBroker: ReplayableBroker, Service {
         let opened = Result { try TopicFolder(path: directory, limits: limits, disk: disk, logger: logger) }
         // Safe: from here on, only the new thread touches it.
         nonisolated(unsafe) let folder = try opened.mapError(MessagingError.init(storage:)).get()
-        let thread = Thread { [queue, stopped, released] in
-            BrokerThread(folder).run(queue) { failure in
-                logger.critical("the message log failed", metadata: ["error": "\(failure.message)"])
-                stopped.fail(failure)
-            }
+        let failed: @Sendable (MessagingError) -> Void = { [stopped] failure in
+            logger.critical("the message log failed", metadata: ["error": "\(failure.message)"])
+            stopped.fail(failure)
+        }
+        let ended: @Sendable () -> Void = { [stopped, released] in
             stopped.send()
             released.send()
+        }
+        guard Simulation.world == nil else {
+            let wakes: BrokerThread.Wakes = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
+            queue = WorkQueue(maximumJobs: Self.maxWaitingCalls, maximumBytes: .max) { wakes.continuation.yield() }
+            Task.detached { @Sendable [queue] in
+                await BrokerThread(folder).run(queue, wakes: wakes, failed: failed)
+                ended()
+            }
+            return
+        }
+        queue = WorkQueue(maximumJobs: Self.maxWaitingCalls, maximumBytes: .max)
+        let thread = Thread { [queue] in
+            BrokerThread(folder).run(queue, failed: failed)
+            ended()
         }
         thread.name = "apus-messages"
         thread.start()

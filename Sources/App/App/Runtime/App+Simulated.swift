@@ -1,0 +1,42 @@
+package import ApusCoordination
+package import Foundation
+package import ServiceLifecycle
+
+/// The servers that all processes of a simulation share, in place of a control plane and RabbitMQ.
+package protocol SimulatedEngines: AnyObject, Sendable {
+    /// Connects the current process to the control plane.
+    func connectStore() -> any CoordinationStore & Service
+    /// Connects the current process to the broker.
+    func connectBroker() -> any MessageBroker & Service
+}
+
+extension App {
+    /// Runs components in a simulation as the `run` command would, until an error.
+    ///
+    /// - Parameters:
+    ///   - instance: the suffix of the IDs of the instances.
+    ///   - isReady: is called with the number and the routes of the public port, once that serves.
+    package static func runSimulated(
+        _ chosen: [any Component.Type], instance: String, in directory: URL, logger: Logger,
+        authenticate: @escaping Caller.Authenticate,
+        isReady: @escaping @Sendable (Int, [AppDescription.Route]) -> Void
+    ) async throws {
+        var settings: RuntimeSettings = RuntimeSettings(
+            instances: chosen.map { ComponentInstance($0.name, suffix: instance) },
+            data: DataSettings(directory: directory))
+        settings.host.authenticate = authenticate
+        let app: AppAssembly = try await AppAssembly(Self.self, running: chosen, settings: settings, logger: logger)
+        let host: ServiceHost = try PublicPort.host(
+            Self.self, id: "\(name)-\(settings.instances[0].id)", of: app.contexts, settings: settings.host,
+            health: app.health)
+        let announcer: ClosureService = ClosureService {
+            try await host.waitUntilReady()
+            isReady(try await host.boundAddress.port, app.contexts.flatMap(\.publicRoutes))
+            try await gracefulShutdown()
+        }
+        try await ServiceGroup(services: app.services + [app.runtime.whenReady(host), announcer], logger: logger).run()
+    }
+
+    /// The databases of the components.
+    package static var dataLayout: DataLayout { layout }
+}

@@ -1,0 +1,52 @@
+extension App {
+    /// Runs a scenario under every single fault at every point, then under seeded combinations, and checks each outcome.
+    ///
+    ///     try await Tickets.explore { app in
+    ///         _ = try? await app.call(Bookings.book, BookingRequest(id: "1", seat: "A1"), as: "ada")
+    ///     } check: { app throws in
+    ///         #expect(try await app.count(Mailer.self, "mails") <= 1)
+    ///     }
+    ///
+    /// Each component runs in a simulated process of its own, with the real runtime, in virtual time. Every run begins with empty
+    /// databases. It also fails if a saga does not end, an event is not handled, or code escapes the simulation.
+    ///
+    /// The runs happen in child processes, which execute the calling test up to this call. So keep that part short and repeatable,
+    /// reset your own global state at the start of `scenario`, and do not expect the closures to change the test's variables.
+    /// It needs Linux and Swift Testing. A closure whose every `try` is inside an `#expect` needs `throws`, as above.
+    ///
+    /// - Parameters:
+    ///   - scenario: uses the application while faults happen. A `Problem` of 500 or more after a fault only ends it.
+    ///   - check: runs after the faults have stopped and all work has ended. It fails by `#expect`, `#require` or an error.
+    /// - Throws: `ExplorationFailure` with the fewest faults that cause it; `AppError` for invalid declarations or options.
+    @discardableResult
+    public static func explore(
+        _ options: ExplorationOptions = ExplorationOptions(), fileID: String = #fileID, line: Int = #line,
+        _ scenario: @escaping @Sendable (ExploredApp) async throws -> Void,
+        check: @escaping @Sendable (ExploredApp) async throws -> Void
+    ) async throws -> ExplorationReport {
+        try validate()
+        return try await simulatedSystem(partitions: options.partitions)
+            .explore(options, fileID: fileID, line: line, scenario, check: check)
+    }
+
+    private static func simulatedSystem(partitions: Int) throws -> SimulatedSystem {
+        // The components of a partition always run together.
+        let keyed: [any Component.Type] = components.filter { $0.partitionKey != nil }
+        guard partitions == 1 || !keyed.isEmpty else {
+            throw AppError("\(partitions) partitions need a component with a `partitionKey`")
+        }
+        var programs: [SimulatedSystem.Program] = components.filter { $0.partitionKey == nil }.map {
+            program(of: [$0], instances: 1)
+        }
+        if !keyed.isEmpty { programs.append(program(of: keyed, instances: partitions)) }
+        return SimulatedSystem(programs, layout: dataLayout)
+    }
+
+    private static func program(of chosen: [any Component.Type], instances: Int) -> SimulatedSystem.Program {
+        SimulatedSystem.Program(chosen.map { $0.name }.joined(separator: "+"), instances: instances) { launch in
+            try await runSimulated(
+                chosen, instance: String(launch.instance), in: launch.directory, logger: launch.logger,
+                authenticate: launch.authenticate, isReady: launch.isReady)
+        }
+    }
+}

@@ -1,0 +1,20 @@
+/// A run that an exploration has found to fail, with the fewest faults that cause it.
+public struct ExplorationFailure: Error, Codable, Hashable, Sendable, CustomStringConvertible {
+    /// The expectation or the promise that was broken, the error that was thrown, or how the code escaped the simulation.
+    public let reason: String
+    /// A sentence for each fault, in order.
+    public let faults: [String]
+    /// The calls, commits, errors and faults of the run, with their virtual times and source lines.
+    public let timeline: [String]
+    /// Repeats the run as `APUS_REPLAY` or `ExplorationOptions.replay`, as long as the program makes the same calls and commits.
+    public let seed: String
+
+    public var description: String {
+        let cause: [String] =
+            faults.isEmpty
+            ? ["It needs no fault."]
+            : ["It needs \(faults.count) \(faults.count == 1 ? "fault" : "faults"):"] + faults.map { "  \($0)" }
+        return ([reason] + cause + ["Timeline:"] + timeline + ["Replay it with APUS_REPLAY=\(seed)"])
+            .joined(separator: "\n")
+    }
+}

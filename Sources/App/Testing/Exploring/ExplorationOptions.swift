@@ -1,0 +1,40 @@
+import Foundation
+
+/// The budget and the faults of an exploration.
+public struct ExplorationOptions: Sendable {
+    /// The number of seeded runs after the single faults. Each has another order of tasks, and up to four faults. 0 or more.
+    public var combinations: Int
+    /// If set, seeded runs go on until this much real time has passed, in place of `combinations`.
+    public var duration: Duration?
+    /// Chooses the combinations. Another value explores other ones.
+    public var seed: UInt64 = 1
+    /// The seed of a failure, to make only that run. The default is the variable `APUS_REPLAY`.
+    public var replay: String?
+    /// The kinds of faults to inject.
+    public var faults: [Fault] = Fault.all
+    /// The number of partitions of the components that have a key, from 1 to 8. As many processes run them.
+    public var partitions: Int
+    /// How long a scenario may take in virtual time, and then the work that it has left. Long timers are skipped and do not count.
+    public var timeLimit: Duration = .seconds(300)
+    /// The number of child processes, from 1 to 64. It does not change the result. The default is the number of cores, up to 8.
+    public var workers: Int = min(8, ProcessInfo.processInfo.activeProcessorCount)
+
+    /// Creates options with the default budget.
+    public init(combinations: Int = 32, partitions: Int = 1, replay: String? = nil) {
+        self.combinations = combinations
+        self.partitions = partitions
+        self.replay = replay ?? ProcessInfo.processInfo.environment["APUS_REPLAY"].flatMap { $0.isEmpty ? nil : $0 }
+    }
+
+    func validate() throws {
+        guard combinations >= 0 else { throw AppError("`combinations` must not be negative") }
+        guard (1...8).contains(partitions) else { throw AppError("`partitions` must be from 1 to 8") }
+        guard (1...64).contains(workers) else { throw AppError("`workers` must be from 1 to 64") }
+        guard (.seconds(1) ... .seconds(86_400)).contains(timeLimit) else {
+            throw AppError("`timeLimit` must be from a second to a day")
+        }
+        if let replay, FaultPlan(replay) == nil {
+            throw AppError("'\(replay)' is not the seed of a failure, such as 0-1x9kqF1")
+        }
+    }
+}

@@ -1,0 +1,152 @@
+import ApusPrimitives
+public import HTTPTypes
+import NIOCore
+
+/// An application in one run of an exploration. See `App.explore`.
+public struct ExploredApp: Sendable {
+    /// How often a client sends a safe or idempotent request that fails with 502, 503 or 504.
+    private static let maxAttempts: Int = 5
+    private static let retryPause: Duration = .seconds(1)
+    private static let attemptTimeout: Duration = .seconds(20)
+
+    let world: World
+
+    /// Calls an exposed method as a client of the public port, which sends a safe or idempotent call up to five times.
+    ///
+    /// - Parameter user: the subject of a valid token; nil for no token.
+    /// - Throws: the `Problem` that a client gets, including 502 for a broken connection and 504 after 20 s.
+    @discardableResult
+    public func call<Input, Output>(
+        _ method: RPCMethod<Input, Output>, _ input: Input, as user: String? = nil, scopes: [String]? = nil
+    ) async throws -> Output {
+        let signature: RPCSignature = method.signature
+        let token: String? = user.map { world.token(for: Caller(user: $0, scopes: scopes)) }
+        return try await retrying(signature.effect != .other) { [world] in
+            let port: Int = try world.publicPort { $0.method == signature.restMethod && $0.path == signature.restPath }
+            let connection: SimulatedConnection = SimulatedConnection(to: port, over: world)
+            guard let token else { return try await connection.call(method, input) }
+            return try await Caller.withToken(token) { try await connection.call(method, input) }
+        }
+    }
+
+    /// Calls an exposed method that has no input.
+    @discardableResult
+    public func call<Output>(
+        _ method: RPCMethod<NoContent, Output>, as user: String? = nil, scopes: [String]? = nil
+    ) async throws -> Output {
+        try await call(method, NoContent(), as: user, scopes: scopes)
+    }
+
+    /// Sends a request to the public port. One with an idempotent method or an `Idempotency-Key` is sent up to five times.
+    ///
+    /// - Parameters:
+    ///   - target: the percent-encoded path and query.
+    ///   - body: is sent as `application/json`, unless `headers` has a content type.
+    ///   - user: the subject of a valid token; nil for no token.
+    /// - Throws: a `Problem` for 502, 503 and 504, and 404 if no component has the route. Other statuses are responses.
+    @discardableResult
+    public func request(
+        _ method: HTTPRequest.Method, _ target: String, headers: HTTPFields = [:], body: String? = nil,
+        as user: String? = nil, scopes: [String]? = nil
+    ) async throws -> TestResponse {
+        var fields: HTTPFields = headers
+        if body != nil, fields[.contentType] == nil { fields[.contentType] = "application/json" }
+        if let user { fields[.authorization] = "Bearer \(world.token(for: Caller(user: user, scopes: scopes)))" }
+        let request: ServiceRequest = ServiceRequest(
+            method.rawValue, target, headers: fields.map { ($0.name.canonicalName, $0.value) },
+            body: body.map { Array($0.utf8) })
+        return try await retrying(request.isRepeatable) { [world] in
+            let port: Int = try world.publicPort { $0.matches(request) }
+            let response: TestResponse = try await world.exchange(request, at: port)
+            guard (502...504).contains(response.status) else { return response }
+            throw (try? response.decode(Problem.self)) ?? Problem(status: response.status)
+        }
+    }
+
+    /// Waits until no fault is in effect, all sagas have ended, and all events are handled. The run fails if that never happens.
+    public func settled() async throws {
+        try await world.settle()
+    }
+
+    /// Lets virtual time pass. Of more than a minute, all but the last 30 s are skipped, so a job then runs only once.
+    ///
+    /// - Parameter duration: zero to 366 days.
+    public func advance(by duration: Duration) async throws {
+        guard (.zero...World.maxTimer).contains(duration) else {
+            throw AppError("the clock cannot advance by \(duration); use zero to 366 days")
+        }
+        try await world.advance(by: duration)
+    }
+
+    /// Returns the rows of a query in the database of a component, from all its partitions.
+    public func query(_ component: any Component.Type, _ query: SQLQuery) async throws -> [SQLRow] {
+        var rows: [SQLRow] = []
+        for database in try databases(of: component.name) { rows += try await database.query(query) }
+        return rows
+    }
+
+    /// Returns the number of rows in a table of a component, in all its partitions.
+    public func count(_ component: any Component.Type, _ table: String) async throws -> Int {
+        try await query(component, "SELECT count(*) FROM \(raw: table)").reduce(0) {
+            $0 + (try $1.decode(at: 0, as: Int.self))
+        }
+    }
+
+    /// Returns the sagas of a component, up to the newest 1,000 of each partition.
+    public func sagas(of component: any Component.Type) async throws -> [SagaStatus] {
+        var sagas: [SagaStatus] = []
+        for database in try databases(of: component.name) {
+            sagas += try await SagaInspector(database: database).list(unfinishedOnly: false, limit: .max)
+        }
+        return sagas
+    }
+
+    /// Returns the events that have reached the broker, in order, and each only once.
+    ///
+    /// - Throws: `PoisonMessage` if one cannot be decoded.
+    public func events<Payload>(_ event: Event<Payload>) throws -> [Payload] {
+        try world.published[event.name, default: []].map(event.payload)
+    }
+
+    /// Returns the database of each partition of a component.
+    package func databases(of name: String) throws -> [any SQLDatabase] {
+        let found: [any SQLDatabase] = world.databases.filter { $0.component == name }.map(\.database)
+        guard !found.isEmpty else { throw AppError("\(name) is missing from the `components` of the application") }
+        return found
+    }
+
+    private func retrying<Value: Sendable>(
+        _ isRepeatable: Bool, _ attempt: @escaping @Sendable () async throws -> Value
+    ) async throws -> Value {
+        var attempts: Int = 0
+        while true {
+            attempts += 1
+            let problem: Problem
+            do {
+                return try await Deadline.within(Self.attemptTimeout, attempt)
+            } catch let error as Problem {
+                problem = error
+            } catch is IOError {
+                problem = .badGateway("The connection to the service failed.")
+            } catch is ResilienceError {
+                problem = .timeout("The service did not respond in time.")
+            }
+            guard isRepeatable, attempts < Self.maxAttempts, (502...504).contains(problem.status) else { throw problem }
+            try await Task.sleep(for: Self.retryPause)
+        }
+    }
+}
+
+extension AppDescription.Route {
+    fileprivate func matches(_ request: ServiceRequest) -> Bool {
+        guard request.method == method || (request.method, method) == ("HEAD", "GET") else { return false }
+        var segments: [Substring] = request.path.prefix { $0 != "?" }.split(separator: "/").reversed()
+        for pattern in path.split(separator: "/") {
+            if pattern == "**" { return true }
+            guard let segment = segments.popLast(), segment == pattern || pattern.contains(where: "{:*".contains) else {
+                return false
+            }
+        }
+        return segments.isEmpty
+    }
+}

@@ -1,0 +1,52 @@
+/// A kind of fault that `App.explore` injects at a commit or a call.
+public struct Fault: Hashable, Sendable, CustomStringConvertible {
+    /// Its letter in a seed.
+    let code: Character
+    /// The text by which a timeline shows it.
+    public let description: String
+
+    /// The process crashes before it commits or sends a request, and restarts after a second.
+    public static let crashBefore: Fault = Fault(code: "A", description: "it crashes just before")
+    /// The process crashes after it has committed, or before it gets the response.
+    public static let crashAfter: Fault = Fault(code: "B", description: "it crashes just after")
+    /// The called process crashes when the request arrives.
+    public static let calleeCrashBefore: Fault = Fault(code: "C", description: "the callee crashes on arrival")
+    /// The called process crashes after its handler has returned.
+    public static let calleeCrashAfter: Fault = Fault(code: "D", description: "the callee crashes before it responds")
+    /// The connection breaks before the request arrives.
+    public static let lostRequest: Fault = Fault(code: "E", description: "the request is lost")
+    /// The connection breaks before the response arrives.
+    public static let lostResponse: Fault = Fault(code: "F", description: "the response is lost")
+    /// A safe or idempotent request, or an event, arrives again after a second.
+    public static let duplicatedRequest: Fault = Fault(code: "G", description: "the request is duplicated")
+    /// The request takes 200 ms, so that later ones overtake it.
+    public static let reorderedRequest: Fault = Fault(code: "H", description: "the request is overtaken")
+    /// The request arrives after 35 s, when its caller has given up.
+    public static let delayedRequest: Fault = Fault(code: "I", description: "the request is delayed by 35 s")
+    /// The response arrives after 35 s.
+    public static let delayedResponse: Fault = Fault(code: "J", description: "the response is delayed by 35 s")
+    /// The transaction commits, but throws `SQLError.Code.outcomeUnknown`.
+    public static let unconfirmedCommit: Fault = Fault(code: "K", description: "it is told that the outcome is unknown")
+    /// The transaction rolls back, and throws `SQLError.Code.outcomeUnknown`.
+    public static let lostCommit: Fault = Fault(code: "L", description: "it rolls back with an unknown outcome")
+    /// The transaction rolls back and its body runs again, as after a serialization conflict.
+    public static let repeatedTransaction: Fault = Fault(code: "M", description: "it rolls back and runs again")
+    /// The process stops for 35 s, which is longer than its leases, and a second instance starts in its place.
+    public static let pause: Fault = Fault(code: "N", description: "it is paused for 35 s and replaced")
+    /// The time of day of the process jumps an hour ahead.
+    public static let clockJumpForward: Fault = Fault(code: "O", description: "its clock jumps an hour ahead")
+    /// The time of day of the process jumps an hour back.
+    public static let clockJumpBack: Fault = Fault(code: "P", description: "its clock jumps an hour back")
+    /// Another instance of the process starts on the same data.
+    public static let secondInstance: Fault = Fault(code: "Q", description: "a second instance starts")
+
+    /// All kinds, in the order in which they are tried.
+    public static let all: [Fault] = [
+        lostResponse, lostRequest, duplicatedRequest, unconfirmedCommit, lostCommit, repeatedTransaction,
+        reorderedRequest, crashAfter, crashBefore, calleeCrashAfter, calleeCrashBefore, delayedRequest, delayedResponse,
+        clockJumpForward, clockJumpBack, secondInstance, pause,
+    ]
+
+    /// Returns the kind with this letter.
+    static func named(_ code: Character) -> Fault? { all.first { $0.code == code } }
+}

@@ -1,0 +1,59 @@
+/// The order of tasks and the faults of one run. Its text is the seed that replays the run.
+struct FaultPlan: Hashable, Sendable, LosslessStringConvertible {
+    /// A commit or a call. It is named by what it does, so that it stays the same when earlier faults are removed.
+    struct Point: Hashable, Sendable {
+        /// A hash of its description, in base 36.
+        let label: String
+        /// Counts the points with this label, from 1.
+        let occurrence: Int
+    }
+
+    struct Injection: Hashable, Sendable {
+        let point: Point
+        let fault: Fault
+    }
+
+    /// With 0, tasks run in the order in which they become ready.
+    var schedule: UInt64 = 0
+    var injections: [Injection] = []
+
+    init(schedule: UInt64 = 0, injections: [Injection] = []) {
+        self.schedule = schedule
+        self.injections = injections
+    }
+
+    init?(_ text: String) {
+        let parts: [Substring] = text.split(separator: "-", omittingEmptySubsequences: false)
+        guard let schedule = UInt64(parts[0], radix: 36) else { return nil }
+        self.schedule = schedule
+        for part in parts.dropFirst() {
+            guard let middle = part.firstIndex(where: \.isUppercase), let fault = Fault.named(part[middle]),
+                let occurrence = Int(part[middle...].dropFirst())
+            else { return nil }
+            injections.append(
+                Injection(point: Point(label: String(part[..<middle]), occurrence: occurrence), fault: fault))
+        }
+    }
+
+    var description: String {
+        let faults: [String] = injections.map { "\($0.point.label)\($0.fault.code)\($0.point.occurrence)" }
+        return ([String(schedule, radix: 36)] + faults).joined(separator: "-")
+    }
+
+    /// The plans with one thing less, the simplest first.
+    var reductions: [FaultPlan] {
+        var plans: [FaultPlan] = []
+        for index in injections.indices {
+            var rest: [Injection] = injections
+            rest.remove(at: index)
+            // Without the removed fault, a later one may meet the first attempt in place of a retry.
+            let earlier: [Injection] = rest.map {
+                Injection(
+                    point: Point(label: $0.point.label, occurrence: max(1, $0.point.occurrence - 1)), fault: $0.fault)
+            }
+            plans.append(FaultPlan(schedule: schedule, injections: rest))
+            if earlier != rest { plans.append(FaultPlan(schedule: schedule, injections: earlier)) }
+        }
+        return schedule == 0 ? plans : plans + [FaultPlan(injections: injections)]
+    }
+}

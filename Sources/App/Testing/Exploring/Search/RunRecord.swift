@@ -1,0 +1,62 @@
+/// What happened in one run. A worker sends it line by line, so that the beginning survives a trap.
+struct RunRecord: Sendable {
+    /// The first field of a line. Fields are separated by tabs.
+    enum Tag: String {
+        /// The label and the occurrence of a point, and the letters of the faults that can happen there.
+        case point
+        /// The time in microseconds, the `Event.Kind`, the text, and offsets into the executable.
+        case event
+        /// The reason, and offsets into the executable.
+        case failure
+        /// The fingerprint of a run that has passed.
+        case passed
+        /// The wait status of the process that made the run.
+        case end
+    }
+
+    struct Event: Hashable, Sendable {
+        enum Kind: String { case step, fault }
+
+        let microseconds: Int
+        let kind: Kind
+        let text: String
+        let frames: [UInt64]
+    }
+
+    var plan: FaultPlan
+    private(set) var points: [(point: FaultPlan.Point, faults: [Fault])] = []
+    /// The number of `points` up to the last fault.
+    private(set) var pointsBeforeRecovery: Int = 0
+    private(set) var events: [Event] = []
+    var failure: String?
+    private(set) var failureFrames: [UInt64] = []
+    /// Nil unless the run has passed.
+    private(set) var fingerprint: UInt64?
+    private(set) var status: Int32?
+
+    init(of plan: FaultPlan) {
+        self.plan = plan
+    }
+
+    var faults: [String] { events.filter { $0.kind == .fault }.map(\.text) }
+
+    mutating func add(line: String) {
+        let fields: [String] = line.split(separator: "\t", omittingEmptySubsequences: false).map(String.init)
+        func frames(from index: Int) -> [UInt64] { fields.dropFirst(index).compactMap { UInt64($0) } }
+        switch Tag(rawValue: fields[0]) {
+        case .point where fields.count == 4:
+            points.append(
+                (FaultPlan.Point(label: fields[1], occurrence: Int(fields[2]) ?? 0), fields[3].compactMap(Fault.named)))
+        case .event where fields.count >= 4:
+            let kind: Event.Kind = Event.Kind(rawValue: fields[2]) ?? .step
+            events.append(
+                Event(microseconds: Int(fields[1]) ?? 0, kind: kind, text: fields[3], frames: frames(from: 4)))
+            if kind == .fault { pointsBeforeRecovery = points.count }
+        case .failure where fields.count >= 2: (failure, failureFrames) = (fields[1], frames(from: 2))
+        case .passed where fields.count == 2: fingerprint = UInt64(fields[1])
+        case .end where fields.count == 2: status = Int32(fields[1])
+        // A process that was killed may leave half a line.
+        default: break
+        }
+    }
+}

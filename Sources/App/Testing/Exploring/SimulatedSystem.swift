@@ -1,0 +1,64 @@
+import ApusPrimitives
+package import Foundation
+
+/// The programs that an exploration runs, on one data directory.
+package struct SimulatedSystem: Sendable {
+    /// What a simulated process is started with.
+    package struct Launch: Sendable {
+        /// The number of the instance, from 1. It stays the same after a crash.
+        package let instance: Int
+        package let directory: URL
+        /// Its errors appear in the timeline.
+        package let logger: Logger
+        /// Verifies the tokens that `ExploredApp` sends.
+        package let authenticate: Caller.Authenticate
+        /// Takes the number and the routes of the public port, once the process serves.
+        package let isReady: @Sendable (Int, [AppDescription.Route]) -> Void
+    }
+
+    /// The code of one kind of process. It is started again whenever it ends.
+    package struct Program: Sendable {
+        let name: String
+        let instances: Int
+        let run: @Sendable (Launch) async throws -> Void
+
+        package init(_ name: String, instances: Int, run: @escaping @Sendable (Launch) async throws -> Void) {
+            self.name = name
+            self.instances = instances
+            self.run = run
+        }
+    }
+
+    package typealias Step = @Sendable (ExploredApp) async throws -> Void
+
+    let programs: [Program]
+    let layout: DataLayout
+    /// Runs once, without faults, and every run begins with its result.
+    package var setUp: Step = { _ in }
+
+    package init(_ programs: [Program], layout: DataLayout) {
+        self.programs = programs
+        self.layout = layout
+    }
+
+    /// Explores the system as `App.explore` describes.
+    package func explore(
+        _ options: ExplorationOptions, fileID: String = #fileID, line: Int = #line, _ scenario: @escaping Step,
+        check: @escaping Step
+    ) async throws -> ExplorationReport {
+        try options.validate()
+        let call: ExploreCall = try ExploreCall(at: "\(fileID):\(line)")
+        guard let assignment = ExploreCall.assignment else {
+            let outcome: ExploreCall.Outcome
+            do {
+                outcome = .success(try await Explorer.search(call, options))
+            } catch let failure as ExplorationFailure {
+                outcome = .failure(failure)
+            }
+            call.remember(outcome)
+            return try outcome.get()
+        }
+        guard assignment.call == call.key else { return try assignment.outcome(of: call) }
+        WorkerProcess(system: self, options: options, scenario: scenario, check: check).serve(in: assignment.directory)
+    }
+}

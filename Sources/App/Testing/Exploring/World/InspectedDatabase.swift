@@ -1,0 +1,59 @@
+import Foundation
+
+/// The test's own connection to the database of a component, or of one of its partitions.
+struct InspectedDatabase: Sendable {
+    /// Work that has not ended.
+    struct Work {
+        let name: String
+        /// When it goes on by itself, in milliseconds since 1970; nil if it is running or ready to run.
+        var due: Int64?
+        /// Whether it may wait for ever, as a workflow may for a signal.
+        var mayWait: Bool = false
+    }
+
+    let component: String
+    let database: SQLiteDatabase
+    private let tables: Set<String>
+
+    static func all(of layout: DataLayout, in directory: URL) async throws -> [InspectedDatabase] {
+        let files: [String] = try FileManager.default.contentsOfDirectory(atPath: directory.path).sorted()
+        var all: [InspectedDatabase] = []
+        for schema in layout.schemas {
+            for file in files
+            where file == schema.fileName() || file.hasPrefix("\(schema.name)-") && file.hasSuffix(".db") {
+                let database: SQLiteDatabase = try SQLiteDatabase(path: directory.appending(path: file).path)
+                let names: [String] = try await database.query("SELECT name FROM sqlite_master").map {
+                    try $0.decode(at: 0)
+                }
+                all.append(InspectedDatabase(component: schema.name, database: database, tables: Set(names)))
+            }
+        }
+        return all
+    }
+
+    /// Returns its unfinished sagas and workflows, and the events in its outbox.
+    func work() async throws -> [Work] {
+        try await database.read { connection in
+            var work: [Work] = []
+            for (table, kind) in [("apus_sagas", "saga"), ("apus_workflows", "workflow")] where tables.contains(table) {
+                let open: SQLQuery = "FROM \(raw: table) WHERE ended_at_ms IS NULL ORDER BY id"
+                for row in try connection.query("SELECT id, phase, error, owner, due_at_ms \(open)") {
+                    let (id, phase): (String, String) = try (row.decode("id"), row.decode("phase"))
+                    let error: String = try row.decode("error", as: String?.self).map { " (\($0))" } ?? ""
+                    let isClaimed: Bool = try row.decode("owner", as: String?.self) != nil
+                    work.append(
+                        Work(
+                            name: "the \(kind) '\(id)' of \(component) is \(phase)\(error)",
+                            due: isClaimed ? nil : try row.decode("due_at_ms"),
+                            mayWait: kind == "workflow" && phase != "stuck"))
+                }
+            }
+            guard tables.contains("apus_outbox") else { return work }
+            for row in try connection.query("SELECT DISTINCT topic FROM apus_outbox ORDER BY 1") {
+                work.append(
+                    Work(name: "an event '\(try row.decode(at: 0, as: String.self))' is in the outbox of \(component)"))
+            }
+            return work
+        }
+    }
+}

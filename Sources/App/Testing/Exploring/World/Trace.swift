@@ -1,0 +1,71 @@
+import CSimulation
+import Foundation
+
+/// Sends what happens in a run to the parent process, which reads it as a `RunRecord`.
+enum Trace {
+    /// The virtual time at which the run began, in nanoseconds.
+    // Safe: a simulation has one thread.
+    nonisolated(unsafe) static var origin: Int64 = 0
+
+    private static let maxFrames: Int = 24
+    private static let maxTextLength: Int = 2_000
+
+    /// Adds a line to the timeline.
+    static func note(_ text: String, as kind: RunRecord.Event.Kind = .step, frames: [UInt64] = []) {
+        send(
+            .event,
+            [String((apus_sim_now() - origin) / 1_000), kind.rawValue, oneLine(text)] + frames.map { String($0) })
+    }
+
+    /// Ends the run.
+    ///
+    /// - Parameter isHere: whether the cause is on the stack.
+    static func fail(_ reason: String, isHere: Bool = false) -> Never {
+        send(.failure, [oneLine(reason)] + (isHere ? frames() : []).map { String($0) })
+        _exit(0)
+    }
+
+    /// Returns the calls on the stack, as offsets into the executable.
+    static func frames() -> [UInt64] {
+        Array(unsafeUninitializedCapacity: maxFrames) { buffer, count in
+            count = buffer.baseAddress.map { Int(apus_sim_backtrace($0, CInt(maxFrames))) } ?? 0
+        }
+    }
+
+    static func send(_ tag: RunRecord.Tag, _ fields: [String]) {
+        send(line: tag.rawValue + "\t" + fields.joined(separator: "\t"))
+    }
+
+    static func send(line: String) {
+        var text: String = line + "\n"
+        // A blocking socket takes all bytes, unless the parent has gone.
+        guard text.withUTF8({ write(STDIN_FILENO, $0.baseAddress, $0.count) }) > 0 else { _exit(1) }
+    }
+
+    /// Control characters in a user's text would break the protocol, and could act on a terminal.
+    private static func oneLine(_ text: String) -> String {
+        String(decoding: text.utf8.prefix(maxTextLength).map { $0 < 0x20 || $0 == 0x7F ? 0x20 : $0 }, as: UTF8.self)
+    }
+}
+
+extension Problem {
+    var summary: String { "\(status) \(detail ?? title)" }
+}
+
+/// Puts the errors that a simulated process logs into the timeline.
+struct TimelineLogHandler: LogHandler {
+    let process: String
+    var logLevel: Logger.Level = .error
+    var metadata: Logger.Metadata = [:]
+
+    subscript(metadataKey key: String) -> Logger.Metadata.Value? {
+        get { metadata[key] }
+        set { metadata[key] = newValue }
+    }
+
+    func log(event: LogEvent) {
+        // Hosts set their own level.
+        guard event.level >= .error else { return }
+        Trace.note("\(process) logs: \(event.message)" + (event.metadata?["error"].map { ": \($0)" } ?? ""))
+    }
+}

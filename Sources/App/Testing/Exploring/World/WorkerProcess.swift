@@ -1,0 +1,112 @@
+import ApusPrimitives
+import CSimulation
+import Foundation
+import NIOPosix
+import Testing
+
+/// The side of a `Worker` that lives in the child process.
+///
+/// It starts the system once, and forks for each run. So all runs begin in exactly the same state, a trap ends only its run, and
+/// nothing of a crashed process has to be cleaned up.
+struct WorkerProcess: Sendable {
+    /// Tells the parent to forget the lines so far.
+    static let restartLine: String = "restart"
+
+    let system: SimulatedSystem
+    let options: ExplorationOptions
+    let scenario: SimulatedSystem.Step
+    let check: SimulatedSystem.Step
+
+    /// Answers the plans on standard input, until that ends.
+    func serve(in directory: String) -> Never {
+        Trace.send(line: Self.restartLine)
+        // Clients of the platform refer to it without using it, and its threads could not start later.
+        _ = MultiThreadedEventLoopGroup.singleton
+        guard
+            apus_sim_start({
+                Trace.fail("The application escapes the simulation: it \(String(cString: $0)).", isHere: true)
+            })
+        else { Trace.fail("`explore` needs Linux on x86-64 or ARM64.") }
+        apus_sim_watch(true)
+
+        // The Swift runtime and SQLite fill their caches in the first run, which each fork would otherwise do again.
+        let rehearsal: World = start(in: "\(directory)/0")
+        run(FaultPlan(), in: rehearsal)
+        drive(rehearsal) { try await rehearsal.restartAll() }
+        rehearsal.end()
+        Trace.send(line: Self.restartLine)
+        let world: World = start(in: "\(directory)/1")
+        apus_sim_watch(false)
+
+        let files: FileSnapshot = FileSnapshot(of: world.directory.path, keptIn: "\(directory)/kept")
+        while let plan = readLine().flatMap(FaultPlan.init) {
+            Trace.send(line: Self.restartLine)
+            ftruncate(STDERR_FILENO, 0)
+            let child: CInt = apus_sim_fork()
+            if child == 0 {
+                apus_sim_watch(true)
+                run(plan, in: world)
+                Trace.send(.passed, [String(apus_sim_fingerprint())])
+                _exit(0)
+            }
+            var status: CInt = -1
+            while child > 0, waitpid(child, &status, 0) < 0, errno == EINTR {}
+            Trace.send(line: "")
+            Trace.send(.end, [String(status)])
+            files.restore()
+        }
+        // The parent has died, or it would have killed this process.
+        try? FileManager.default.removeItem(atPath: directory)
+        rmdir(URL(filePath: directory).deletingLastPathComponent().path)
+        _exit(0)
+    }
+
+    private func start(in directory: String) -> World {
+        apus_sim_seed(0)
+        let world: World = World(system, options: options, directory: URL(filePath: directory))
+        Simulation.world = world
+        drive(world) { try await world.start() }
+        return world
+    }
+
+    private func run(_ plan: FaultPlan, in world: World) {
+        apus_sim_seed(plan.schedule)
+        let app: ExploredApp = ExploredApp(world: world)
+        world.faults.begin(plan)
+        drive(world) {
+            do {
+                try await scenario(app)
+            } catch let problem as Problem where problem.status >= 500 && world.faults.hasHappened {
+                Trace.note("the scenario ends with \(problem.summary)")
+            }
+            try await world.settle()
+            world.faults.stop()
+            world.renewTimeLimit()
+            try await check(app)
+        }
+    }
+
+    /// Runs the simulation until `body` has returned. Its errors and failed expectations end the process.
+    private func drive(_ world: World, _ body: @escaping @Sendable () async throws -> Void) {
+        let isDone: Locked<Bool> = Locked(false)
+        world.renewTimeLimit()
+        Task {
+            do {
+                try await withKnownIssue(isIntermittent: true) {
+                    try await body()
+                } matching: { issue in
+                    guard issue.isFailure else { return true }
+                    let place: String = issue.sourceLocation.map { " (\($0.fileName):\($0.line))" } ?? ""
+                    Trace.fail(
+                        ([issue.kind.description] + issue.comments.map(\.rawValue)).joined(separator: ": ") + place)
+                }
+            } catch {
+                Trace.fail("Caught error: \(error)")
+            }
+            isDone.withLock { $0 = true }
+        }
+        while !isDone.withLock({ $0 }) {
+            guard apus_sim_step(), apus_sim_now() < world.timeLimit else { Trace.fail(world.overdueWork) }
+        }
+    }
+}

@@ -1,0 +1,48 @@
+import ApusChannels
+import ApusObservability
+package import ApusRPC
+package import Hummingbird
+import Logging
+package import NIOCore
+import ServiceLifecycle
+
+/// What a host serves in a simulation, on one port for both HTTP and frames.
+package struct SimulatedHost: Sendable {
+    /// The ID of the instance.
+    package let id: String
+    package let frames: FrameServer
+    /// The channel only provides the address of the client.
+    package let respond: @Sendable (Request, any NIOCore.Channel) async -> Response
+}
+
+/// Gives every `ServiceHost` in a simulation a port in place of its sockets.
+package protocol SimulatedListener: AnyObject, Sendable {
+    /// Returns a new port, on which `host` is served in the current process.
+    func open(_ host: SimulatedHost) -> Int
+    /// Refuses further connections to a port.
+    func close(port: Int)
+}
+
+/// Serves a host in a simulation, until graceful shutdown.
+struct SimulatedPort: Service {
+    let host: ServiceHost
+    let listener: any SimulatedListener
+
+    func run() async throws {
+        let logger: Logger = host.logger
+        let metrics: RequestMetrics = RequestMetrics(origin: host.origin, registry: host.metrics.registry)
+        let responder: ServiceResponder = ServiceResponder(host, metrics: metrics)
+        let frames: FrameServer = FrameServer(host.services(by: "frames", metrics: metrics), logger: logger)
+        let served: SimulatedHost = SimulatedHost(id: host.id, frames: frames) { [host] request, channel in
+            await responder.respond(
+                to: request, responder.arrival(of: request.head, isDirect: false),
+                from: ApplicationRequestContextSource(channel: channel, logger: logger),
+                control: ConnectionControl(maxBodyBytes: host.settings.maxBodyBytes), peer: nil)
+        }
+        let address: ServiceAddress = ServiceAddress(host: "127.0.0.1", port: listener.open(served))
+        defer { listener.close(port: address.port) }
+        host.address.send(address)
+        host.rpcAddress.send(address)
+        try await gracefulShutdown()
+    }
+}

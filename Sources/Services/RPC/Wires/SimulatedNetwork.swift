@@ -1,0 +1,66 @@
+import ApusChannels
+import ApusPrimitives
+package import NIOCore
+
+/// Carries the calls and requests of every `ServiceClient` in a simulation. A broken connection is an `IOError`.
+package protocol SimulatedNetwork: AnyObject, Sendable {
+    /// Runs `serve` in the process that listens on `port`, and returns its result.
+    func call(
+        _ method: RPCSignature, at port: Int, _ serve: @escaping @Sendable (FrameServer) async throws -> ByteBuffer
+    ) async throws -> ByteBuffer
+
+    /// Sends a request whose headers are complete.
+    func send(_ request: ServiceRequest, to port: Int) async throws -> ServiceResponse
+}
+
+/// Calls one instance by frames, over a `SimulatedNetwork`.
+package struct SimulatedConnection: WireConnection {
+    private let network: any SimulatedNetwork
+    private let port: Int
+
+    package init(to port: Int, over network: any SimulatedNetwork) {
+        self.network = network
+        self.port = port
+    }
+
+    /// Makes one attempt at a call.
+    ///
+    /// - Throws: the `Problem` of the handler, `IOError` or `CancellationError`.
+    package func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> Output {
+        let output: any RPCPayload = try await call(method.signature, FrameValue.encode(input))
+        return try ClientCall.Reply.output(output).decode(from: method.signature.service)
+    }
+
+    func call(_ method: RPCSignature, _ input: ByteBuffer) async throws -> any RPCPayload {
+        let head: FrameCallHead = FrameCallHead(method.name, on: .continuous)
+        let output: ByteBuffer = try await network.call(method, at: port) { server in
+            do {
+                guard case .unary(let body) = try server.methods.find(head.method, withStreams: false).body else {
+                    preconditionFailure("`find` rejects methods with streams")
+                }
+                return try await head.run { try await body(FrameValue(bytes: input)) }
+            } catch {
+                throw Problem(answering: error) ?? .internalError()
+            }
+        }
+        return FrameValue(bytes: output)
+    }
+
+    func stream<Input, Output, Result: Sendable>(
+        _ method: RPCStreamingMethod<Input, Output>,
+        _ sending: @escaping @Sendable (RPCSender<Input>) async throws -> Void,
+        _ receiving: (RPCValues<Output>) async throws -> Result
+    ) async throws -> Result {
+        throw WireFailure.notSent(
+            "A simulation cannot carry the streams of \(method.signature.name).", policy: "simulation")
+    }
+
+    func close() {}
+}
+
+extension ServiceResponse {
+    /// Creates the response that a `SimulatedNetwork` delivers.
+    package init(status: Int, fields: [(name: String, value: String)], body: [UInt8], from instance: String) {
+        self.init(status: status, headers: fields, body: body, instance: instance)
+    }
+}
