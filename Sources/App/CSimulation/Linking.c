@@ -60,7 +60,7 @@ void sim_redirect(const SimReplacement *all, size_t count) {
 // The linker defines both.
 extern const char __ehdr_start, etext;
 
-int apus_sim_backtrace(uint64_t *offsets, int capacity) {
+int apus_sim_backtrace(uint64_t *offsets, int capacity, uintptr_t task) {
     void *frames[128];
     int count = 0, depth = backtrace(frames, sizeof frames / sizeof *frames);
     for (int index = 0; index < depth && count < capacity; index++) {
@@ -68,8 +68,13 @@ int apus_sim_backtrace(uint64_t *offsets, int capacity) {
         // The instruction before the return address is the call.
         if (address > &__ehdr_start && address <= &etext) offsets[count++] = (uint64_t)(address - &__ehdr_start - 1);
     }
+    // A task has its innermost context behind the eight words of a job. A context begins with its parent and where that resumes.
+    for (void **context = task ? ((void ***)task)[8] : NULL; context && count < capacity; context = context[0]) {
+        const char *address = context[1];
+        if (address > &__ehdr_start && address < &etext) offsets[count++] = (uint64_t)(address - &__ehdr_start);
+    }
     return count;
 }
 #else
-int apus_sim_backtrace(uint64_t *offsets, int capacity) { return 0; }
+int apus_sim_backtrace(uint64_t *offsets, int capacity, uintptr_t task) { return 0; }
 #endif

@@ -2,10 +2,10 @@
 #include "Internal.h"
 
 #ifdef APUS_SIM_IS_SUPPORTED
-#include <dlfcn.h>
 #include <pthread.h>
 #include <spawn.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <time.h>
@@ -65,6 +65,26 @@ REPLACE(ssize_t, getrandom, (void *bytes, size_t count, unsigned flags)) {
     if (!sim_is_here) return real_getrandom(bytes, count, flags);
     fill(bytes, count);
     return (ssize_t)count;
+}
+
+// Foundation's UUIDs and SQLite read a few bytes from a device. Returns -1 for any other path.
+static int open_random(const char *path) {
+    if (!sim_is_here || (strcmp(path, "/dev/urandom") != 0 && strcmp(path, "/dev/random") != 0)) return -1;
+    char bytes[4096];
+    fill(bytes, sizeof bytes);
+    int descriptor = memfd_create("random", MFD_CLOEXEC);
+    if (pwrite(descriptor, bytes, sizeof bytes, 0) < 0) sim_escape("has run out of file descriptors");
+    return descriptor;
+}
+
+REPLACE(int, open, (const char *path, int flags, mode_t mode)) {
+    int descriptor = open_random(path);
+    return descriptor >= 0 ? descriptor : real_open(path, flags, mode);
+}
+
+REPLACE(int, open64, (const char *path, int flags, mode_t mode)) {
+    int descriptor = open_random(path);
+    return descriptor >= 0 ? descriptor : real_open64(path, flags, mode);
 }
 
 // MARK: Files
@@ -219,15 +239,13 @@ REPLACE(int, posix_spawn, (pid_t *id, const char *path, void *actions, void *att
 void sim_replace_functions(void) {
     static const SimReplacement all[] = {
         ENTRY(clock_gettime), ENTRY(gettimeofday), ENTRY(time), ENTRY(usleep), ENTRY(syscall), ENTRY(getrandom),
-        ENTRY(flock), ENTRY(fsync), ENTRY(fdatasync), ENTRY(swift_task_create), ENTRY(dispatch_async),
+        ENTRY(open), ENTRY(open64), ENTRY(flock), ENTRY(fsync), ENTRY(fdatasync),
+        ENTRY(swift_task_create), ENTRY(dispatch_async),
         ENTRY(dispatch_barrier_async), ENTRY(dispatch_after), ENTRY(dispatch_async_f), ENTRY(dispatch_after_f),
         ENTRY(dispatch_source_set_timer), ENTRY(dispatch_source_set_event_handler_f), ENTRY(dispatch_activate),
         ENTRY(dispatch_source_set_event_handler), ENTRY(dispatch_group_async), ENTRY(dispatch_semaphore_wait),
         ENTRY(pthread_create), ENTRY(socket), ENTRY(eventfd_write), ENTRY(posix_spawn),
     };
     sim_redirect(all, sizeof all / sizeof *all);
-    // SQLite reads /dev/urandom unless it has a seed. These are SQLITE_TESTCTRL_PRNG_SEED and its arguments.
-    int (*control)(int, ...) = dlsym(RTLD_DEFAULT, "sqlite3_test_control");
-    if (control) control(28, 1, NULL);
 }
 #endif

@@ -200,6 +200,8 @@ uint64_t apus_sim_task(void) {
     return task ? swift_task_getJobTaskId(task) : 0;
 }
 
+uintptr_t apus_sim_task_address(void) { return (uintptr_t)swift_task_getCurrent(); }
+
 int apus_sim_process(void) {
     if (entered_process >= 0) return entered_process;
     void *task = swift_task_getCurrent();

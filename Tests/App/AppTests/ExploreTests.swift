@@ -76,13 +76,13 @@ import Testing
     }
 
     @Test(arguments: [
-        ("socket", "it opens a socket"), ("thread", "it starts a thread"), ("trap", "the handler trapped"),
+        ("socket", "it opens a socket. (ExploreTests.swift:"), ("thread", "it starts a thread"),
+        ("trap", "the handler trapped"),
         ("endless saga", "the saga 'endless/1' of bench is running"), ("poison", "dead letter: bench has not handled"),
         ("hang", "does not end within the time limit"),
     ])
     func `a broken promise or an escape is named`(name: String, reason: String) async throws {
         let failure = try await #require(throws: ExplorationFailure.self) { try await explore(name) }
-        print(failure)
         #expect(failure.reason.contains(reason) && failure.faults.isEmpty, "\(failure)")
     }
 

@@ -19,7 +19,11 @@ struct MistakenTickets: App {
     static func has(_ mistake: Mistake) -> Bool { planted.withLock { $0 } == mistake }
 
     struct Seats: Component {
-        static let migrations = [SQLMigration("1", statements: ["CREATE TABLE holds (seat TEXT, buyer TEXT)"])]
+        static let migrations = [
+            SQLMigration(
+                "1",
+                statements: ["CREATE TABLE holds (seat TEXT, buyer TEXT)", "CREATE TABLE steps (key TEXT PRIMARY KEY)"])
+        ]
         static let hold = StepMethod<Booking>("Seats.Hold")
 
         static func build(_ app: ComponentContext) {
@@ -37,12 +41,19 @@ struct MistakenTickets: App {
                 try sql.execute("DELETE FROM holds WHERE seat = \(booking.seat) AND buyer = \(booking.buyer)")
             }
             guard has(.holdWithoutBarrier) || has(.checkThenInsert) else { return app.serve(hold, take, undo: release) }
-            app.serveExternal(hold) { booking, _ in
+            let remember: @Sendable (String) -> SQLQuery = { "INSERT INTO steps VALUES (\($0)) ON CONFLICT DO NOTHING" }
+            app.serveExternal(hold) { booking, key in
                 guard has(.checkThenInsert) else { return try await app.database.transaction { try take(booking, $0) } }
-                guard try await app.database.query(holder(booking)).isEmpty else { throw taken }
-                try await app.database.execute(insert(booking))
-            } undo: { booking, _ in
-                try await app.database.transaction { try release(booking, $0) }
+                let buyer = try await app.database.read { try $0.queryValue(holder(booking), as: String.self) }
+                guard buyer ?? booking.buyer == booking.buyer else { throw taken }
+                try await app.database.transaction {
+                    if try $0.execute(remember(key)) == 1 { try $0.execute(insert(booking)) }
+                }
+            } undo: { booking, key in
+                try await app.database.transaction { sql in
+                    try sql.execute(remember(key))
+                    try release(booking, sql)
+                }
             }
         }
     }
@@ -63,7 +74,10 @@ struct MistakenTickets: App {
             let seen = Locked<Set<String>>([])
             app.serve(chargeOnce) { booking in
                 if has(.deduplicationInMemory), seen.withLock({ $0.contains(booking.id) }) { return NoContent() }
-                try await app.database.transaction { try insert(booking, $0) }
+                try await app.database.transaction { sql in
+                    let isCharged = try !sql.query("SELECT 1 FROM charges WHERE buyer = \(booking.buyer)").isEmpty
+                    if !(isCharged && has(.swallowedError)) { try insert(booking, sql) }
+                }
                 seen.withLock { _ = $0.insert(booking.id) }
                 return NoContent()
             }

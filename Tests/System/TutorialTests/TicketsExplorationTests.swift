@@ -15,7 +15,6 @@ struct TicketsExplorationTests {
             #expect(try await app.count(Seats.self, "holds") == bookings)
             #expect(try await app.count(Mailer.self, "mails") == bookings)
         }
-        print(report)
         #expect(report.points >= 12 && report.singleFaults >= 7 * report.points && report.combinations > 0)
     }
 }

@@ -33,8 +33,8 @@ import Testing
     @Test(arguments: Mistake.allCases.prefix(Search.count(2, of: 10)))
     private func `a planted mistake is found, shrunk and replayed`(_ mistake: Mistake) async throws {
         let found = try await #require(throws: ExplorationFailure.self) { try await explore(mistake) }
-        print("\(mistake): \(found)")
         #expect(found.reason.hasPrefix("Expectation failed") && found.faults.count <= 3, "\(found)")
+        #expect(found.timeline.contains { $0.contains("INSERT holds (MistakenTickets.swift:") }, "\(found)")
         let replayed = await #expect(throws: ExplorationFailure.self) {
             try await explore(mistake, ExplorationOptions(replay: found.seed))
         }

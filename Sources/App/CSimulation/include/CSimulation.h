@@ -30,6 +30,9 @@ void apus_sim_skip(int64_t nanoseconds);
 // The ID of the running task.
 uint64_t apus_sim_task(void);
 
+// The address of the running task.
+uintptr_t apus_sim_task_address(void);
+
 // The simulated process that the running code belongs to. Tasks inherit it from their creator; the first is 0.
 int apus_sim_process(void);
 
@@ -52,4 +55,5 @@ int apus_sim_fork(void);
 void apus_sim_watch(bool is_on);
 
 // Writes the return addresses of the calling thread that lie in the executable, as offsets into it, and returns their number.
-int apus_sim_backtrace(uint64_t *_Nonnull offsets, int capacity);
+// Those of a suspended task follow, unless `task` is 0.
+int apus_sim_backtrace(uint64_t *_Nonnull offsets, int capacity, uintptr_t task);

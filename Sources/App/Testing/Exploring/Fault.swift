@@ -29,8 +29,9 @@ public struct Fault: Hashable, Sendable, CustomStringConvertible {
     public static let unconfirmedCommit: Fault = Fault(code: "K", description: "it is told that the outcome is unknown")
     /// The transaction rolls back, and throws `SQLError.Code.outcomeUnknown`.
     public static let lostCommit: Fault = Fault(code: "L", description: "it rolls back with an unknown outcome")
-    /// The transaction rolls back and its body runs again, as after a serialization conflict.
-    public static let repeatedTransaction: Fault = Fault(code: "M", description: "it rolls back and runs again")
+    /// The transaction rolls back and its body runs again after 200 ms, as after a serialization conflict. Others overtake it.
+    public static let repeatedTransaction: Fault = Fault(
+        code: "M", description: "it rolls back, and runs again after 200 ms")
     /// The process stops for 35 s, which is longer than its leases, and a second instance starts in its place.
     public static let pause: Fault = Fault(code: "N", description: "it is paused for 35 s and replaced")
     /// The time of day of the process jumps an hour ahead.

@@ -43,7 +43,7 @@ struct Explorer {
     private mutating func search() async throws {
         let start: ContinuousClock.Instant = .now
         let twice: [RunRecord] = try await passing([FaultPlan(), FaultPlan()])
-        if twice[0].fingerprint != twice[1].fingerprint {
+        if twice[0].fingerprint != twice[1].fingerprint || twice[0].events != twice[1].events {
             throw await ExplorationFailure(twice[0], differsFrom: twice[1])
         }
         report.points = twice[0].points.count

@@ -32,7 +32,7 @@ enum SourceLines {
         let (process, output) = (Process(), Pipe())
         process.executableURL = URL(filePath: "/usr/bin/env")
         process.arguments =
-            ["llvm-symbolizer", "--no-inlines", "--no-demangle", "--no-debuginfod", "--obj=\(executable)"]
+            ["DEBUGINFOD_URLS=", "llvm-symbolizer", "--no-inlines", "--no-demangle", "--obj=\(executable)"]
             + offsets.map { "0x" + String($0, radix: 16) }
         process.standardOutput = output
         process.standardError = FileHandle.nullDevice

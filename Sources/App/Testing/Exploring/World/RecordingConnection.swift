@@ -15,9 +15,12 @@ final class RecordingConnection: SQLConnection {
     private(set) var frames: [UInt64] = []
 
     private let base: any SQLConnection
+    private let task: UInt
 
-    init(_ base: any SQLConnection) {
+    /// - Parameter task: as for `Trace.frames`.
+    init(_ base: any SQLConnection, awaitedBy task: UInt = 0) {
         self.base = base
+        self.task = task
     }
 
     func query(_ query: SQLQuery) throws -> [SQLRow] {
@@ -45,7 +48,7 @@ final class RecordingConnection: SQLConnection {
             }
             if ["INTO", "FROM", "OR", "IGNORE", "REPLACE"].contains(keyword) { continue }
             if !changes.contains("\(verb) \(word)") { changes.append("\(verb) \(word)") }
-            if frames.isEmpty, !word.hasPrefix("apus_") { frames = Trace.frames() }
+            if frames.isEmpty, !word.hasPrefix("apus_") { frames = Trace.frames(awaitedBy: task) }
             return
         }
     }

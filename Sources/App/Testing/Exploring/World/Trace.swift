@@ -7,7 +7,7 @@ enum Trace {
     // Safe: a simulation has one thread.
     nonisolated(unsafe) static var origin: Int64 = 0
 
-    private static let maxFrames: Int = 24
+    private static let maxFrames: Int = 64
     private static let maxTextLength: Int = 2_000
 
     /// Adds a line to the timeline.
@@ -26,9 +26,11 @@ enum Trace {
     }
 
     /// Returns the calls on the stack, as offsets into the executable.
-    static func frames() -> [UInt64] {
+    ///
+    /// - Parameter task: the address of a suspended task that waits for this code, whose asynchronous calls follow; or 0.
+    static func frames(awaitedBy task: UInt = 0) -> [UInt64] {
         Array(unsafeUninitializedCapacity: maxFrames) { buffer, count in
-            count = buffer.baseAddress.map { Int(apus_sim_backtrace($0, CInt(maxFrames))) } ?? 0
+            count = buffer.baseAddress.map { Int(apus_sim_backtrace($0, CInt(maxFrames), task)) } ?? 0
         }
     }
 

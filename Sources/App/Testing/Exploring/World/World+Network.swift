@@ -115,7 +115,7 @@ extension World: SimulatedListener, SimulatedNetwork {
         handler: Locked<Task<Void, Never>?>, reply: Signal<Reply>
     ) async {
         let delay: Duration =
-            fault == .delayedRequest ? Self.longDelay : fault == .reorderedRequest ? .milliseconds(200) : .zero
+            fault == .delayedRequest ? Self.longDelay : fault == .reorderedRequest ? Self.shortDelay : .zero
         try? await Task.sleep(for: Self.latency + delay)
         if fault == .lostRequest { return reply.fail(Self.reset) }
         if delay > .zero { Trace.note("the late request arrives: \(caller.name) \(exchange.action)") }

@@ -16,10 +16,11 @@ extension World: SQLSimulator {
     ) async throws -> T {
         let process: SimulatedProcess = current
         let fault: Locked<Fault?> = Locked(nil)
+        let task: UInt = apus_sim_task_address()
         do {
             let value: T = try await run { [self] connection in
                 guard process.isAlive else { throw CancellationError() }
-                let recorder: RecordingConnection = RecordingConnection(connection)
+                let recorder: RecordingConnection = RecordingConnection(connection, awaitedBy: task)
                 let value: T = try body(recorder)
                 guard !recorder.changes.isEmpty else { return value }
                 let injected: Fault? = try commit(recorder, on: path, in: process)
@@ -30,6 +31,7 @@ extension World: SQLSimulator {
             if fault.withLock({ $0 }) == .unconfirmedCommit { throw Self.unknownOutcome }
             return value
         } catch is Conflict {
+            try await Task.sleep(for: Self.shortDelay)
             return try await transaction(on: path, body, run: run)
         }
     }

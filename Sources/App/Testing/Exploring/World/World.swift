@@ -10,6 +10,8 @@ import NIOEmbedded
 final class World: @unchecked Sendable {
     /// The longest time that a timer can skip.
     static let maxTimer: Duration = .seconds(366 * 86_400)
+    /// Long enough for concurrent work to overtake.
+    static let shortDelay: Duration = .milliseconds(200)
     /// Longer than the leases, claims and timeouts of the platform.
     static let longDelay: Duration = .seconds(35)
 
