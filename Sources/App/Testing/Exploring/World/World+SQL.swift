@@ -69,8 +69,10 @@ extension World: SQLSimulator {
         // The platform's own tables only add noise beside those of the application.
         let own: [String] = recorder.changes.filter { !$0.contains(" apus_") && !$0.hasSuffix(markSuffix) }
         let text: String = "commits \((own.isEmpty ? recorder.changes : own).joined(separator: ", "))"
+        // A coordinator or worker stores its clock every second of a wait. These would be most of the points.
+        let isTick: Bool = own.isEmpty && recorder.changes.allSatisfy { $0.hasSuffix("_clock") }
         let fault: Fault? =
-            process === host ? nil : faults.fault(at: "\(process.role) \(text)", among: Self.commitFaults)
+            process === host || isTick ? nil : faults.fault(at: "\(process.role) \(text)", among: Self.commitFaults)
         if let fault {
             Trace.note("\(process.name) \(text): \(fault)", as: .fault, frames: recorder.frames)
             apply(fault, to: process)

@@ -65,6 +65,8 @@ extension World {
         let wait: Duration = .milliseconds((work.map { $0.due ?? 0 }.min() ?? 0) - WallClock.system.milliseconds)
         guard wait > Self.longWait, skippedTimers < Self.maxSkippedTimers else { return }
         skippedTimers += 1
-        try await advance(by: wait)
+        // A process whose clock was set back takes the skip for a correction, and would wait that much longer.
+        let lag: Int64 = processes.map { -$0.clockShift }.reduce(0, max)
+        try await advance(by: wait + .nanoseconds(lag))
     }
 }
