@@ -41,6 +41,7 @@ final class World: @unchecked Sendable {
     /// A request's context only reads its address.
     let channel: EmbeddedChannel = EmbeddedChannel()
     var published: [String: [Message]] = [:]
+    var externalDatabases: [String: SimulatedPostgres] = [:]
     /// The last error of the handlers of each consumer group, by "topic group".
     var handlerErrors: [String: String] = [:]
     var polls: PollTracker = PollTracker()
