@@ -510,6 +510,7 @@ house.example(
     "Meshed", product: "meshed", on: ["Coordination", "RPC", "Hosting", "Mesh", "Etcd"],
     using: [.hummingbird, .logging])
 house.example("Tickets", product: "tickets", on: ["App"])
+house.example("Bank", product: "bank", on: ["App", "Coordination"])
 house.example("Arith", product: "arith", on: ["RPC", "Hosting"])
 house.example(
     "Counter", product: "counter", on: ["Primitives", "Raft", "Node", "RPC", "Hosting"],
@@ -756,6 +757,7 @@ house.tests(
         "App", "Config", "Coordination", "Messaging", "Postgres", "Primitives", "RPC", "Runtime", "SQL", "Security",
         "Testing", "Channels", "KV", "Placement", "Console", "TelemetryStore",
     ], support: ["TestSupport"], using: [.argumentParser, .crypto, .httpTypes, .lifecycle, .logging, .nioCore])
+house.tests("Bank", on: ["bank", "Testing"], support: ["TestSupport"])
 
 house.enter("Tests/System")
 house.tests(
