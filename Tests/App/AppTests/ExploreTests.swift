@@ -32,7 +32,6 @@ import Testing
                 case "endless saga": try await endless.start(id: "1", 1)
                 case "slow saga": try await slow.start(id: "1", 1)
                 case "poison": try await app.database.transaction { try $0.publish(noted, "x") }
-                case "hang": try await Task.sleep(for: .seconds(86_400))
                 default: return try await chance(app)
                 }
                 return ""
@@ -58,10 +57,11 @@ import Testing
     {
         var options = ExplorationOptions(combinations: combinations)
         (options.faults, options.seed, options.workers, options.timeLimit) = (
-            [.lostResponse], seed, workers, .seconds(45)
+            [.lostResponse], seed, workers, .seconds(65)
         )
         return try await Laboratory.explore(options) { app in
             _ = try? await app.call(Bench.attempt, name)
+            if name == "hang" { try await Task.sleep(for: .seconds(86_400)) }
         } check: { app throws in
             #expect(try await app.count(Bench.self, "notes") == notes)
         }

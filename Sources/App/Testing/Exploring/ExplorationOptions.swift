@@ -14,6 +14,9 @@ public struct ExplorationOptions: Sendable {
     public var faults: [Fault] = Fault.all
     /// The number of partitions of the components that have a key, from 1 to 8. As many processes run them.
     public var partitions: Int
+    /// The length of a pause and of a delay, from a second to `timeLimit` / 5. The default outlasts the 10 s of calls, leases and
+    /// the claims of sagas. Raise it above your own leases, and above 30 s to outlast the acknowledgement of an event.
+    public var delay: Duration = .seconds(13)
     /// How long a scenario may take in virtual time, and then the work that it has left. Long timers are skipped and do not count.
     public var timeLimit: Duration = .seconds(300)
     /// The number of child processes, from 1 to 64. It does not change the result. The default is the number of cores, up to 8.
@@ -32,6 +35,9 @@ public struct ExplorationOptions: Sendable {
         guard (1...64).contains(workers) else { throw AppError("`workers` must be from 1 to 64") }
         guard (.seconds(1) ... .seconds(86_400)).contains(timeLimit) else {
             throw AppError("`timeLimit` must be from a second to a day")
+        }
+        guard delay >= .seconds(1), delay * 5 <= timeLimit else {
+            throw AppError("`delay` must be from a second to a fifth of `timeLimit`")
         }
         if let replay, FaultPlan(replay) == nil {
             throw AppError("'\(replay)' is not the seed of a failure, such as 0-1x9kqF1")

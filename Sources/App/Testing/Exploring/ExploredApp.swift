@@ -7,14 +7,14 @@ public struct ExploredApp: Sendable {
     /// How often a client sends a safe or idempotent request that fails with 502, 503 or 504.
     private static let maxAttempts: Int = 5
     private static let retryPause: Duration = .seconds(1)
-    private static let attemptTimeout: Duration = .seconds(20)
+    private static let attemptTimeout: Duration = .seconds(12)
 
     let world: World
 
     /// Calls an exposed method as a client of the public port, which sends a safe or idempotent call up to five times.
     ///
     /// - Parameter user: the subject of a valid token; nil for no token.
-    /// - Throws: the `Problem` that a client gets, including 502 for a broken connection and 504 after 20 s.
+    /// - Throws: the `Problem` that a client gets, including 502 for a broken connection and 504 after 12 s.
     @discardableResult
     public func call<Input, Output>(
         _ method: RPCMethod<Input, Output>, _ input: Input, as user: String? = nil, scopes: [String]? = nil

@@ -21,10 +21,10 @@ public struct Fault: Hashable, Sendable, CustomStringConvertible {
     public static let duplicatedRequest: Fault = Fault(code: "G", description: "the request is duplicated")
     /// The request takes 200 ms, so that later ones overtake it.
     public static let reorderedRequest: Fault = Fault(code: "H", description: "the request is overtaken")
-    /// The request arrives after 35 s, when its caller has given up.
-    public static let delayedRequest: Fault = Fault(code: "I", description: "the request is delayed by 35 s")
-    /// The response arrives after 35 s.
-    public static let delayedResponse: Fault = Fault(code: "J", description: "the response is delayed by 35 s")
+    /// The request arrives after `ExplorationOptions.delay`, when its caller has given up.
+    public static let delayedRequest: Fault = Fault(code: "I", description: "the request is delayed")
+    /// The response arrives after `ExplorationOptions.delay`.
+    public static let delayedResponse: Fault = Fault(code: "J", description: "the response is delayed")
     /// The transaction commits, but throws `SQLError.Code.outcomeUnknown`.
     public static let unconfirmedCommit: Fault = Fault(code: "K", description: "it is told that the outcome is unknown")
     /// The transaction rolls back, and throws `SQLError.Code.outcomeUnknown`.
@@ -32,8 +32,8 @@ public struct Fault: Hashable, Sendable, CustomStringConvertible {
     /// The transaction rolls back and its body runs again after 200 ms, as after a serialization conflict. Others overtake it.
     public static let repeatedTransaction: Fault = Fault(
         code: "M", description: "it rolls back, and runs again after 200 ms")
-    /// The process stops for 35 s, which is longer than its leases, and a second instance starts in its place.
-    public static let pause: Fault = Fault(code: "N", description: "it is paused for 35 s and replaced")
+    /// The process stops for `ExplorationOptions.delay`, and a second instance starts in its place.
+    public static let pause: Fault = Fault(code: "N", description: "it is paused and replaced")
     /// The time of day of the process jumps an hour ahead.
     public static let clockJumpForward: Fault = Fault(code: "O", description: "its clock jumps an hour ahead")
     /// The time of day of the process jumps an hour back.
@@ -48,6 +48,8 @@ public struct Fault: Hashable, Sendable, CustomStringConvertible {
         clockJumpForward, clockJumpBack, secondInstance, pause,
     ]
 
+    private static let byCode: [Character: Fault] = Dictionary(uniqueKeysWithValues: all.map { ($0.code, $0) })
+
     /// Returns the kind with this letter.
-    static func named(_ code: Character) -> Fault? { all.first { $0.code == code } }
+    static func named(_ code: Character) -> Fault? { byCode[code] }
 }

@@ -1,8 +1,10 @@
+import Foundation
+
 /// What happened in one run. A worker sends it line by line, so that the beginning survives a trap.
 struct RunRecord: Sendable {
     /// The first field of a line. Fields are separated by tabs.
     enum Tag: String {
-        /// The label and the occurrence of a point, and the letters of the faults that can happen there.
+        /// The label and the occurrence of a point, the letters of the faults that can happen there, and "!" if one has.
         case point
         /// The time in microseconds, the `Event.Kind`, the text, and offsets into the executable.
         case event
@@ -41,17 +43,17 @@ struct RunRecord: Sendable {
     var faults: [String] { events.filter { $0.kind == .fault }.map(\.text) }
 
     mutating func add(line: String) {
-        let fields: [String] = line.split(separator: "\t", omittingEmptySubsequences: false).map(String.init)
+        let fields: [String] = line.components(separatedBy: "\t")
         func frames(from index: Int) -> [UInt64] { fields.dropFirst(index).compactMap { UInt64($0) } }
         switch Tag(rawValue: fields[0]) {
-        case .point where fields.count == 4:
+        case .point where fields.count == 5:
             points.append(
                 (FaultPlan.Point(label: fields[1], occurrence: Int(fields[2]) ?? 0), fields[3].compactMap(Fault.named)))
+            if !fields[4].isEmpty { pointsBeforeRecovery = points.count }
         case .event where fields.count >= 4:
             let kind: Event.Kind = Event.Kind(rawValue: fields[2]) ?? .step
             events.append(
                 Event(microseconds: Int(fields[1]) ?? 0, kind: kind, text: fields[3], frames: frames(from: 4)))
-            if kind == .fault { pointsBeforeRecovery = points.count }
         case .failure where fields.count >= 2: (failure, failureFrames) = (fields[1], frames(from: 2))
         case .passed where fields.count == 2: fingerprint = UInt64(fields[1])
         case .end where fields.count == 2: status = Int32(fields[1])

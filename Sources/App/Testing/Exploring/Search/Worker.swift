@@ -45,12 +45,12 @@ final class Worker: Sendable {
             hasBegun = true
             pending += buffer[..<count]
             guard let end = pending.lastIndex(of: 0x0A) else { continue }
-            for line in String(decoding: pending[..<end], as: UTF8.self).split(separator: "\n") {
+            for line in String(decoding: pending[..<end], as: UTF8.self).components(separatedBy: "\n") {
                 // The runs by which a worker prepares itself are of interest only if they fail.
                 if line == WorkerProcess.restartLine {
                     record = RunRecord(of: plan)
                 } else {
-                    record.add(line: String(line))
+                    record.add(line: line)
                 }
             }
             pending.removeFirst(end + 1)

@@ -46,6 +46,7 @@ struct WorkerProcess: Sendable {
             if child == 0 {
                 apus_sim_watch(true)
                 run(plan, in: world)
+                Trace.send(line: world.faults.points)
                 Trace.send(.passed, [String(apus_sim_fingerprint())])
                 _exit(0)
             }
@@ -88,7 +89,7 @@ struct WorkerProcess: Sendable {
 
     /// Runs the simulation until `body` has returned. Its errors and failed expectations end the process.
     private func drive(_ world: World, _ body: @escaping @Sendable () async throws -> Void) {
-        let isDone: Locked<Bool> = Locked(false)
+        world.isBusy = true
         world.renewTimeLimit()
         Task {
             do {
@@ -103,9 +104,9 @@ struct WorkerProcess: Sendable {
             } catch {
                 Trace.fail("Caught error: \(error)")
             }
-            isDone.withLock { $0 = true }
+            world.isBusy = false
         }
-        while !isDone.withLock({ $0 }) {
+        while world.isBusy {
             guard apus_sim_step(), apus_sim_now() < world.timeLimit else { Trace.fail(world.overdueWork) }
         }
     }

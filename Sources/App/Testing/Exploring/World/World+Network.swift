@@ -115,7 +115,7 @@ extension World: SimulatedListener, SimulatedNetwork {
         handler: Locked<Task<Void, Never>?>, reply: Signal<Reply>
     ) async {
         let delay: Duration =
-            fault == .delayedRequest ? Self.longDelay : fault == .reorderedRequest ? Self.shortDelay : .zero
+            fault == .delayedRequest ? options.delay : fault == .reorderedRequest ? Self.shortDelay : .zero
         try? await Task.sleep(for: Self.latency + delay)
         if fault == .lostRequest { return reply.fail(Self.reset) }
         if delay > .zero { Trace.note("the late request arrives: \(caller.name) \(exchange.action)") }
@@ -124,7 +124,7 @@ extension World: SimulatedListener, SimulatedNetwork {
         if fault == .calleeCrashAfter { crash(callee) }
         if fault == .crashAfter { crash(caller) }
         if fault == .lostResponse || fault == .calleeCrashAfter { result = .failure(Self.reset) }
-        try? await Task.sleep(for: Self.latency + (fault == .delayedResponse ? Self.longDelay : .zero))
+        try? await Task.sleep(for: Self.latency + (fault == .delayedResponse ? options.delay : .zero))
         _ = reply.settle(result)
         guard fault == .duplicatedRequest else { return }
         try? await Task.sleep(for: .seconds(1))

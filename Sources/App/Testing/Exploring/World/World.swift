@@ -12,8 +12,6 @@ final class World: @unchecked Sendable {
     static let maxTimer: Duration = .seconds(366 * 86_400)
     /// Long enough for concurrent work to overtake.
     static let shortDelay: Duration = .milliseconds(200)
-    /// Longer than the leases, claims and timeouts of the platform.
-    static let longDelay: Duration = .seconds(35)
 
     private static let restartDelay: Duration = .seconds(1)
     private static let clockJump: Duration = .seconds(3_600)
@@ -21,6 +19,7 @@ final class World: @unchecked Sendable {
     private static let recovery: Duration = .seconds(30)
 
     let system: SimulatedSystem
+    let options: ExplorationOptions
     let directory: URL
     /// The process of the test, the store, the broker and the network.
     let host: SimulatedProcess = SimulatedProcess(id: 0, of: nil, instance: 1)
@@ -28,6 +27,8 @@ final class World: @unchecked Sendable {
         logger: Logger(label: "") { _ in TimelineLogHandler(process: "the store") })
     /// Nil before `start`.
     private(set) var broker: EmbeddedBroker?
+    /// Whether the scheduler has work to drive to its end.
+    var isBusy: Bool = false
     var faults: FaultScript = FaultScript()
     /// The latest process of each instance.
     private(set) var processes: [SimulatedProcess] = []
@@ -53,7 +54,6 @@ final class World: @unchecked Sendable {
     var backlog: [String]?
     var skippedTimers: Int = 0
 
-    private let options: ExplorationOptions
     private var byID: [CInt: SimulatedProcess] = [:]
     private var routes: [(program: String, all: [AppDescription.Route])] = []
     private var callers: [Caller] = []
@@ -145,10 +145,10 @@ final class World: @unchecked Sendable {
         if fault == .clockJumpForward { process.shiftClock(by: Self.clockJump.nanoseconds) }
         if fault == .clockJumpBack { process.shiftClock(by: -Self.clockJump.nanoseconds) }
         if fault == .pause {
-            apus_sim_pause(process.id, Self.longDelay.nanoseconds)
+            apus_sim_pause(process.id, options.delay.nanoseconds)
             // It gets a moment for what it does on waking.
-            background("the pause of \(process.name)") {
-                try? await Task.sleep(for: Self.longDelay)
+            background("the pause of \(process.name)") { [options] in
+                try? await Task.sleep(for: options.delay)
                 Trace.note("\(process.name) continues")
                 try? await Task.sleep(for: .seconds(1))
             }
