@@ -11,7 +11,7 @@ extension App {
     /// databases. It also fails if a saga does not end, an event is not handled, or code escapes the simulation.
     ///
     /// The runs happen in child processes, which execute the calling test up to this call. So keep that part short and repeatable,
-    /// reset your own global state at the start of `scenario`, and do not expect the closures to change the test's variables.
+    /// and do not expect the closures to change the test's variables. No run sees what another has left in static variables.
     /// It needs Linux and Swift Testing. A closure whose every `try` is inside an `#expect` needs `throws`, as above.
     ///
     /// - Parameters:
@@ -29,7 +29,7 @@ extension App {
             .explore(options, fileID: fileID, line: line, scenario, check: check)
     }
 
-    private static func simulatedSystem(partitions: Int) throws -> SimulatedSystem {
+    static func simulatedSystem(partitions: Int) throws -> SimulatedSystem {
         // The components of a partition always run together.
         let keyed: [any Component.Type] = components.filter { $0.partitionKey != nil }
         guard partitions == 1 || !keyed.isEmpty else {

@@ -29,11 +29,15 @@ struct WorkerProcess: Sendable {
         else { Trace.fail("`explore` needs Linux on x86-64 or ARM64.") }
         apus_sim_watch(true)
 
-        // The Swift runtime and SQLite fill their caches in the first run, which each fork would otherwise do again.
-        let rehearsal: World = start(in: "\(directory)/0")
-        run(FaultPlan(), in: rehearsal)
-        drive(rehearsal) { try await rehearsal.restartAll() }
-        rehearsal.end()
+        do {
+            try WorkerProcess(
+                system: Rehearsal.simulatedSystem(partitions: 1), options: ExplorationOptions(),
+                scenario: Rehearsal.perform,
+                check: { _ in }
+            ).rehearse(in: "\(directory)/0")
+        } catch {
+            Trace.fail("The simulation cannot start: \(error)")
+        }
         Trace.send(line: Self.restartLine)
         let world: World = start(in: "\(directory)/1")
         apus_sim_watch(false)
@@ -60,6 +64,13 @@ struct WorkerProcess: Sendable {
         try? FileManager.default.removeItem(atPath: directory)
         rmdir(URL(filePath: directory).deletingLastPathComponent().path)
         _exit(0)
+    }
+
+    private func rehearse(in directory: String) {
+        let world: World = start(in: directory)
+        run(FaultPlan(), in: world)
+        drive(world) { try await world.restartAll() }
+        world.end()
     }
 
     private func start(in directory: String) -> World {
