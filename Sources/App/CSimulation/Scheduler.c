@@ -159,7 +159,9 @@ bool apus_sim_start(void (*escaped)(const char *)) {
 }
 
 void apus_sim_seed(uint64_t seed) {
-    data_random = seed;
+    // A run must not repeat the numbers that the application has drawn while it started.
+    static uint64_t restarts;
+    data_random = seed + (++restarts << 40);
     order_random = ~seed;
     is_shuffling = seed != 0;
     fingerprint = 0;

@@ -21,12 +21,20 @@ import Testing
         static let perform = RPCMethod<String, NoContent>("Craft.Perform", .idempotent)
 
         static func build(_ app: ComponentContext) {
+            app.every(.seconds(3_600), "draw") { try await draw(into: app.database) }
             app.expose(perform, to: .anyone) { name in
                 switch name {
                 case "charge": await Provider.shared.charge()
+                case "draw": try await draw(into: app.database)
                 default: break
                 }
                 return NoContent()
+            }
+        }
+
+        private static func draw(into database: any SQLDatabase) async throws {
+            try await database.transaction { sql in
+                for _ in 0..<100 { try sql.execute("INSERT INTO numbers VALUES (\(Int64.random(in: .min ... .max)))") }
             }
         }
     }
@@ -51,5 +59,9 @@ import Testing
             }
         }
         #expect(failure.faults == ["the client calls Craft.Perform: the response is lost"], "\(failure)")
+    }
+
+    @Test func `a run does not repeat the random numbers of the start`() async throws {
+        try await explore("draw") { app throws in #expect(try await app.count(Craft.self, "numbers") == 200) }
     }
 }
