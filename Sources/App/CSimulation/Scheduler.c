@@ -2,6 +2,7 @@
 #include "Internal.h"
 
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -151,6 +152,8 @@ bool apus_sim_start(void (*escaped)(const char *)) {
     void *task = swift_task_getCurrent();
     first_task = task ? swift_task_getJobTaskId(task) : 0;
     on_escape = escaped;
+    // A run ends with `_exit` or a trap, which would lose what it has printed.
+    setvbuf(stdout, NULL, _IONBF, 0);
     sim_replace_functions();
     swift_task_enqueueGlobal_hook = enqueue;
     sim_is_here = true;

@@ -26,6 +26,9 @@ import Testing
                 switch name {
                 case "charge": await Provider.shared.charge()
                 case "draw": try await draw(into: app.database)
+                case "expect": await Task.detached { #expect(name.isEmpty) }.value
+                case "overflow": _ = Int.max + name.count
+                case "print": print("a clue")
                 default: break
                 }
                 return NoContent()
@@ -63,5 +66,19 @@ import Testing
 
     @Test func `a run does not repeat the random numbers of the start`() async throws {
         try await explore("draw") { app throws in #expect(try await app.count(Craft.self, "numbers") == 200) }
+    }
+
+    @Test(arguments: [
+        ("expect", "Expectation failed: (name → \"expect\").isEmpty"), ("overflow", "an arithmetic overflow"),
+    ])
+    func `a failure in a handler is named`(name: String, reason: String) async throws {
+        let failure = try await failure { try await explore(name) }
+        #expect(failure.reason.contains(reason) && failure.faults.isEmpty, "\(failure)")
+    }
+
+    @Test func `a failure shows the error of the check, and what the run has printed`() async throws {
+        let failure = try await failure { try await explore("print") { _ in throw Problem.conflict("No.") } }
+        #expect(failure.reason == "Caught error: \(Problem.conflict("No."))")
+        #expect(failure.timeline.filter { $0.contains("printed") } == ["  printed   a clue"])
     }
 }

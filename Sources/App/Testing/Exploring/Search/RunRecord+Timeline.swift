@@ -4,7 +4,7 @@ extension RunRecord {
     /// The steps that a long timeline keeps at its beginning, after each fault, and at its end.
     private static let context: Int = 12
 
-    /// Returns the events as lines. Repetitions are counted, and steps far from any fault are left out.
+    /// Returns the events as lines, and then the output. Repetitions are counted, and steps far from any fault are left out.
     func timeline(sources: [UInt64: String] = [:]) -> [String] {
         var merged: [(event: Event, count: Int)] = []
         for event in events {
@@ -29,7 +29,7 @@ extension RunRecord {
                 "\(time) \(event.kind == .fault ? "!" : " ") \(event.text)\(source)\(count > 1 ? ", \(count) times" : "")"
             )
         }
-        return lines
+        return lines + output.map { "  printed   \($0)" }
     }
 }
 

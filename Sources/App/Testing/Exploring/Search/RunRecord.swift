@@ -25,6 +25,8 @@ struct RunRecord: Sendable {
         let frames: [UInt64]
     }
 
+    static let maxOutputLines: Int = 20
+
     var plan: FaultPlan
     private(set) var points: [(point: FaultPlan.Point, faults: [Fault])] = []
     /// The number of `points` up to the last fault.
@@ -35,12 +37,37 @@ struct RunRecord: Sendable {
     /// Nil unless the run has passed.
     private(set) var fingerprint: UInt64?
     private(set) var status: Int32?
+    /// The last lines that the run has printed.
+    private(set) var output: [String] = []
 
     init(of plan: FaultPlan) {
         self.plan = plan
     }
 
     var faults: [String] { events.filter { $0.kind == .fault }.map(\.text) }
+
+    /// Takes what the process has printed, which may show a failure that it could not report itself.
+    mutating func finish(output lines: [Substring]) {
+        // Only the task of the scenario and its children can intercept the issues of Swift Testing.
+        let issue: Substring? = lines.lazy.compactMap { line in
+            line.firstRange(of: " recorded an issue at ").map { line[$0.upperBound...] }
+        }.first
+        let trap: Substring? = lines.last { $0.contains("Fatal error") || $0.contains(" failed: ") }
+        if let issue {
+            (failure, failureFrames, fingerprint) = (String(issue), [], nil)
+        } else if failure == nil, fingerprint == nil {
+            failure = "The process trapped: " + (trap.map(String.init) ?? ending)
+        }
+        output = lines.suffix(Self.maxOutputLines).filter { line in
+            failure.map { !line.hasSuffix($0) && !$0.hasSuffix(line) } ?? true
+        }.map(String.init)
+    }
+
+    private var ending: String {
+        guard let status else { return "it ended while the application started." }
+        guard status & 0x7F != 0 else { return "it exited with status \(status >> 8)." }
+        return "it got signal \(status & 0x7F), as after an arithmetic overflow or an endless recursion."
+    }
 
     mutating func add(line: String) {
         let fields: [String] = line.components(separatedBy: "\t")

@@ -4,8 +4,6 @@ import Foundation
 
 /// A child process that runs the calling test again, and then makes runs on request. See `WorkerProcess`.
 final class Worker: Sendable {
-    private static let maxLogLines: Int = 5
-
     private let id: pid_t
     /// It is the standard input of the child, and carries both directions.
     private let socket: CInt
@@ -55,11 +53,15 @@ final class Worker: Sendable {
             }
             pending.removeFirst(end + 1)
         }
+        let output: [Substring] = String(decoding: (try? Data(contentsOf: log)) ?? Data(), as: UTF8.self).split(
+            separator: "\n")
         guard hasBegun else {
             throw AppError(
-                "the test did not reach this call of `explore` when it ran again in a child process: \(output)")
+                "the test did not reach this call of `explore` when it ran again in a child process. Its arguments and its "
+                    + "course must be the same each time, so they cannot be random or contain a Set. The child wrote:\n"
+                    + output.suffix(RunRecord.maxOutputLines).joined(separator: "\n"))
         }
-        if record.failure == nil, record.fingerprint == nil { record.failure = "The process trapped: \(output)" }
+        record.finish(output: output)
         // If it has failed while it prepared itself, the plan is not the cause.
         if record.status == nil { record.plan = FaultPlan() }
         return record
@@ -71,13 +73,6 @@ final class Worker: Sendable {
         var status: CInt = 0
         while waitpid(id, &status, 0) < 0, errno == EINTR {}
         close(socket)
-    }
-
-    private var output: String {
-        let lines: [Substring] = String(decoding: (try? Data(contentsOf: log)) ?? Data(), as: UTF8.self).split(
-            separator: "\n")
-        return (lines.last { $0.contains("Fatal error") || $0.contains("failed: ") }).map(String.init)
-            ?? lines.suffix(Self.maxLogLines).joined(separator: "\n")
     }
 
     #if os(Linux)

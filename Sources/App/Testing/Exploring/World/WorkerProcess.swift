@@ -28,6 +28,7 @@ struct WorkerProcess: Sendable {
             })
         else { Trace.fail("`explore` needs Linux on x86-64 or ARM64.") }
         apus_sim_watch(true)
+        ftruncate(STDERR_FILENO, 0)
 
         do {
             try WorkerProcess(
@@ -108,6 +109,8 @@ struct WorkerProcess: Sendable {
                     try await body()
                 } matching: { issue in
                     guard issue.isFailure else { return true }
+                    // The place of an error would be this function.
+                    if let error = issue.error { Trace.fail("Caught error: \(error)") }
                     let place: String = issue.sourceLocation.map { " (\($0.fileName):\($0.line))" } ?? ""
                     Trace.fail(
                         ([issue.kind.description] + issue.comments.map(\.rawValue)).joined(separator: ": ") + place)
