@@ -45,6 +45,18 @@ REPLACE(int, usleep, (useconds_t microseconds)) {
     return 0;
 }
 
+REPLACE(unsigned, sleep, (unsigned seconds)) {
+    if (!sim_is_here) return real_sleep(seconds);
+    apus_sim_skip(seconds * SECOND);
+    return 0;
+}
+
+REPLACE(int, nanosleep, (const struct timespec *time, struct timespec *left)) {
+    if (!sim_is_here) return real_nanosleep(time, left);
+    apus_sim_skip(time->tv_sec * SECOND + time->tv_nsec);
+    return 0;
+}
+
 // MARK: Randomness
 
 static void fill(void *bytes, size_t count) {
@@ -207,6 +219,11 @@ REPLACE(void, dispatch_group_async, (void *group, void *queue, void *block)) {
     real_dispatch_group_async(group, queue, block);
 }
 
+REPLACE(void, dispatch_group_notify, (void *group, void *queue, void *block)) {
+    if (sim_is_here) sim_escape("uses a dispatch group");
+    real_dispatch_group_notify(group, queue, block);
+}
+
 REPLACE(long, dispatch_semaphore_wait, (void *semaphore, uint64_t timeout)) {
     if (!sim_is_here) return real_dispatch_semaphore_wait(semaphore, timeout);
     long has_timed_out = real_dispatch_semaphore_wait(semaphore, 0);
@@ -245,6 +262,7 @@ void sim_replace_functions(void) {
         ENTRY(dispatch_source_set_timer), ENTRY(dispatch_source_set_event_handler_f), ENTRY(dispatch_activate),
         ENTRY(dispatch_source_set_event_handler), ENTRY(dispatch_group_async), ENTRY(dispatch_semaphore_wait),
         ENTRY(pthread_create), ENTRY(socket), ENTRY(eventfd_write), ENTRY(posix_spawn),
+        ENTRY(sleep), ENTRY(nanosleep), ENTRY(dispatch_group_notify),
     };
     sim_redirect(all, sizeof all / sizeof *all);
 }

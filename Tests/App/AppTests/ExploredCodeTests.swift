@@ -29,10 +29,19 @@ import Testing
                 case "expect": await Task.detached { #expect(name.isEmpty) }.value
                 case "overflow": _ = Int.max + name.count
                 case "print": print("a clue")
+                case "nap": nap()
+                case "group": DispatchGroup().notify(queue: .global()) {}
                 default: break
                 }
                 return NoContent()
             }
+        }
+
+        private static func nap() {
+            let start = Date()
+            Thread.sleep(forTimeInterval: 2)
+            sleep(3)
+            print(Int(Date().timeIntervalSince(start).rounded()), "seconds")
         }
 
         private static func draw(into database: any SQLDatabase) async throws {
@@ -70,6 +79,7 @@ import Testing
 
     @Test(arguments: [
         ("expect", "Expectation failed: (name → \"expect\").isEmpty"), ("overflow", "an arithmetic overflow"),
+        ("group", "it uses a dispatch group"),
     ])
     func `a failure in a handler is named`(name: String, reason: String) async throws {
         let failure = try await failure { try await explore(name) }
@@ -80,5 +90,10 @@ import Testing
         let failure = try await failure { try await explore("print") { _ in throw Problem.conflict("No.") } }
         #expect(failure.reason == "Caught error: \(Problem.conflict("No."))")
         #expect(failure.timeline.filter { $0.contains("printed") } == ["  printed   a clue"])
+    }
+
+    @Test func `a blocking sleep takes virtual time`() async throws {
+        let timeline = try await explore("nap").timeline
+        #expect(timeline.last == "  printed   5 seconds", "\(timeline)")
     }
 }
