@@ -229,7 +229,12 @@ int apus_sim_fork(void) { return fork(); }
 
 static void check_progress(int signal) {
     static uint64_t seen = UINT64_MAX;
-    if (steps == seen) sim_escape("blocks its thread, or computes for half a minute");
+    if (steps == seen) {
+        // The report allocates, and never ends if this signal has interrupted `malloc`. The next one then ends the process.
+        apus_sim_watch(true);
+        sigaction(SIGALRM, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
+        sim_escape("blocks its thread, or computes for half a minute");
+    }
     seen = steps;
     alarm(WATCH_SECONDS);
 }

@@ -31,6 +31,8 @@ import Testing
                 case "print": print("a clue")
                 case "nap": nap()
                 case "group": DispatchGroup().notify(queue: .global()) {}
+                case "yield": while true { await Task.yield() }
+                case "spin": while true { free(malloc(100_000)) }
                 default: break
                 }
                 return NoContent()
@@ -79,7 +81,7 @@ import Testing
 
     @Test(arguments: [
         ("expect", "Expectation failed: (name → \"expect\").isEmpty"), ("overflow", "an arithmetic overflow"),
-        ("group", "it uses a dispatch group"),
+        ("group", "it uses a dispatch group"), ("yield", "loops endlessly"),
     ])
     func `a failure in a handler is named`(name: String, reason: String) async throws {
         let failure = try await failure { try await explore(name) }
@@ -95,5 +97,10 @@ import Testing
     @Test func `a blocking sleep takes virtual time`() async throws {
         let timeline = try await explore("nap").timeline
         #expect(timeline.last == "  printed   5 seconds", "\(timeline)")
+    }
+
+    @Test(.enabled(if: Search.isWhole)) func `a job that never returns is ended`() async throws {
+        let failure = try await failure { try await explore("spin") }
+        #expect(failure.reason.contains("half a minute") || failure.reason.contains("endless loop"), "\(failure)")
     }
 }

@@ -66,7 +66,7 @@ struct RunRecord: Sendable {
     private var ending: String {
         guard let status else { return "it ended while the application started." }
         guard status & 0x7F != 0 else { return "it exited with status \(status >> 8)." }
-        return "it got signal \(status & 0x7F), as after an arithmetic overflow or an endless recursion."
+        return "it got signal \(status & 0x7F), as after an arithmetic overflow, or an endless loop or recursion."
     }
 
     mutating func add(line: String) {

@@ -11,6 +11,10 @@ import Testing
 struct WorkerProcess: Sendable {
     /// Tells the parent to forget the lines so far.
     static let restartLine: String = "restart"
+    /// A loop that never waits would take hours of real time to reach the time limit.
+    private static let maxBusyJobs: Int = 500_000
+    /// Less than the latency of the network, in nanoseconds.
+    private static let minPause: Int64 = 100_000
 
     let system: SimulatedSystem
     let options: ExplorationOptions
@@ -120,8 +124,14 @@ struct WorkerProcess: Sendable {
             }
             world.isBusy = false
         }
+        var busyJobs: Int = 0
         while world.isBusy {
+            let before: Int64 = apus_sim_now()
             guard apus_sim_step(), apus_sim_now() < world.timeLimit else { Trace.fail(world.overdueWork) }
+            busyJobs = apus_sim_now() - before < Self.minPause ? busyJobs + 1 : 0
+            if busyJobs > Self.maxBusyJobs {
+                Trace.fail("A task loops endlessly: \(Self.maxBusyJobs) jobs have run without a sleep or a call.")
+            }
         }
     }
 }
