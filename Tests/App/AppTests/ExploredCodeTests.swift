@@ -22,6 +22,7 @@ import Testing
 
         static func build(_ app: ComponentContext) {
             app.every(.seconds(3_600), "draw") { try await draw(into: app.database) }
+            let timer = app.saga("timer", of: Int.self, steps: [.sleep("day", for: .seconds(86_400))])
             app.expose(perform, to: .anyone) { name in
                 switch name {
                 case "charge": await Provider.shared.charge()
@@ -33,6 +34,10 @@ import Testing
                 case "group": DispatchGroup().notify(queue: .global()) {}
                 case "yield": while true { await Task.yield() }
                 case "spin": while true { free(malloc(100_000)) }
+                case "timer":
+                    try await timer.start(id: "1", 1)
+                    try await Task.sleep(for: .seconds(1))
+                    try await draw(into: app.database)
                 default: break
                 }
                 return NoContent()
@@ -102,5 +107,14 @@ import Testing
     @Test(.enabled(if: Search.isWhole)) func `a job that never returns is ended`() async throws {
         let failure = try await failure { try await explore("spin") }
         #expect(failure.reason.contains("half a minute") || failure.reason.contains("endless loop"), "\(failure)")
+    }
+
+    @Test func `a timer is skipped after its process's clock was set back`() async throws {
+        // The clock jumps at the first commit to `numbers`.
+        try await Workshop.explore(ExplorationOptions(replay: "0-13bk7P1")) { app in
+            try await app.call(Craft.perform, "timer")
+        } check: { app throws in
+            #expect(try await app.sagas(of: Craft.self).map(\.phase) == [.succeeded])
+        }
     }
 }

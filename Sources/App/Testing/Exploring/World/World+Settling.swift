@@ -5,6 +5,8 @@ extension World {
     private static let settlePause: Duration = .milliseconds(150)
     /// Work that waits for less is not worth a jump of the clock.
     private static let longWait: Duration = .seconds(60)
+    /// A process notices its due timers sooner.
+    private static let maxOverdue: Duration = .seconds(10)
     /// A saga that retries for ever with long pauses must still reach the time limit.
     private static let maxSkippedTimers: Int = 20
 
@@ -62,7 +64,13 @@ extension World {
 
     /// Advances to the first timer if nothing else is left.
     private func skipTimers(of work: [InspectedDatabase.Work]) async throws {
-        let wait: Duration = .milliseconds((work.map { $0.due ?? 0 }.min() ?? 0) - WallClock.system.milliseconds)
+        // A timer that is overdue may belong to a process whose clock was set back.
+        let lags: [Duration] = [.zero] + processes.map { .nanoseconds(max(0, -$0.clockShift)) }
+        let waits: [Duration] = work.map { work in
+            let left: Duration = .milliseconds((work.due ?? 0) - WallClock.system.milliseconds)
+            return lags.map { left + $0 }.filter { $0 > .zero - Self.maxOverdue }.min() ?? .zero
+        }
+        let wait: Duration = waits.min() ?? .zero
         guard wait > Self.longWait, skippedTimers < Self.maxSkippedTimers else { return }
         skippedTimers += 1
         // A process whose clock was set back takes the skip for a correction, and would wait that much longer.
