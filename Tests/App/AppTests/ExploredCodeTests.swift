@@ -117,4 +117,15 @@ import Testing
             #expect(try await app.sagas(of: Craft.self).map(\.phase) == [.succeeded])
         }
     }
+
+    @Test func `a call of a method that is not exposed fails despite try?`() async throws {
+        let hidden = RPCMethod<NoContent, NoContent>("Craft.Hidden")
+        let failure = try await failure {
+            try await Workshop.explore {
+                _ = try? await $0.call(hidden)
+            } check: { _ in
+            }
+        }
+        #expect(failure.reason == "The test calls Craft.Hidden, which no component exposes.")
+    }
 }

@@ -13,6 +13,8 @@ public struct ExploredApp: Sendable {
 
     /// Calls an exposed method as a client of the public port, which sends a safe or idempotent call up to five times.
     ///
+    /// The run fails if no component exposes the method.
+    ///
     /// - Parameter user: the subject of a valid token; nil for no token.
     /// - Throws: the `Problem` that a client gets, including 502 for a broken connection and 504 after 12 s.
     @discardableResult
@@ -20,9 +22,16 @@ public struct ExploredApp: Sendable {
         _ method: RPCMethod<Input, Output>, _ input: Input, as user: String? = nil, scopes: [String]? = nil
     ) async throws -> Output {
         let signature: RPCSignature = method.signature
+        let isRoute: @Sendable (AppDescription.Route) -> Bool = {
+            $0.method == signature.restMethod && $0.path == signature.restPath
+        }
+        // An error would be lost in the `try?` of a scenario, which would then pass without doing anything.
+        if world.program(serving: isRoute) == nil {
+            Trace.fail("The test calls \(signature.name), which no component exposes.")
+        }
         let token: String? = user.map { world.token(for: Caller(user: $0, scopes: scopes)) }
         return try await retrying(signature.effect != .other) { [world] in
-            let port: Int = try world.publicPort { $0.method == signature.restMethod && $0.path == signature.restPath }
+            let port: Int = try world.publicPort(where: isRoute)
             let connection: SimulatedConnection = SimulatedConnection(to: port, over: world)
             guard let token else { return try await connection.call(method, input) }
             return try await Caller.withToken(token) { try await connection.call(method, input) }

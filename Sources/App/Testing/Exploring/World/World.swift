@@ -126,9 +126,14 @@ final class World: @unchecked Sendable {
         return "simulated-\(callers.firstIndex(of: caller) ?? 0)"
     }
 
+    /// Returns the name of the program that has a route.
+    func program(serving matches: (AppDescription.Route) -> Bool) -> String? {
+        routes.first { $0.all.contains(where: matches) }?.program
+    }
+
     /// Returns the port of an instance that has a route, as a load balancer would choose it.
     func publicPort(where matches: (AppDescription.Route) -> Bool) throws(Problem) -> Int {
-        guard let program = routes.first(where: { $0.all.contains(where: matches) })?.program else {
+        guard let program = program(serving: matches) else {
             throw .notFound("No component exposes this method or route.")
         }
         let ready: [Int] = processes.filter { $0.role == program && $0.isAlive }.compactMap(\.publicPort)
