@@ -1,7 +1,8 @@
-import ApusTesting
 import Foundation
 import TestSupport
 import Testing
+
+@testable import ApusTesting
 
 /// The ordinary Swift that users put into an explored application, and around `explore`.
 @Suite(.serialized) struct ExploredCodeTests {
@@ -11,6 +12,8 @@ import Testing
 
         func charge() { charges += 1 }
     }
+
+    final class Opaque: Sendable {}
 
     struct Workshop: App {
         static let components: [any Component.Type] = [Craft.self]
@@ -127,5 +130,16 @@ import Testing
             }
         }
         #expect(failure.reason == "The test calls Craft.Hidden, which no component exposes.")
+    }
+
+    @Test(arguments: [Opaque(), Opaque()]) func `cases whose arguments look the same are told apart`(_: Opaque) throws {
+        // A place that two cases shared would be counted twice.
+        #expect(try ExploreCall(at: "here").key.hasSuffix("here 1"))
+    }
+
+    @Test func `concurrent calls from one line are rejected`() async throws {
+        let (first, second) = (try ExploreCall(at: "here"), try ExploreCall(at: "here"))
+        await expectAppError("concurrently") { try await first.exclusively { try await second.exclusively {} } }
+        try await second.exclusively {}
     }
 }

@@ -51,7 +51,7 @@ package struct SimulatedSystem: Sendable {
         guard let assignment = ExploreCall.assignment else {
             let outcome: ExploreCall.Outcome
             do {
-                outcome = .success(try await Explorer.search(call, options))
+                outcome = .success(try await call.exclusively { try await Explorer.search(call, options) })
             } catch let failure as ExplorationFailure {
                 outcome = .failure(failure)
             }

@@ -29,6 +29,7 @@ struct ExploreCall: Sendable {
     }
 
     private static let counts: Locked<[String: Int]> = Locked([:])
+    private static let busyPlaces: Locked<Set<String>> = Locked([])
     /// By test case, and then by `key`.
     private static let outcomes: Locked<[String: [String: Outcome]]> = Locked([:])
 
@@ -36,6 +37,7 @@ struct ExploreCall: Sendable {
     let filter: String
     let key: String
     private let testCase: String
+    private let place: String
 
     init(at location: String) throws {
         guard let test = Test.current else { throw AppError("`explore` must be called from a test of Swift Testing") }
@@ -45,13 +47,26 @@ struct ExploreCall: Sendable {
         let ids: [Substring] = description.components(separatedBy: "bytes: [").dropFirst().map {
             $0.prefix { $0 != "]" }
         }
-        testCase = "\(test.id) \(ids.joined(separator: ";"))"
+        // It tells cases apart whose arguments look the same, such as two objects.
+        let discriminator: Substring =
+            description.components(separatedBy: "discriminator: ").dropFirst().last?.prefix(while: \.isNumber) ?? ""
+        testCase = "\(test.id) \(ids.joined(separator: ";")) \(discriminator)"
         let place: String = "\(testCase) \(location)"
         let number: Int = Self.counts.withLock { counts in
             counts[place, default: 0] += 1
             return counts[place, default: 0]
         }
+        self.place = place
         key = "\(place) \(number)"
+    }
+
+    /// Runs `body` unless another call from the same line is running. A worker could count those in another order.
+    func exclusively<Value>(_ body: () async throws -> Value) async throws -> Value {
+        guard Self.busyPlaces.withLock({ $0.insert(place).inserted }) else {
+            throw AppError("one test calls `explore` concurrently from the same line; use a parameterized test")
+        }
+        defer { _ = Self.busyPlaces.withLock { $0.remove(place) } }
+        return try await body()
     }
 
     func remember(_ outcome: Outcome) {
