@@ -2,6 +2,15 @@ import Foundation
 
 /// The budget and the faults of an exploration.
 public struct ExplorationOptions: Sendable {
+    /// Whether `explore` works on this system, which is Linux on x86-64 or ARM64. Use it as `@Test(.enabled(if:))`.
+    public static var isSupported: Bool {
+        #if os(Linux) && (arch(x86_64) || arch(arm64))
+            true
+        #else
+            false
+        #endif
+    }
+
     /// The number of seeded runs after the single faults. Each has another order of tasks, and up to four faults. 0 or more.
     public var combinations: Int
     /// If set, seeded runs go on until this much real time has passed, in place of `combinations`.
