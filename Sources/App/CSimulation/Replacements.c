@@ -79,6 +79,12 @@ REPLACE(ssize_t, getrandom, (void *bytes, size_t count, unsigned flags)) {
     return (ssize_t)count;
 }
 
+REPLACE(int, getentropy, (void *bytes, size_t count)) {
+    if (!sim_is_here) return real_getentropy(bytes, count);
+    fill(bytes, count);
+    return 0;
+}
+
 // Foundation's UUIDs and SQLite read a few bytes from a device. Returns -1 for any other path.
 static int open_random(const char *path) {
     if (!sim_is_here || (strcmp(path, "/dev/urandom") != 0 && strcmp(path, "/dev/random") != 0)) return -1;
@@ -207,6 +213,16 @@ REPLACE(void, dispatch_activate, (void *source)) {
     sim_schedule(moment(timer.when), (SimWork){run_function, dispatch_get_context(source), (void *)timer.function});
 }
 
+// libdispatch changes the width of a queue, and destroys its specific values, on a thread of its own. It starts one if its idle
+// threads have ended, which would be reported as an escape. The width has no effect here, and the values leak.
+REPLACE(void, dispatch_queue_set_width, (void *queue, long width)) {
+    if (!sim_is_here) real_dispatch_queue_set_width(queue, width);
+}
+
+REPLACE(void, dispatch_queue_set_specific, (void *queue, const void *key, void *value, Function destructor)) {
+    real_dispatch_queue_set_specific(queue, key, value, sim_is_here ? NULL : destructor);
+}
+
 // MARK: Escapes
 
 REPLACE(void, dispatch_source_set_event_handler, (void *source, void *block)) {
@@ -262,7 +278,8 @@ void sim_replace_functions(void) {
         ENTRY(dispatch_source_set_timer), ENTRY(dispatch_source_set_event_handler_f), ENTRY(dispatch_activate),
         ENTRY(dispatch_source_set_event_handler), ENTRY(dispatch_group_async), ENTRY(dispatch_semaphore_wait),
         ENTRY(pthread_create), ENTRY(socket), ENTRY(eventfd_write), ENTRY(posix_spawn),
-        ENTRY(sleep), ENTRY(nanosleep), ENTRY(dispatch_group_notify),
+        ENTRY(sleep), ENTRY(nanosleep), ENTRY(dispatch_group_notify), ENTRY(dispatch_queue_set_width),
+        ENTRY(dispatch_queue_set_specific), ENTRY(getentropy),
     };
     sim_redirect(all, sizeof all / sizeof *all);
 }
