@@ -40,6 +40,9 @@ struct PollTracker {
         changes.removeValue(forKey: path)?.signal.send()
     }
 
+    /// Records that a task does more than poll. Delaying its next read would hold up that other work too.
+    mutating func noteWork(of task: UInt64) { lastReads[task] = nil }
+
     /// Records a read, and returns whether it repeats the task's last one on an unchanged database.
     mutating func isIdle(task: UInt64, _ statements: [RecordingConnection.Statement], on path: String?) -> Bool {
         let read: Read = Read(statements: statements, change: change(of: path), time: apus_sim_now())

@@ -1,5 +1,6 @@
 import ApusChannels
 import ApusPrimitives
+import CSimulation
 import Foundation
 import HTTPTypes
 import NIOCore
@@ -81,6 +82,7 @@ extension World: SimulatedListener, SimulatedNetwork {
     /// - Throws: the error of the handler, `IOError` or `CancellationError`.
     func transmit<Reply>(_ exchange: Exchange<Reply>, to callee: SimulatedProcess) async throws -> Reply {
         let caller: SimulatedProcess = current
+        polls.noteWork(of: apus_sim_task())
         await caller.stopIfCrashed()
         try Task.checkCancellation()
         var possible: [Fault] = [.lostRequest, .lostResponse, .reorderedRequest, .delayedRequest, .delayedResponse]

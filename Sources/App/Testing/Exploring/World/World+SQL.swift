@@ -15,6 +15,7 @@ extension World: SQLSimulator {
         on path: String?, _ body: @escaping Body<T>, run: (@escaping Body<T>) async throws -> T
     ) async throws -> T {
         let process: SimulatedProcess = current
+        polls.noteWork(of: apus_sim_task())
         let fault: Locked<Fault?> = Locked(nil)
         let task: UInt = apus_sim_task_address()
         do {
