@@ -15,6 +15,9 @@ PREFIX ?= $(if $(filter 0,$(shell id -u)),/usr/local,$(HOME)/.local)
 SEEDS ?= 2000
 PROVE_SEEDS ?= 100000
 
+# How long the shop is explored, in minutes. All single faults are tried even if they take longer.
+export APUS_EXPLORE_MINUTES ?= 45
+
 # How long a cluster of real processes is attacked, and from which seed.
 ATTACK_SECONDS ?= 300
 SEED ?= 1
@@ -36,7 +39,7 @@ TSAN_SECONDS ?= 20
 # The package that benchmarks measure.
 UNPACKED = $(or $(PACKAGE),.build/unpacked)
 
-.PHONY: unpacked help install run run-cluster flash-sale profile-orders package check release-check test prove prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-dns bench-edge bench-gateway bench-growth bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-scale bench-sql bench-shards bench-sites bench-telemetry bench-transactions smoke soak format lint tidy clean
+.PHONY: unpacked help install run run-cluster flash-sale profile-orders package check release-check test prove prove-shop prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-dns bench-edge bench-gateway bench-growth bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-scale bench-sql bench-shards bench-sites bench-telemetry bench-transactions smoke soak format lint tidy clean
 
 help:
 	@echo 'Run:'
@@ -58,6 +61,7 @@ help:
 	@echo 'Check a release:'
 	@echo '  release-check       build the package and check it against earlier releases;  PARTS="api examples package smoke samples tutorial"'
 	@echo '  prove               run every test with the full searches, 100,000 Raft clusters and prove-package;  takes hours'
+	@echo '  prove-shop          the part of prove that explores the shop and its planted mistakes;  APUS_EXPLORE_MINUTES=45 APUS_SEED=1'
 	@echo '  prove-package       test the package, its units, the image, Apus as a dependency, and three sites, as root'
 	@echo '  attack              inject faults into three members of the control plane, as root;  ATTACK_SECONDS=300 SEED=1'
 	@echo 'Measure:'
@@ -118,13 +122,21 @@ test:
 	@Tests/System/Packaging/units.py
 
 # What only long searches find; APUS_SEED=7 does one seed of each again.
+# scripts/test prints only failures, so the report of the exploration is read from its log.
+PROVE_TESTS = APUS_PROVE=1 scripts/test --logs .build/prove $(1) && grep -a '^Explored' .build/prove/ShopTests-ShopExplorationTests.log
+
 prove:
 	@scripts/prepare test
 	scripts/build --build-tests
-	@APUS_PROVE=1 scripts/test
+	@$(call PROVE_TESTS)
 	Tests/Simulation/scripts/simulate $(if $(APUS_SEED),--seed $(APUS_SEED),--seeds $(PROVE_SEEDS))
 	$(MAKE) bench-edge
 	$(MAKE) prove-package
+
+prove-shop:
+	@scripts/prepare test
+	scripts/build --build-tests
+	@$(call PROVE_TESTS,ShopTests.ShopExplorationTests)
 
 prove-package: package
 	@scripts/prepare prove

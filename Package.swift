@@ -778,7 +778,7 @@ house.tests(
     on: [
         "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
         "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Console", "Deployment", "Consistency", "Sites",
-        "Storage", "Postgres", "Runtime", "App", "Etcd", "Placement", "Mail",
+        "Storage", "Postgres", "Runtime", "App", "Etcd", "Placement", "Mail", "Testing",
     ], support: ["TestSupport"],
     using: [
         .argumentParser, .asyncHTTPClient, .crypto, .httpTypes, .jwtKit, .lifecycle, .logging, .nioCore, .nioHTTP1,

@@ -23,7 +23,7 @@ struct ShopAudit: Sendable {
         return try await open(after: [])
     }
 
-    private init(_ snapshots: [AuditSnapshot], gone: [String], pageSize: Int) async throws {
+    init(_ snapshots: [AuditSnapshot], gone: [String], pageSize: Int) async throws {
         func read(_ excerpt: (AuditSnapshot) async throws -> Books) async throws -> [Books] {
             var excerpts: [Books] = []
             for snapshot in snapshots { excerpts.append(try await excerpt(snapshot)) }

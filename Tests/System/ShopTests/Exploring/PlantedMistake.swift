@@ -1,0 +1,112 @@
+import Foundation
+import Testing
+
+@testable import ApusTesting
+@testable import shop
+
+/// An ordinary mistake in the shop. Most are SQL triggers that do what the wrong code would, so the shop needs no switches.
+enum PlantedMistake: String, CaseIterable, Codable, Sendable {
+    /// The cart does not remember the Idempotency-Key of an addition.
+    case cartKeyIsLost
+    /// The order does not remember the Idempotency-Key of its checkout.
+    case orderKeyIsLost
+    /// A repeated reservation takes the stock again.
+    case reservesTwice
+    /// A repeated confirmation sells the stock again.
+    case sellsTwice
+    /// A repeated compensation returns the stock again.
+    case releasesTwice
+    /// The compensation leaves the stock reserved.
+    case neverReleases
+    /// The compensation deletes the reservation, so nothing rejects a late try.
+    case lacksBarrier
+    /// A charge that was interrupted takes the money again.
+    case chargesTwice
+    /// A repeated refund pays again.
+    case refundsTwice
+    /// The mailer keeps no record of what it has sent.
+    case mailsTwice
+
+    /// A part of the reason of the failure that it must cause.
+    var symptom: String {
+        switch self {
+        case .cartKeyIsLost: "the order is not what the buyer chose"
+        case .orderKeyIsLost: "one checkout has made two orders"
+        case .reservesTwice, .neverReleases: "the sum of open reservations"
+        case .sellsTwice, .releasesTwice: "sold"
+        case .lacksBarrier: "holds stock for an order that is cancelled"
+        case .chargesTwice, .refundsTwice: "its balance should be"
+        case .mailsTwice: "must have one mail"
+        }
+    }
+
+    func plant(in shop: SimulatedShop) async throws {
+        guard let (part, event, action) = trigger else { return Self.sendMails(of: shop) }
+        for database in try shop.app.databases(of: part.rawValue) {
+            try await database.execute("CREATE TRIGGER planted \(raw: event) BEGIN \(raw: action); END")
+        }
+    }
+
+    private var trigger: (part: ShopPart, event: String, action: String)? {
+        func change(of table: String, from old: String, to new: String) -> String {
+            "AFTER UPDATE ON \(table) WHEN OLD.state = '\(old)' AND NEW.state = '\(new)'"
+        }
+        func move(from source: String, to target: String) -> String {
+            """
+            UPDATE products SET \(source) = \(source) - 1, \(target) = \(target) + 1
+            WHERE id = '\(SimulatedSale.plentiful)' AND \(source) > 0
+            """
+        }
+        let own: String = "order_id = NEW.order_id"
+        return switch self {
+        case .cartKeyIsLost: (.cart, "BEFORE INSERT ON cart_keys", "SELECT RAISE(IGNORE)")
+        case .orderKeyIsLost:
+            (.order, "AFTER INSERT ON orders", "UPDATE orders SET idempotency_key = NULL WHERE id = NEW.id")
+        case .reservesTwice:
+            (.inventory, change(of: "reservations", from: "held", to: "held"), move(from: "available", to: "reserved"))
+        case .sellsTwice:
+            (
+                .inventory, change(of: "reservations", from: "committed", to: "committed"),
+                move(from: "available", to: "sold")
+            )
+        case .releasesTwice:
+            (
+                .inventory, change(of: "reservations", from: "released", to: "released"),
+                move(from: "reserved", to: "available")
+            )
+        case .neverReleases:
+            (
+                .inventory, change(of: "reservations", from: "held", to: "released"),
+                move(from: "available", to: "reserved")
+            )
+        case .lacksBarrier:
+            (
+                .inventory, change(of: "reservations", from: "held", to: "released"),
+                "DELETE FROM reservation_lines WHERE \(own); DELETE FROM reservations WHERE \(own)"
+            )
+        case .chargesTwice:
+            (
+                .payment, change(of: "charges", from: "pending", to: "pending"),
+                "INSERT INTO ledger VALUES (NEW.order_id, NEW.order_id, 'charge', 2 * NEW.amount, NEW.currency, 0)"
+            )
+        case .refundsTwice:
+            (
+                .payment, change(of: "charges", from: "refunded", to: "refunded"),
+                "UPDATE ledger SET amount = amount - NEW.amount WHERE \(own) AND kind = 'refund'"
+            )
+        case .mailsTwice: nil
+        }
+    }
+
+    /// Takes each file out of the spool, as `MailRelay` does, but without the receipt that keeps it from being written again.
+    private static func sendMails(of shop: SimulatedShop) {
+        let spool: String = shop.data.appending(path: "mail").path
+        shop.app.world.host.spawn {
+            while (try? await Task.sleep(for: .milliseconds(100))) != nil {
+                for name in ((try? Mails.names(in: shop.data.path)) ?? []).sorted() where name.hasSuffix(".eml") {
+                    rename("\(spool)/\(name)", "\(spool)/\(name).\(UUID())")
+                }
+            }
+        }
+    }
+}
