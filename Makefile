@@ -39,7 +39,7 @@ TSAN_SECONDS ?= 20
 # The package that benchmarks measure.
 UNPACKED = $(or $(PACKAGE),.build/unpacked)
 
-.PHONY: unpacked help install run run-cluster flash-sale profile-orders package check release-check test prove prove-shop prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-dns bench-edge bench-gateway bench-growth bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-scale bench-sql bench-shards bench-sites bench-telemetry bench-transactions smoke soak format lint tidy clean
+.PHONY: unpacked help install run run-cluster flash-sale profile-orders package check release-check test test-peers test-bundle prove prove-shop prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-dns bench-edge bench-gateway bench-growth bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-scale bench-sql bench-shards bench-sites bench-telemetry bench-transactions smoke soak format lint tidy clean
 
 help:
 	@echo 'Run:'
@@ -115,11 +115,18 @@ release-check:
 	@scripts/prepare package
 	scripts/release-check $(PARTS)
 
+# Debian's packages come first, because they may replace headers that the build reads. The rest is installed beside the build.
 test:
-	@scripts/prepare test
-	scripts/build --build-tests
+	@scripts/prepare test --debian
+	@$(MAKE) --no-print-directory --jobs 2 test-peers test-bundle
 	@scripts/test
 	@Tests/System/Packaging/units.py
+
+test-peers:
+	@scripts/prepare test
+
+test-bundle:
+	scripts/build --build-tests
 
 # What only long searches find; APUS_SEED=7 does one seed of each again.
 # scripts/test prints only failures, so the report of the exploration is read from its log.
