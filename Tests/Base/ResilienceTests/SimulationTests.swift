@@ -7,7 +7,7 @@ import Testing
 ///
 /// Every test prints its row of the table in Benchmarks/Base/resilience/RESULTS.md: `make resilience-figures`.
 @Suite struct SimulationTests {
-    private static let seeds = Search.seeds(3, of: 1...10)
+    private static let seeds = Search.seeds(1, of: 1...10)
 
     private struct Pair {
         let seed: UInt64

@@ -73,11 +73,10 @@ import Testing
         ]
         for _ in 0..<3_000 {
             let text = (0..<random.next(below: 9)).map { _ in pieces[random.next(below: pieces.count)] }.joined()
+            let isAccepted =
+                (try? JSONSerialization.jsonObject(with: Data(text.utf8), options: .fragmentsAllowed)) != nil
             // Foundation lets a comma stand before a closing bracket.
-            let isLax = text.replacing(/"[^"]*"/, with: "s").contains(/, *[\]}]/)
-            let isJSON =
-                !isLax
-                && (try? JSONSerialization.jsonObject(with: Data(text.utf8), options: .fragmentsAllowed)) != nil
+            let isJSON = isAccepted && !text.replacing(/"[^"]*"/, with: "s").contains(/, *[\]}]/)
             #expect(((try? values(text))?.count == 1) == isJSON, "seed \(seed): \(text)")
         }
     }

@@ -217,7 +217,7 @@ import Testing
     }
 
     /// Instances come and go, lose the store and their answers; what is admitted stays within what the manual says.
-    @Test(arguments: 1...8 as ClosedRange<UInt64>)
+    @Test(arguments: Search.seeds(3, of: 1...8))
     func `what is admitted keeps the bound under any faults`(_ seed: UInt64) async throws {
         var random = SeededRandom(seed: seed)
         let permits = 50

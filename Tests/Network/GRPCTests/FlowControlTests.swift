@@ -83,7 +83,7 @@ import Testing
         settings.http2.streamWindow = window
         var own = GRPCClientSettings()
         own.http2.streamWindow = window
-        let size = window == 1 ? 300 : 1_000_000
+        let size = min(100 * window, 1_000_000)
         let echo = GRPCService("test.Echo") { service in
             service.onLoop(raw: "Unary") { request, _ in request }
             service.stream(raw: "Stream") { requests, replies, _ in

@@ -11,10 +11,12 @@ import Testing
         let folder = try TemporaryDirectory()
         let process = Process()
         process.executableURL = try BuiltProgram.url("attack")
-        let seconds = environment["APUS_ATTACK_SECONDS"] ?? "\(Search.count(60, of: 300))"
+        let seconds = environment["APUS_ATTACK_SECONDS"] ?? "\(Search.count(30, of: 300))"
+        // Its first 30 seconds have eight of the ten faults, most of them at the leader.
+        let seed = Search.seed(5441)
         process.arguments = [
             "--program", "\(try BuiltProgram.url("apus").path) server", "--folder", folder.file("members"),
-            "--seconds", seconds, "--seed", environment["APUS_ATTACK_SEED"] ?? "\(Search.seed(1))",
+            "--seconds", seconds, "--seed", environment["APUS_ATTACK_SEED"] ?? "\(seed)",
         ]
         let output = Pipe()
         process.standardOutput = output

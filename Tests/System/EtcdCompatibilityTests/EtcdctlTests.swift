@@ -8,6 +8,7 @@ import Testing
     func `etcdctl prints the same, of one node and of three`() async throws {
         var words = ["timeout", "580", ForeignProgram.tests.appending(path: "System/scripts/compare-etcdctl").path]
         words += Contender.isEtcd ? ["--self"] : ["--apus", try BuiltProgram.url("apus").path]
+        if !Search.isWhole { words.append("--quick") }
         print(try await ForeignProgram(words).run().split(separator: "\n").suffix(70).joined(separator: "\n"))
     }
 }

@@ -8,12 +8,12 @@ import Testing
 
 /// What every store must do, over a real etcd and over `apus server`, one member and three.
 @Suite struct ConformanceTests {
-    @Test(.timeLimit(.minutes(5)), arguments: [1, 3])
+    @Test(.timeLimit(.minutes(5)), arguments: [1, 3].prefix(Search.count(1, of: 2)))
     func etcd(members: Int) async throws {
         try await Self.check(EtcdServer(.etcd(), count: members))
     }
 
-    @Test(.timeLimit(.minutes(5)), arguments: [1, 3])
+    @Test(.timeLimit(.minutes(5)), arguments: [3, 1].prefix(Search.count(1, of: 2)))
     func apus(members: Int) async throws {
         try await Self.check(EtcdServer(.apus(), count: members))
     }

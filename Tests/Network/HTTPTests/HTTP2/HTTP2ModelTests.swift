@@ -8,7 +8,7 @@ import Testing
 /// A client and a server on a wire that cuts and delays, against a naive model: every byte arrives once and in order, no
 /// window is passed, every stream closes once, and in the end everything does.
 struct HTTP2ModelTests {
-    @Test(arguments: Search.seeds(15, of: 0...59)) func everythingArrives(_ seed: UInt64) throws {
+    @Test(arguments: Search.seeds(8, of: 0...59)) func everythingArrives(_ seed: UInt64) throws {
         let model = HTTP2Model(seed: seed)
         for step in 0..<400 {
             model.act()

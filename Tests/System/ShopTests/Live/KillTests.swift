@@ -8,12 +8,13 @@ import Testing
 extension LiveTests {
     /// `kill -9` at any moment, while many customers order, loses nothing and doubles nothing.
     struct KillTests {
-        @Test(.timeLimit(.minutes(5)), arguments: LiveShop.variants)
+        @Test(.timeLimit(.minutes(5)), arguments: LiveShop.provedVariants)
         func theBooksAreRightAfterManyKills(variant: [String: String]) async throws {
             try await run(LiveShop(environment: variant), kills: Search.count(6, of: 36))
         }
 
-        @Test(.timeLimit(.minutes(10)), arguments: LiveShop.provedVariants)
+        /// The slice has each variant once: the first on SQLite, and the others here.
+        @Test(.timeLimit(.minutes(10)), arguments: LiveShop.variants.dropFirst(Search.count(1, of: 0)))
         func `the books are right on PostgreSQL, which is killed too`(variant: [String: String]) async throws {
             let server = try await PostgresServer()
             try await run(

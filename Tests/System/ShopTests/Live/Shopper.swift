@@ -1,6 +1,7 @@
 import ApusPrimitives
 import ApusResilience
 import Foundation
+import TestSupport
 
 @testable import shop
 
@@ -15,6 +16,10 @@ struct Shopper: Sendable {
         "nest-box", "field-guide", "sky-notebook", "enamel-mug", "call-player", "star-map", "first-light-print",
     ]
 
+    /// An order whose bank never answers is retried for up to 23 seconds, and the test must wait for its end. So the slice
+    /// has that card only among a shopper's first purchases.
+    private static let earlyPurchases: Int = Search.count(8, of: .max)
+
     /// An order that was placed, and how to repeat it.
     private struct Purchase {
         let key: String
@@ -27,7 +32,8 @@ struct Shopper: Sendable {
         var purchases: [Purchase] = []
         while !record.isFinished {
             try await fillCart(customer, using: &random)
-            let purchase = Purchase(key: "\(customer.email)-\(purchases.count + 1)", card: Self.card(using: &random))
+            let card = Self.card(isEarly: purchases.count < Self.earlyPurchases, using: &random)
+            let purchase = Purchase(key: "\(customer.email)-\(purchases.count + 1)", card: card)
             purchases.append(purchase)
             if Int.random(in: 0..<6, using: &random) == 0 {
                 let session = customer
@@ -57,13 +63,13 @@ struct Shopper: Sendable {
     }
 
     /// Most are approved; the others decline, take their time, or the bank takes the money without saying so.
-    private static func card(using random: inout SeededRandom) -> TestCard {
+    private static func card(isEarly: Bool, using random: inout SeededRandom) -> TestCard {
         switch Int.random(in: 0..<40, using: &random) {
         case ..<26: .approves
         case ..<32: .declines
         case ..<34: .isSlow
         case ..<39: .failsAfterCharging
-        default: .alwaysFailsAfterCharging
+        default: isEarly ? .alwaysFailsAfterCharging : .failsAfterCharging
         }
     }
 

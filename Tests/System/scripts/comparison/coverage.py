@@ -10,6 +10,8 @@ SHORT = {"-w": "--write-out", "-i": "--interactive", "-l": "--listen", "-d": "--
 # What speaks to no server.
 LEFT_OUT = {"completion bash", "completion fish", "completion powershell", "completion zsh", "help", "migrate"}
 LEFT_OUT_FLAGS = {"--help", "--debug", "--discovery-srv", "--discovery-srv-name", "--insecure-discovery"}
+# They act after `check` has written its load.
+LOAD_FLAGS: set[str] = {"--auto-compact", "--auto-defrag"}
 
 
 def helps(*words):
@@ -36,15 +38,16 @@ def command(words, commands):
     return words[0]
 
 
-def missing(compared):
+def missing(compared, without_load):
     """How many commands and flags there are, and those that none of `compared` had, which are lists of words."""
     commands = all_commands()
     shared = flags(helps(), "OPTIONS") - LEFT_OUT_FLAGS
     wanted = {("", flag) for flag in shared}
+    left_out = LEFT_OUT_FLAGS | LOAD_FLAGS if without_load else LEFT_OUT_FLAGS
     for name in commands:
         if name not in LEFT_OUT:
             wanted.add((name, ""))
-            wanted |= {(name, flag) for flag in flags(helps(*name.split()), "OPTIONS") - LEFT_OUT_FLAGS}
+            wanted |= {(name, flag) for flag in flags(helps(*name.split()), "OPTIONS") - left_out}
     found = set()
     for words in compared:
         name = command(words, commands)
