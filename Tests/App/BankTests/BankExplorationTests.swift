@@ -10,6 +10,16 @@ struct Only<Subject: Component>: App {
     static var components: [any Component.Type] { [Subject.self] }
 }
 
+/// Prepares a transaction, and never ends it.
+struct Forgetful: Component {
+    static let prepare: RPCMethod<NoContent, NoContent> = .init("Forgetful.Prepare", .idempotent)
+
+    static func build(_ app: ComponentContext) {
+        let database: any PreparingDatabase = app.externalDatabase("east")
+        app.expose(prepare, to: .anyone) { _ in try await database.prepare(as: "branch") { _ in NoContent() } }
+    }
+}
+
 struct BankExplorationTests {
     private let options: ExplorationOptions = ExplorationOptions(combinations: Search.count(2, of: 500))
 
@@ -36,6 +46,15 @@ struct BankExplorationTests {
             #expect(balances.checking + balances.savings == 20_000)
             #expect([10_000, 12_500].contains(balances.savings))
         }
+    }
+
+    @Test func `a transaction that stays prepared fails the exploration`() async throws {
+        var options: ExplorationOptions = ExplorationOptions(combinations: 0)
+        options.timeLimit = .seconds(10)
+        let failure: ExplorationFailure? = await #expect(throws: ExplorationFailure.self) {
+            try await Only<Forgetful>.explore(options, { try await $0.call(Forgetful.prepare) }, check: { _ in })
+        }
+        #expect(failure?.reason == "The application does not settle: a transaction is prepared in east.")
     }
 
     @Test func `a payment is in one file, even if the holder of the lock is paused past its lease`() async throws {

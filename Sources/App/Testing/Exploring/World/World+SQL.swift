@@ -77,7 +77,7 @@ extension World: SQLSimulator {
         if let fault {
             Trace.note("\(process.name) \(text): \(fault)", as: .fault, frames: recorder.frames)
             apply(fault, to: process)
-        } else if !own.isEmpty, faults.isRunning {
+        } else if !own.isEmpty, faults.isRunning, process !== host {
             Trace.note("\(process.name) \(text)", frames: recorder.frames)
         }
         if fault == .crashBefore || fault == .crashAfter { crash(process) }
