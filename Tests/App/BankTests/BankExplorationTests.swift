@@ -38,7 +38,10 @@ struct BankExplorationTests {
 
     @Test func `a transfer between two databases conserves money and happens once`() async throws {
         try await Only<Savings>.explore(options) { app in
+            // The second database rejects this one, when the first has prepared it.
+            async let overdraft: NoContent? = try? app.call(Savings.move, Transfer(id: "2", cents: -20_000), as: "ada")
             try await app.call(Savings.move, Transfer(id: "1", cents: 2_500), as: "ada")
+            #expect(await overdraft == nil)
             try await app.settled()
             #expect(try await app.call(Savings.balances, as: "ada").savings == 12_500)
         } check: { app in
@@ -49,8 +52,6 @@ struct BankExplorationTests {
     }
 
     @Test func `a transaction that stays prepared fails the exploration`() async throws {
-        var options: ExplorationOptions = ExplorationOptions(combinations: 0)
-        options.timeLimit = .seconds(10)
         let failure: ExplorationFailure? = await #expect(throws: ExplorationFailure.self) {
             try await Only<Forgetful>.explore(options, { try await $0.call(Forgetful.prepare) }, check: { _ in })
         }
