@@ -59,6 +59,9 @@ struct BankExplorationTests {
     }
 
     @Test func `a payment is in one file, even if the holder of the lock is paused past its lease`() async throws {
+        var options: ExplorationOptions = options
+        // The pause must also outlast the interval of the job.
+        options.delay = .seconds(20)
         try await Only<Clearing>.explore(options) { app in
             try await app.call(Clearing.pay, Payment(id: "1", cents: 1_200), as: "ada")
             while try await app.count(Clearing.self, "files") == 0 { try await app.advance(by: .seconds(5)) }
