@@ -167,6 +167,14 @@ extension RecordingTests {
             #expect("\(batch.spans)".contains("INSERT INTO apus_outbox") && !"\(batch.spans)".contains("secret"))
         }
 
+        @Test(arguments: [false, true]) func `a commit of SQLite is a span only if it is slow`(isSlow: Bool) async throws {
+            let database = try SQLiteDatabase.inMemory()
+            let batch = try await recorded(TraceSampling(share: 1, slowAfter: isSlow ? .zero : nil)) {
+                try await database.migrate(Outbox.migrations)
+            }
+            #expect(batch.paths.contains("tests: sqlite commit") == isSlow)
+        }
+
         @Test func `the span of a compensated saga or a failed workflow has an error`() async throws {
             let database = try SQLiteDatabase.inMemory()
             try await database.migrate(SagaCoordinator.migrations + WorkflowWorker.migrations)

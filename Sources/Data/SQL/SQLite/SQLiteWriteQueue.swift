@@ -119,7 +119,10 @@ final class SQLiteWriteQueue: Sendable {
 
     private func commit(_ database: Database) throws {
         log?.watch(database)
+        let start: MonotonicTime? = SQLSpan.start
         try database.cachedStatement(sql: "COMMIT").run()
+        // It belongs to no trace, so it is kept only if it is slow. That tells a slow disk from a wait for another writer.
+        SQLSpan.end(since: start, error: nil) { SQLSpan.Notes(span: SQLSpan("commit", on: "sqlite")) }
         commits.increment()
     }
 
