@@ -3,6 +3,7 @@ public import ApusObservability
 import ApusPrimitives
 import ApusRPC
 import ApusResilience
+import ApusStorage
 public import ApusSQL
 import Logging
 
@@ -70,9 +71,25 @@ public final class ComponentDatabase: SQLDatabase {
     func status() async -> HealthStatus {
         if health.beginProbe() {
             // `following` records what the failure means.
-            _ = try? await Deadline.within(Self.probeTimeout) { try await self.transaction(self.mark.advance) }
+            try? await Deadline.within(Self.probeTimeout) {
+                if await !self.leavesMarkToOthers() { _ = try await self.advanceMark() }
+            }
         }
         return health.status
+    }
+
+    func advanceMark() async throws -> Installation.Mark? {
+        let (advanced, written) = try await transaction { [mark] in (try mark.advance($0), ContinuousClock.now) }
+        guard let advanced else { return nil }
+        health.pacing.withLock { $0.recordAdvance(to: advanced.generation, commit: written.duration(to: .now), at: .now) }
+        return advanced
+    }
+
+    /// Returns whether this process should skip a periodic advance; see `MarkPacing`.
+    func leavesMarkToOthers() async -> Bool {
+        guard isFile, health.pacing.withLock({ $0.isDiskSlow(at: .now) }), let current = try? await read(mark.read)
+        else { return false }
+        return health.pacing.withLock { $0.observe(current.generation, at: .now) }
     }
 
     func verifyIfSmall() async throws {

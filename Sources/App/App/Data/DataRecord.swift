@@ -97,7 +97,7 @@ struct DataRecord: Sendable {
         var failure: (any Error)?
         for database in databases {
             do {
-                let mark = try await database.transaction(database.mark.advance)
+                let mark = try await database.advanceMark()
                 let part = Installation.Part.inspected(database.name, mark: mark)
                 if database.isControl { try inseparable.add([part]) } else { parts.append(part) }
             } catch {
@@ -112,8 +112,12 @@ struct DataRecord: Sendable {
     func maintenance(of databases: [ComponentDatabase], logger: Logger) -> PeriodicWork {
         PeriodicWork(name: "checking the databases", pause: { Self.interval }, logger: logger) {
             for database in databases { try await database.verifyIfNeeded() }
+            var due: [ComponentDatabase] = []
             // On PostgreSQL, a failover to a standby that lags slightly must not keep the application from starting.
-            try await advance(databases.filter(\.isFile))
+            for database in databases where database.isFile {
+                if await !database.leavesMarkToOthers() { due.append(database) }
+            }
+            try await advance(due)
         }
     }
 

@@ -22,6 +22,7 @@ final class DatabaseHealth: Sendable {
         var lastProbe: ContinuousClock.Instant?
     }
 
+    let pacing: Locked<MarkPacing> = Locked(MarkPacing())
     private let state: Locked<State> = Locked(State())
     private let logger: Logger
 

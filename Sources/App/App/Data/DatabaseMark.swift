@@ -30,7 +30,7 @@ struct DatabaseMark: Sendable {
         if let identity { try connection.execute("UPDATE \(raw: table) SET id = \(identity)") }
     }
 
-    fileprivate func read(_ connection: any SQLConnection) throws -> Installation.Mark? {
+    func read(_ connection: any SQLConnection) throws -> Installation.Mark? {
         try connection.queryOne("SELECT id, generation FROM \(raw: table)").map {
             Installation.Mark(
                 identity: try $0.decode(at: 0), generation: UInt64(clamping: try $0.decode(at: 1, as: Int64.self)))
