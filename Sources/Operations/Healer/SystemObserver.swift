@@ -82,8 +82,7 @@ struct SystemObserver {
     }
 
     private func transactions(in time: ClosedRange<Int64>) async -> [SystemView.Transaction] {
-        let query = SpanQuery(
-            name: "sqlite transaction", slowerThan: Self.slowSpan, time: time, limit: Self.cluesOfAKind)
+        let query = SpanQuery(name: "sqlite commit", slowerThan: Self.slowSpan, time: time, limit: Self.cluesOfAKind)
         return ((try? await telemetry.spans(query)) ?? []).filter { $0.error == nil }.map {
             .init(
                 at: Place($0.origin.service, $0.origin.instance), end: $0.startUnixNanoseconds &+ $0.durationNanoseconds

@@ -64,21 +64,21 @@ struct DiagnosisTests {
         #expect(found.first == "the instance payment-1")
     }
 
-    @Test func `transactions name an instance only if it nearly always ends first, and often`() {
+    @Test func `slow commits name an instance only if they are recent, and stand out from the stalls of the host`() {
         let payment2 = Place("payment", "payment-2")
-        let symptoms = [payment1, payment2].map { Symptom(.latency, at: $0, since: 0) }
-        func first(leaders: [Place]) -> String? {
+        let symptoms: [Symptom] = [payment1, payment2].map { Symptom(.latency, at: $0, since: 0) }
+        func first(_ count: Int, beside others: [Place] = [], age: Int64 = 0) -> String? {
             causes(symptoms) { view in
-                for (round, leader) in leaders.enumerated() {
-                    view.transactions += [payment1, payment2].map {
-                        .init(at: $0, end: Int64(round) * 700_000_000 + ($0 == leader ? 0 : 5_000_000))
-                    }
-                }
+                let end: Int64 = (view.time - age) * 1_000_000
+                view.transactions = (others + Array(repeating: payment2, count: count)).map { .init(at: $0, end: end) }
             }.first
         }
-        #expect(first(leaders: [payment1] + Array(repeating: payment2, count: 7)) == "the instance payment-2")
-        #expect(first(leaders: [payment1, payment2, payment2, payment2]) == "the service payment")
-        #expect(first(leaders: [payment1, payment2, payment2, payment1, payment2]) == "the service payment")
+        let named: [String?] = [first(5), first(8, beside: [payment1]), first(5, beside: [order1, order1, order1])]
+        #expect(named.allSatisfy { $0 == "the instance payment-2" })
+        let unnamed: [String?] = [
+            first(4), first(7, beside: [payment1]), first(7, beside: [order1, order2]), first(9, age: 6_000),
+        ]
+        #expect(unnamed.allSatisfy { $0 == "the service payment" })
     }
 
     @Test func `services that call each other in a ring still get a cause`() {

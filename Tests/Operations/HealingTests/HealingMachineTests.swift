@@ -119,7 +119,7 @@ struct HealingMachineTests {
         ward.system.faults = [.slowDisk(cart2)]
         ward.run(seconds: 20)
         #expect(ward.story == [.seen, .cause, .acted, .helped, .ended] && ward.steps == [.route(cart2, isOn: false)])
-        #expect(ward.said("the instance cart-2: the other instances waited for its commit 6 of 6 times"))
+        #expect(ward.said("the instance cart-2: its disk is slow: it made 6 of the 6 slow commits"))
     }
 
     @Test func `a timeline that is behind holds a remedy back, but not its check`() {

@@ -56,6 +56,14 @@ struct OutlierTests {
         #expect(Diagnosis(symptoms, in: view).causes.first?.description == "the service payment")
     }
 
+    @Test func `the spans of a stall do not hide an instance that uses more CPU`() {
+        var system = ModelSystem(seed: 1)
+        var view: SystemView = system.look()
+        view.clues = Array(repeating: slowSpan(at: Place("payment", "payment-2"), time: view.time), count: 4)
+        let causes: [Cause] = Diagnosis([Symptom(.cpu, at: payment1, since: 0)], in: view).causes
+        #expect(causes.first?.description == "the instance payment-1")
+    }
+
     @Test(arguments: Search.seeds(2, of: 1...200))
     func `no instance is acted on when a busy host slows all instances of a service unevenly`(seed: UInt64) {
         var ward = Ward.withDetectors(seed: seed)

@@ -90,10 +90,9 @@ public struct ModelSystem {
             let isBroken =
                 faults.contains(.broken(service)) || faults.contains(.setting(service)) && settings[service] != nil
             let holder = serving.first { faults.contains(.slowDisk($0.place)) }?.place
-            for instance in serving where holder != nil {
-                view.transactions += (0..<6).map { round in
-                    let wait: Int64 = instance.place == holder ? 0 : 8
-                    return .init(at: instance.place, end: (time - 700 * Int64(round) + wait) * 1_000_000)
+            if let holder {
+                view.transactions += (0..<6).map { (round: Int64) in
+                    SystemView.Transaction(at: holder, end: (time - 700 * round) * 1_000_000)
                 }
             }
             var sum = (failing: 0.0, seconds: 0.0)

@@ -119,8 +119,9 @@ public struct Diagnosis: Sendable {
     /// The instance with the most evidence against it.
     private func suspect(in whole: Cause, direct: [Symptom], clues: [SpanClue]) -> Cause? {
         let own = direct.filter { $0.place.service == whole.service }
-        // All spans together count as much as two symptoms, and a few count less.
-        let clueWeight = 3 / Double(max(clues.count, 3))
+        // All spans together count as much as two symptoms, and a few count less. They say nothing about CPU or memory.
+        let isAboutResources: Bool = direct.allSatisfy { $0.signal == .cpu || $0.signal == .memory }
+        let clueWeight: Double = isAboutResources ? 0 : 3 / Double(max(clues.count, 3))
         let votes = Set(own.map(\.place) + clues.map(\.place)).filter { $0.instance != nil }.sorted().map { place in
             let unshared: [Symptom] = own.filter { $0.place == place && $0.sharedWith.isEmpty }
             let weights: Double = unshared.reduce(0) { $0 + $1.weight * ($1.signal.travels ? 1 : 4) }

@@ -1,31 +1,27 @@
 /// The instance whose slow commits keep the others of its service waiting for their database's one write lock.
 ///
-/// The transactions of all of them take equally long then. But they end in rounds: first those of the instance that had
-/// the lock, and a moment later those that waited for it.
+/// The transactions of all of them take equally long then, but only its commits are slow.
 struct LockHolder {
-    /// A longer pause between two ends, in nanoseconds, begins a new round.
-    private static let pause: Int64 = 100_000_000
-    /// The number of rounds by which it must lead the others. After a stall of the machine any instance is first, and one of two
-    /// is first in three of four rounds more often than not.
-    private static let minLead: Int = 6
-    private static let majority = 0.75
+    private static let minCommits: Int = 5
+    /// The further commits that it needs for each slow one that two instances of any service have both had. Those measure
+    /// the stalls of a busy host, which can hit one instance several times by chance.
+    private static let commitsPerStall: Int = 3
+    /// The maximum age of its last slow commit, in milliseconds.
+    private static let maxAge: Int64 = 5_000
 
     let place: Place
     let reason: String
 
     init?(of service: String, in view: SystemView) {
-        var (rounds, last) = ([[Place]](), Int64(0))
-        for transaction in view.transactions.filter({ $0.place.service == service }).sorted(by: { $0.end < $1.end }) {
-            if rounds.isEmpty || transaction.end &- last > Self.pause { rounds.append([]) }
-            rounds[rounds.count - 1].append(transaction.place)
-            last = transaction.end
-        }
-        let leaders = rounds.filter { Set($0).count > 1 }.map { $0[0] }
-        func leads(_ place: Place) -> Int { leaders.count { $0 == place } }
-        guard let place = leaders.first(where: { Double(leads($0)) >= Self.majority * Double(leaders.count) }),
-            2 * leads(place) - leaders.count >= Self.minLead
+        let commits: [Place: [SystemView.Transaction]] = Dictionary(grouping: view.transactions, by: \.place)
+        let ranked: [String: [(place: Place, count: Int)]] = Dictionary(grouping: commits.keys, by: \.service)
+            .mapValues { $0.map { (place: $0, count: commits[$0]?.count ?? 0) }.sorted { $0.count > $1.count } }
+        let stalls: Int = ranked.values.compactMap { $0.dropFirst().first?.count }.max() ?? 0
+        guard let first = ranked[service]?.first, first.count >= Self.minCommits + Self.commitsPerStall * stalls,
+            commits[first.place]?.contains(where: { $0.end / 1_000_000 >= view.time - Self.maxAge }) == true
         else { return nil }
-        self.place = place
-        reason = "the other instances waited for its commit \(leads(place)) of \(leaders.count) times"
+        place = first.place
+        let all: Int = view.transactions.count { $0.place.service == service }
+        reason = "its disk is slow: it made \(first.count) of the \(all) slow commits of \(service)"
     }
 }

@@ -23,6 +23,14 @@ public struct SymptomJudge: Sendable {
         var symptom: Symptom?
         /// The samples that a restored detector has yet to skip.
         var samplesToSkip: Int = 0
+
+        func isCurrent(at now: Int64) -> Bool { now - sampledAt <= max(SymptomJudge.staleAfter, 3 * pace) }
+    }
+
+    /// A detector as it was before its current excursion, and the top of its band then.
+    private struct Baseline {
+        let detector: AnomalyDetector
+        let limit: Double
     }
 
     private struct Life {
@@ -51,6 +59,9 @@ public struct SymptomJudge: Sendable {
     private static let clockSlackSeconds = 30.0
 
     var metrics: [Key: Metric] = [:]
+    /// A detector widens its band after each excursion, and would miss a fault after a few like it. So it forgets failures
+    /// and slow calls that were a symptom. It still learns shorter blips, and bursts of CPU and memory.
+    private var baselines: [Key: Baseline] = [:]
     private var gathered: [Key: (calls: SystemView.Calls, since: Int64)] = [:]
     private var lives: [Place: Life] = [:]
     private var clocks: [Place: Double] = [:]
@@ -73,10 +84,11 @@ public struct SymptomJudge: Sendable {
             let (age, pace) = (now - metrics.values[index].sampledAt, metrics.values[index].pace)
             symptom.sharedWith = peers.instances(sharing: symptom)
             if symptom.course == .fresh, age > pace + Self.jitter { symptom.course = .stale }
-            if age <= max(Self.staleAfter, 3 * pace) { symptoms.append((metrics.keys[index], symptom)) }
+            if metrics.values[index].isCurrent(at: now) { symptoms.append((metrics.keys[index], symptom)) }
         }
         for key in metrics.keys.filter({ now - (metrics[$0]?.sampledAt ?? now) > Self.forgetAfter }) {
             metrics[key] = nil
+            baselines[key] = nil
         }
         symptoms += states(view).map { (Key(place: $0.place, peer: nil, signal: $0.signal), $0) }
         return symptoms.sorted { ($0.1.since, $0.0) < ($1.1.since, $1.0) }.map(\.1)
@@ -110,6 +122,11 @@ public struct SymptomJudge: Sendable {
         peers.record(value, of: key.signal, at: key.place, peer: key.peer, time: now)
         let (settings, scale, unit) = Self.measure(of: key.signal)
         var metric = metrics[key] ?? Metric(detector: AnomalyDetector(settings), sampledAt: now)
+        let recovered: AnomalyDetector? = baselines[key].flatMap {
+            metric.symptom != nil && value * scale <= $0.limit ? $0.detector : nil
+        }
+        // A symptom that has lapsed, as during a drain, does not come back with a good sample.
+        if let recovered, !metric.isCurrent(at: now) { metric.detector = recovered }
         // A pause in its calls is not its pace.
         (metric.pace, metric.sampledAt) = (min(now - metric.sampledAt, 2 * metric.pace + Self.gathering), now)
         defer { metrics[key] = metric }
@@ -119,8 +136,12 @@ public struct SymptomJudge: Sendable {
         }
         let verdict = metric.detector.observe(value * scale, at: MonotonicTime(nanoseconds: now &* 1_000_000))
         guard verdict.samplesOutside > 0, verdict.direction == .above else {
-            (metric.excursion, metric.symptom) = (nil, nil)
+            if let recovered { metric.detector = recovered }
+            (metric.excursion, metric.symptom, baselines[key]) = (nil, nil, nil)
             return
+        }
+        if metric.excursion == nil, key.signal.travels, let before = metrics[key]?.detector {
+            baselines[key] = Baseline(detector: before, limit: verdict.usual.upperBound)
         }
         let excursion = (since: metric.excursion?.since ?? now, errors: (metric.excursion?.errors ?? 0) + errors)
         metric.excursion = excursion

@@ -32,7 +32,7 @@ public struct SystemView: Sendable {
         }
     }
 
-    /// A slow one, on a database that has one write lock for all instances of its service.
+    /// A transaction whose commit was slow, on a database that has one write lock for all instances of its service.
     public struct Transaction: Sendable {
         public var place: Place
         /// Unix nanoseconds.
