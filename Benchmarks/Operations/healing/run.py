@@ -50,7 +50,7 @@ FAULTS = {
 }
 # What a bad release does before it runs the real program. The first gets ready, and then cannot write to any file.
 RELEASES = {DEPLOY: "trap '' XFSZ; (sleep 4; prlimit --pid $$ --fsize=0) &", CRASHING_DEPLOY: "exit 1"}
-FAULT_SECONDS, LONG_FAULT_SECONDS, LAST_SECONDS, WARM_SECONDS, PATIENCE = 18, 28, 8, 16, 2
+FAULT_SECONDS, LONG_FAULT_SECONDS, LAST_SECONDS, WARM_SECONDS, PATIENCE = 18, 24, 8, 16, 2
 BUSY_FAULTS, BUSY_IDLE_SECONDS = 4, 40
 SIGNIFICANCE = 0.05
 # The standard playbooks, with budgets and durations that allow for a fault every half minute. A drain outlasts its fault, as
@@ -220,6 +220,10 @@ def cluster(arguments, level, flags=(), playbooks=None, buyers=32, spared=("auth
             shop.process.kill()
             shop.process.wait()
             time.sleep(1)
+            if arguments.keep:
+                kept = os.path.join(arguments.keep, f"{arguments.case}-{time.strftime('%H%M%S')}")
+                shutil.copytree(os.path.join(shop.data, "logs"), kept)
+                shutil.copy(os.path.join(folder, "output"), kept)
 
 
 class Visits(collections.namedtuple("Visits", "bad total")):
@@ -488,6 +492,7 @@ def main():
     parser.add_argument("--baseline", action="store_true", help="repeat every fault without a healer")
     parser.add_argument("--favor-console", action="store_true", help="raise the priority of the console, which a debug build needs")
     parser.add_argument("--only", default="", help="a regular expression for the names of faults, such as 'clock|slower'")
+    parser.add_argument("--keep", metavar="DIRECTORY", help="copy the logs of each cluster there")
     parser.add_argument("--rate", type=float, default=6, help="purchases a second")
     parser.add_argument("--width", type=int, default=160, help="of a line of a story")
     arguments = parser.parse_args()

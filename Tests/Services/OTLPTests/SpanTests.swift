@@ -167,7 +167,9 @@ extension RecordingTests {
             #expect("\(batch.spans)".contains("INSERT INTO apus_outbox") && !"\(batch.spans)".contains("secret"))
         }
 
-        @Test(arguments: [false, true]) func `a commit of SQLite is a span only if it is slow`(isSlow: Bool) async throws {
+        @Test(arguments: [false, true]) func `a commit of SQLite is a span only if it is slow`(isSlow: Bool)
+            async throws
+        {
             let database = try SQLiteDatabase.inMemory()
             let batch = try await recorded(TraceSampling(share: 1, slowAfter: isSlow ? .zero : nil)) {
                 try await database.migrate(Outbox.migrations)

@@ -3,8 +3,8 @@ public import ApusObservability
 import ApusPrimitives
 import ApusRPC
 import ApusResilience
-import ApusStorage
 public import ApusSQL
+import ApusStorage
 import Logging
 
 /// The database of a running component, which follows its data when a move takes it elsewhere.
@@ -81,7 +81,9 @@ public final class ComponentDatabase: SQLDatabase {
     func advanceMark() async throws -> Installation.Mark? {
         let (advanced, written) = try await transaction { [mark] in (try mark.advance($0), ContinuousClock.now) }
         guard let advanced else { return nil }
-        health.pacing.withLock { $0.recordAdvance(to: advanced.generation, commit: written.duration(to: .now), at: .now) }
+        health.pacing.withLock {
+            $0.recordAdvance(to: advanced.generation, commit: written.duration(to: .now), at: .now)
+        }
         return advanced
     }
 
