@@ -182,6 +182,11 @@ REPLACE(void, dispatch_async_f, (void *queue, void *context, Function function))
     queue == &_dispatch_main_q ? sim_schedule_job(context, work) : sim_schedule(0, work);
 }
 
+// The Swift runtime asks it whether a block is on the main actor. The simulation's thread runs the blocks of the main queue.
+REPLACE(void, dispatch_assert_queue, (void *queue)) {
+    if (!sim_is_here || queue != &_dispatch_main_q) real_dispatch_assert_queue(queue);
+}
+
 // The Swift runtime sleeps with it.
 REPLACE(void, dispatch_after_f, (uint64_t when, void *queue, void *context, Function function)) {
     if (!sim_is_here) return real_dispatch_after_f(when, queue, context, function);
@@ -279,7 +284,7 @@ void sim_replace_functions(void) {
         ENTRY(dispatch_source_set_event_handler), ENTRY(dispatch_group_async), ENTRY(dispatch_semaphore_wait),
         ENTRY(pthread_create), ENTRY(socket), ENTRY(eventfd_write), ENTRY(posix_spawn),
         ENTRY(sleep), ENTRY(nanosleep), ENTRY(dispatch_group_notify), ENTRY(dispatch_queue_set_width),
-        ENTRY(dispatch_queue_set_specific), ENTRY(getentropy),
+        ENTRY(dispatch_queue_set_specific), ENTRY(getentropy), ENTRY(dispatch_assert_queue),
     };
     sim_redirect(all, sizeof all / sizeof *all);
 }

@@ -41,6 +41,10 @@ import Testing
                     try await timer.start(id: "1", 1)
                     try await Task.sleep(for: .seconds(1))
                     try await draw(into: app.database)
+                case "main":
+                    await withCheckedContinuation { done in
+                        DispatchQueue.main.async { MainActor.assumeIsolated { done.resume() } }
+                    }
                 default: break
                 }
                 return NoContent()
@@ -135,6 +139,15 @@ import Testing
     @Test(arguments: [Opaque(), Opaque()]) func `cases whose arguments look the same are told apart`(_: Opaque) throws {
         // A place that two cases shared would be counted twice.
         #expect(try ExploreCall(at: "here").key.hasSuffix("here 1"))
+    }
+
+    @Test func `a block on the main queue is on the main actor`() async throws {
+        #expect(try await explore("main").points == 1)
+    }
+
+    @Test func `an exploration within another is rejected`() async throws {
+        let failure = try await failure { try await explore("") { _ in try await explore("") } }
+        #expect(failure.reason.contains("within an exploration"), "\(failure)")
     }
 
     @Test func `concurrent calls from one line are rejected`() async throws {

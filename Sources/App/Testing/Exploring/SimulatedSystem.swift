@@ -47,6 +47,7 @@ package struct SimulatedSystem: Sendable {
         check: @escaping Step
     ) async throws -> ExplorationReport {
         try options.validate()
+        guard Simulation.world == nil else { throw AppError("`explore` cannot be called within an exploration") }
         guard ExplorationOptions.isSupported else { throw AppError("`explore` needs Linux on x86-64 or ARM64") }
         let call: ExploreCall = try ExploreCall(at: "\(fileID):\(line)")
         guard let assignment = ExploreCall.assignment else {
