@@ -11,7 +11,7 @@ struct ProjectName {
         array bool codable data date decodable decoder dictionary double duration encodable encoder error int optional
         result sendable set string task void
         anyevent app broker caller component componentcontext event nocontent problem request response rpcmethod sagaoutcome
-        setting sqlmigration stepmethod issue suite test booking bookingrequest bookings mailer seat seats
+        explorationoptions setting sqlmigration stepmethod issue suite test booking bookingrequest bookings mailer seat seats
         algorithms argumentparser asyncalgorithms asynchttpclient atomics builtin collections configuration coremetrics
         crypto darwin dispatch distributed foundation glibc grdb httptypes instrumentation logging metrics network numerics
         observation servicelifecycle synchronization system testing tracing x509 xctest

@@ -119,6 +119,21 @@ struct ProjectTemplate {
                 #expect(second.phase == .compensated)
             }
         }
+
+        // Repeats the scenario with a crash or a lost message at every commit and call, and checks each outcome.
+        @Test(.enabled(if: ExplorationOptions.isSupported))
+        func `no fault sells a seat twice`() async throws {
+            try await \(module).explore { app in
+                async let ada = app.call(Bookings.book, BookingRequest(id: "1", seat: "A1"), as: "ada")
+                async let bob = app.call(Bookings.book, BookingRequest(id: "2", seat: "A1"), as: "bob")
+                _ = try await (ada, bob)
+            } check: { app in
+                let sold = try await app.sagas(of: Bookings.self).count { $0.phase == .succeeded }
+                let held = try await app.count(Seats.self, "holds")
+                #expect(sold <= 1)
+                #expect(held == sold)
+            }
+        }
         """
     }
 
