@@ -22,6 +22,11 @@ class Command:
     output: str
     dev_output: str = ""
 
+    @property
+    def fails(self) -> bool:
+        """Whether the page shows a failed test run."""
+        return re.search("Test run with .* failed", self.output) is not None
+
 
 @dataclass
 class Edit:
@@ -60,7 +65,11 @@ def patched(text: str, diff: str) -> str:
 
 
 def matches(expected: str, output: str) -> bool:
-    """Compares output with the page, in which "…" stands for any text. White space and colours are ignored."""
+    """Compares output with the page, in which "…" stands for any text.
+
+    White space, colours and the times in the timeline of an exploration are ignored.
+    """
+    expected, output = (re.sub(r"^ +\d+\.\d{3} ", "", text, flags=re.M) for text in (expected, output))
     pattern = ".*".join(map(re.escape, re.split("…+", "".join(expected.split()))))
     return re.fullmatch(pattern, re.sub(r"\s|\x1b\[[\d;]*m", "", output)) is not None
 

@@ -122,7 +122,7 @@ class Terminals:
             result = subprocess.run(
                 ["bash", "-ec", "\n".join([*self.definitions, line])], cwd=self.package, stdin=subprocess.DEVNULL,
                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=BUILD_SECONDS, check=False)
-            if result.returncode == 0 and matches(command.output, result.stdout):
+            if (result.returncode != 0) == command.fails and matches(command.output, result.stdout):
                 break
             if not may_repeat or time.monotonic() > began + RETRY_SECONDS:
                 sys.exit(f"FAILED {line}\nexpected:\n{command.output}got status {result.returncode}:\n{result.stdout[-4000:]}")
