@@ -35,6 +35,10 @@ import Testing
         let found = try await #require(throws: ExplorationFailure.self) { try await explore(mistake) }
         #expect(found.reason.hasPrefix("Expectation failed") && found.faults.count <= 3, "\(found)")
         #expect(found.timeline.contains { $0.contains("INSERT holds (MistakenTickets.swift:") }, "\(found)")
+        #expect(found.timeline.contains { $0.hasSuffix("bookings undoes Seats.Hold") }, "\(found)")
+        if mistake == .chargeIsNotIdempotent {
+            #expect(found.timeline.contains { $0.contains("the response is lost (MistakenTickets.swift:") }, "\(found)")
+        }
         let replayed = await #expect(throws: ExplorationFailure.self) {
             try await explore(mistake, ExplorationOptions(replay: found.seed))
         }

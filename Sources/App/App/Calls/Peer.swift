@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 /// A component as other components call it, in the same process or in another.
 public struct Peer: Sendable {
     /// The name of the called component.
@@ -36,6 +38,9 @@ public struct Peer: Sendable {
 
     private func send<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> Output {
         guard let transport else { throw AppError("\(origin) calls \(name) in `build`, before anything runs") }
+        if let world = Simulation.world as? any SimulatedEngines {
+            return try await world.calling(with: input) { try await transport.call(method, input, at: name) }
+        }
         return try await transport.call(method, input, at: name)
     }
 

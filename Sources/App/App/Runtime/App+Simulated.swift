@@ -8,6 +8,8 @@ package protocol SimulatedEngines: AnyObject, Sendable {
     func connectStore() -> any CoordinationStore & Service
     /// Connects the current process to the broker.
     func connectBroker() -> any MessageBroker & Service
+    /// Makes a call to a peer, and notes where it comes from.
+    func calling<Output>(with input: some Sendable, _ call: () async throws -> Output) async throws -> Output
 }
 
 extension App {

@@ -31,8 +31,9 @@ extension World: SimulatedListener, SimulatedNetwork {
         _ method: RPCSignature, at port: Int, _ serve: @escaping @Sendable (FrameServer) async throws -> ByteBuffer
     ) async throws -> ByteBuffer {
         let (callee, host) = try await connect(to: port)
+        let verb: String = CallSite.current?.isCompensation == true ? "undoes" : "calls"
         let exchange: Exchange<ByteBuffer> = Exchange(
-            action: "calls \(method.name)", isRepeatable: method.effect != .other
+            action: "\(verb) \(method.name)", isRepeatable: method.effect != .other
         ) {
             do {
                 return try await serve(host.frames)
@@ -90,14 +91,15 @@ extension World: SimulatedListener, SimulatedNetwork {
         if caller !== host { possible += [.crashBefore, .crashAfter, .pause] }
         if callee !== host { possible += [.calleeCrashBefore, .calleeCrashAfter] }
         let fault: Fault? = faults.fault(at: "\(caller.role) \(exchange.action)", among: possible)
+        let frames: [UInt64] = CallSite.current?.frames ?? []
         if let fault {
-            Trace.note("\(caller.name) \(exchange.action): \(fault)", as: .fault)
+            Trace.note("\(caller.name) \(exchange.action): \(fault)", as: .fault, frames: frames)
             apply(fault, to: caller)
             if fault == .crashBefore { crash(caller) }
             // A paused or crashed caller stops here.
             await Task.yield()
         } else if exchange.isNotable {
-            Trace.note("\(caller.name) \(exchange.action)")
+            Trace.note("\(caller.name) \(exchange.action)", frames: frames)
         }
         let reply: Signal<Reply> = Signal()
         let handler: Locked<Task<Void, Never>?> = Locked(nil)
