@@ -60,7 +60,9 @@ import Testing
 
         private static func draw(into database: any SQLDatabase) async throws {
             try await database.transaction { sql in
-                for _ in 0..<100 { try sql.execute("INSERT INTO numbers VALUES (\(Int64.random(in: .min ... .max)))") }
+                for _ in 0..<2_000 {
+                    try sql.execute("INSERT INTO numbers VALUES (\(Int64.random(in: .min ... .max)))")
+                }
             }
         }
     }
@@ -88,7 +90,7 @@ import Testing
     }
 
     @Test func `a run does not repeat the random numbers of the start`() async throws {
-        try await explore("draw") { app throws in #expect(try await app.count(Craft.self, "numbers") == 200) }
+        try await explore("draw") { app throws in #expect(try await app.count(Craft.self, "numbers") == 4_000) }
     }
 
     @Test(arguments: [
