@@ -33,7 +33,8 @@ enum PlantedMistake: String, CaseIterable, Codable, Sendable {
         case .cartKeyIsLost: "the order is not what the buyer chose"
         case .orderKeyIsLost: "one checkout has made two orders"
         case .reservesTwice, .neverReleases: "the sum of open reservations"
-        case .sellsTwice, .releasesTwice: "sold"
+        case .sellsTwice: "sold is"
+        case .releasesTwice: "the print was sold twice"
         case .lacksBarrier: "holds stock for an order that is cancelled"
         case .chargesTwice, .refundsTwice: "its balance should be"
         case .mailsTwice: "must have one mail"
@@ -43,7 +44,7 @@ enum PlantedMistake: String, CaseIterable, Codable, Sendable {
     func plant(in shop: SimulatedShop) async throws {
         guard let (part, event, action) = trigger else { return Self.sendMails(of: shop) }
         for database in try shop.app.databases(of: part.rawValue) {
-            try await database.execute("CREATE TRIGGER planted \(raw: event) BEGIN \(raw: action); END")
+            try await database.execute(SQLQuery(unchecked: "CREATE TRIGGER planted \(event) BEGIN \(action); END"))
         }
     }
 
@@ -72,7 +73,10 @@ enum PlantedMistake: String, CaseIterable, Codable, Sendable {
         case .releasesTwice:
             (
                 .inventory, change(of: "reservations", from: "released", to: "released"),
-                move(from: "reserved", to: "available")
+                """
+                UPDATE products SET initial = initial + 1, available = available + 1
+                WHERE id IN (SELECT product_id FROM reservation_lines WHERE \(own))
+                """
             )
         case .neverReleases:
             (
