@@ -474,7 +474,7 @@ house.adapter(
         "App", "CSimulation", "CSpawn", "Channels", "Coordination", "Hosting", "KV", "Primitives", "RPC", "Runtime",
         "SQL",
     ],
-    using: [.httpTypes, .lifecycle, .nioCore, .nioEmbedded, .nioPosix])
+    using: [.argumentParser, .httpTypes, .lifecycle, .nioCore, .nioEmbedded, .nioPosix])
 
 house.enter("Sources/Apps")
 house.app(

@@ -28,6 +28,7 @@ import Testing
                 switch name {
                 case "socket": _ = socket(AF_INET, SocketType.stream, 0)
                 case "thread": Thread.detachNewThread {}
+                // Safe: it ends only one run, in a child process.
                 case "trap": fatalError("the handler trapped")
                 case "endless saga": try await endless.start(id: "1", 1)
                 case "slow saga": try await slow.start(id: "1", 1)

@@ -27,7 +27,7 @@ public struct ExploredApp: Sendable {
         }
         // An error would be lost in the `try?` of a scenario, which would then pass without doing anything.
         if world.program(serving: isRoute) == nil {
-            Trace.fail("The test calls \(signature.name), which no component exposes.")
+            RunLog.fail("The test calls \(signature.name), which no component exposes.")
         }
         let token: String? = user.map { world.token(for: Caller(user: $0, scopes: scopes)) }
         return try await retrying(signature.effect != .other) { [world] in

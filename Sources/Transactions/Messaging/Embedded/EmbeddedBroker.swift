@@ -33,8 +33,19 @@ public final class EmbeddedBroker: ReplayableBroker, Service {
         try limits.validate()
         window = PublishWindow(maxPendingBytes: limits.maxPendingBytes)
         let opened = Result { try TopicFolder(path: directory, limits: limits, disk: disk, logger: logger) }
+        let folder: TopicFolder = try opened.mapError(MessagingError.init(storage:)).get()
+        let wakes: BrokerThread.Wakes? =
+            Simulation.world == nil ? nil : AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
+        var notify: (@Sendable () -> Void)?
+        if let wakes { notify = { wakes.continuation.yield() } }
+        queue = WorkQueue(maximumJobs: Self.maxWaitingCalls, maximumBytes: .max, notify: notify)
+        startThread(on: folder, wakes: wakes, logger: logger)
+    }
+
+    /// - Parameter wakes: is given in a simulation, where a task takes the place of the thread.
+    private func startThread(on opened: TopicFolder, wakes: BrokerThread.Wakes?, logger: Logger) {
         // Safe: from here on, only the new thread touches it.
-        nonisolated(unsafe) let folder = try opened.mapError(MessagingError.init(storage:)).get()
+        nonisolated(unsafe) let folder: TopicFolder = opened
         let failed: @Sendable (MessagingError) -> Void = { [stopped] failure in
             logger.critical("the message log failed", metadata: ["error": "\(failure.message)"])
             stopped.fail(failure)
@@ -43,16 +54,13 @@ public final class EmbeddedBroker: ReplayableBroker, Service {
             stopped.send()
             released.send()
         }
-        guard Simulation.world == nil else {
-            let wakes: BrokerThread.Wakes = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
-            queue = WorkQueue(maximumJobs: Self.maxWaitingCalls, maximumBytes: .max) { wakes.continuation.yield() }
+        if let wakes {
             Task.detached { @Sendable [queue] in
                 await BrokerThread(folder).run(queue, wakes: wakes, failed: failed)
                 ended()
             }
             return
         }
-        queue = WorkQueue(maximumJobs: Self.maxWaitingCalls, maximumBytes: .max)
         let thread = Thread { [queue] in
             BrokerThread(folder).run(queue, failed: failed)
             ended()

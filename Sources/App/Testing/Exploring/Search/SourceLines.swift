@@ -3,7 +3,7 @@ import Foundation
 
 /// Finds the lines of the application's own source code in backtraces.
 enum SourceLines {
-    static let executable: String = URL(filePath: "/proc/self/exe").resolvingSymlinksInPath().path
+    static let executable: String = Bundle.main.executablePath ?? CommandLine.arguments[0]
 
     /// The directory of the platform's sources, whose lines say little about a bug in an application.
     private static let platform: String = #filePath.components(separatedBy: "App/Testing/Exploring/")[0]

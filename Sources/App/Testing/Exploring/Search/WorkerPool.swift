@@ -5,17 +5,29 @@ import Foundation
 /// The child processes of one exploration, and their directory.
 struct WorkerPool: Sendable {
     private let directory: URL
-    private var workers: [Worker] = []
+    private var workers: [WorkerConnection] = []
     private let threads: BlockingQueue
 
+    /// Every run writes and restores its files, which is fastest in memory. A container's shared memory is too small.
+    private static var root: URL {
+        #if os(Linux)
+            var space: statvfs = statvfs()
+            if access("/dev/shm", W_OK) == 0, statvfs("/dev/shm", &space) == 0,
+                space.f_bavail * space.f_frsize >= 1 << 30
+            {
+                return URL(filePath: "/dev/shm")
+            }
+        #endif
+        return FileManager.default.temporaryDirectory
+    }
+
     init(for call: ExploreCall, count: Int) throws {
-        // Every run writes and restores its files, which is fastest in memory.
-        let memory: URL? = access("/dev/shm", W_OK) == 0 ? URL(filePath: "/dev/shm") : nil
-        directory = (memory ?? FileManager.default.temporaryDirectory).appending(path: "apus-explore-\(UUID())")
+        directory = Self.root.appending(path: "apus-explore-\(UUID())")
         threads = BlockingQueue("apus.explore", count: count)
         do {
             for number in 0..<count {
-                workers.append(try Worker(for: call, in: directory.appending(path: String(format: "%02d", number))))
+                workers.append(
+                    try WorkerConnection(for: call, in: directory.appending(path: String(format: "%02d", number))))
             }
         } catch {
             stop()

@@ -21,7 +21,7 @@ extension World {
         let task: UInt = apus_sim_task_address()
         // The asynchronous calls of a task can be read only while it is suspended.
         let frames: [UInt64] = await withUnsafeContinuation { waiter in
-            DispatchQueue.global().async { waiter.resume(returning: Trace.frames(awaitedBy: task)) }
+            DispatchQueue.global().async { waiter.resume(returning: RunLog.frames(awaitedBy: task)) }
         }
         let isCompensation: Bool = (input as? any StepCall).map { $0.branch.operation != .action } ?? false
         return try await CallSite.$current.withValue(CallSite(isCompensation: isCompensation, frames: frames)) {

@@ -12,7 +12,7 @@ struct FaultScript {
 
     mutating func begin(_ plan: FaultPlan) {
         self = FaultScript(plan: plan)
-        Trace.origin = apus_sim_now()
+        RunLog.origin = apus_sim_now()
     }
 
     var isRunning: Bool { plan != nil }

@@ -52,6 +52,6 @@ struct FileSnapshot {
     }
 
     private static func fail(_ path: String) -> Never {
-        Trace.fail("The simulation cannot keep \(path): \(String(cString: strerror(errno))).")
+        RunLog.fail("The simulation cannot keep \(path): \(String(cString: strerror(errno))).")
     }
 }

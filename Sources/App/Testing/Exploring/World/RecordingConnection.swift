@@ -17,7 +17,7 @@ final class RecordingConnection: SQLConnection {
     private let base: any SQLConnection
     private let task: UInt
 
-    /// - Parameter task: as for `Trace.frames`.
+    /// - Parameter task: as for `RunLog.frames`.
     init(_ base: any SQLConnection, awaitedBy task: UInt = 0) {
         self.base = base
         self.task = task
@@ -48,7 +48,7 @@ final class RecordingConnection: SQLConnection {
             }
             if ["INTO", "FROM", "OR", "IGNORE", "REPLACE"].contains(keyword) { continue }
             if !changes.contains("\(verb) \(word)") { changes.append("\(verb) \(word)") }
-            if frames.isEmpty, !word.hasPrefix("apus_") { frames = Trace.frames(awaitedBy: task) }
+            if frames.isEmpty, !word.hasPrefix("apus_") { frames = RunLog.frames(awaitedBy: task) }
             return
         }
     }

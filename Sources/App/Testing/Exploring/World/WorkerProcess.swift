@@ -4,7 +4,7 @@ import Foundation
 import NIOPosix
 import Testing
 
-/// The side of a `Worker` that lives in the child process.
+/// The side of a `WorkerConnection` that lives in the child process.
 ///
 /// It starts the system once, and forks for each run. So all runs begin in exactly the same state, a trap ends only its run, and
 /// nothing of a crashed process has to be cleaned up.
@@ -23,14 +23,14 @@ struct WorkerProcess: Sendable {
 
     /// Answers the plans on standard input, until that ends.
     func serve(in directory: String) -> Never {
-        Trace.send(line: Self.restartLine)
+        RunLog.send(line: Self.restartLine)
         // Clients of the platform refer to it without using it, and its threads could not start later.
         _ = MultiThreadedEventLoopGroup.singleton
         guard
             apus_sim_start({
-                Trace.fail("The application escapes the simulation: it \(String(cString: $0)).", isHere: true)
+                RunLog.fail("The application escapes the simulation: it \(String(cString: $0)).", isHere: true)
             })
-        else { Trace.fail("`explore` needs Linux on x86-64 or ARM64.") }
+        else { RunLog.fail("`explore` needs Linux on x86-64 or ARM64.") }
         apus_sim_watch(true)
         ftruncate(STDERR_FILENO, 0)
 
@@ -41,28 +41,28 @@ struct WorkerProcess: Sendable {
                 check: { _ in }
             ).rehearse(in: "\(directory)/0")
         } catch {
-            Trace.fail("The simulation cannot start: \(error)")
+            RunLog.fail("The simulation cannot start: \(error)")
         }
-        Trace.send(line: Self.restartLine)
+        RunLog.send(line: Self.restartLine)
         let world: World = start(in: "\(directory)/1")
         apus_sim_watch(false)
 
         let files: FileSnapshot = FileSnapshot(of: world.directory.path, keptIn: "\(directory)/kept")
         while let plan = readLine().flatMap(FaultPlan.init) {
-            Trace.send(line: Self.restartLine)
+            RunLog.send(line: Self.restartLine)
             ftruncate(STDERR_FILENO, 0)
             let child: CInt = apus_sim_fork()
             if child == 0 {
                 apus_sim_watch(true)
                 run(plan, in: world)
-                Trace.send(line: world.faults.points)
-                Trace.send(.passed, [String(apus_sim_fingerprint())])
+                RunLog.send(line: world.faults.points)
+                RunLog.send(.passed, [String(apus_sim_fingerprint())])
                 _exit(0)
             }
             var status: CInt = -1
             while child > 0, waitpid(child, &status, 0) < 0, errno == EINTR {}
-            Trace.send(line: "")
-            Trace.send(.end, [String(status)])
+            RunLog.send(line: "")
+            RunLog.send(.end, [String(status)])
             files.restore()
         }
         // The parent has died, or it would have killed this process.
@@ -94,7 +94,7 @@ struct WorkerProcess: Sendable {
             do {
                 try await scenario(app)
             } catch let problem as Problem where problem.status >= 500 && world.faults.hasHappened {
-                Trace.note("the scenario ends with \(problem.summary)")
+                RunLog.note("the scenario ends with \(problem.summary)")
             }
             try await world.settle()
             world.faults.stop()
@@ -114,23 +114,23 @@ struct WorkerProcess: Sendable {
                 } matching: { issue in
                     guard issue.isFailure else { return true }
                     // The place of an error would be this function.
-                    if let error = issue.error { Trace.fail("Caught error: \(error)") }
+                    if let error = issue.error { RunLog.fail("Caught error: \(error)") }
                     let place: String = issue.sourceLocation.map { " (\($0.fileName):\($0.line))" } ?? ""
-                    Trace.fail(
+                    RunLog.fail(
                         ([issue.kind.description] + issue.comments.map(\.rawValue)).joined(separator: ": ") + place)
                 }
             } catch {
-                Trace.fail("Caught error: \(error)")
+                RunLog.fail("Caught error: \(error)")
             }
             world.isBusy = false
         }
         var busyJobs: Int = 0
         while world.isBusy {
             let before: Int64 = apus_sim_now()
-            guard apus_sim_step(), apus_sim_now() < world.timeLimit else { Trace.fail(world.overdueWork) }
+            guard apus_sim_step(), apus_sim_now() < world.timeLimit else { RunLog.fail(world.overdueWork) }
             busyJobs = apus_sim_now() - before < Self.minPause ? busyJobs + 1 : 0
             if busyJobs > Self.maxBusyJobs {
-                Trace.fail("A task loops endlessly: \(Self.maxBusyJobs) jobs have run without a sleep or a call.")
+                RunLog.fail("A task loops endlessly: \(Self.maxBusyJobs) jobs have run without a sleep or a call.")
             }
         }
     }

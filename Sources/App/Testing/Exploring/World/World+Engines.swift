@@ -93,7 +93,7 @@ private struct BrokerConnection: MessageBroker, Service {
 
         func receive() async throws -> [Delivery] {
             let deliveries: [Delivery] = try await base.receive()
-            for _ in deliveries { Trace.note("\(connection.world.current.name) receives '\(group.topic)'") }
+            for _ in deliveries { RunLog.note("\(connection.world.current.name) receives '\(group.topic)'") }
             return deliveries
         }
 

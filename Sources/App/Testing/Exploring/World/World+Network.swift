@@ -38,7 +38,7 @@ extension World: SimulatedListener, SimulatedNetwork {
             do {
                 return try await serve(host.frames)
             } catch let problem as Problem {
-                if !Task.isCancelled { Trace.note("\(method.name) fails with \(problem.summary)") }
+                if !Task.isCancelled { RunLog.note("\(method.name) fails with \(problem.summary)") }
                 throw problem
             }
         }
@@ -70,7 +70,7 @@ extension World: SimulatedListener, SimulatedNetwork {
             let body: RequestBody = RequestBody(buffer: ByteBuffer(bytes: request.body ?? []))
             let response: TestResponse = try await TestResponse(host.respond(Request(head: head, body: body), channel))
             if response.status >= 400, !Task.isCancelled {
-                Trace.note(
+                RunLog.note(
                     "\(name) fails with \((try? response.decode(Problem.self))?.summary ?? "\(response.status)")")
             }
             return response
@@ -93,13 +93,13 @@ extension World: SimulatedListener, SimulatedNetwork {
         let fault: Fault? = faults.fault(at: "\(caller.role) \(exchange.action)", among: possible)
         let frames: [UInt64] = CallSite.current?.frames ?? []
         if let fault {
-            Trace.note("\(caller.name) \(exchange.action): \(fault)", as: .fault, frames: frames)
+            RunLog.note("\(caller.name) \(exchange.action): \(fault)", as: .fault, frames: frames)
             apply(fault, to: caller)
             if fault == .crashBefore { crash(caller) }
             // A paused or crashed caller stops here.
             await Task.yield()
         } else if exchange.isNotable {
-            Trace.note("\(caller.name) \(exchange.action)", frames: frames)
+            RunLog.note("\(caller.name) \(exchange.action)", frames: frames)
         }
         let reply: Signal<Reply> = Signal()
         let handler: Locked<Task<Void, Never>?> = Locked(nil)
@@ -122,7 +122,7 @@ extension World: SimulatedListener, SimulatedNetwork {
             fault == .delayedRequest ? options.delay : fault == .reorderedRequest ? Self.shortDelay : .zero
         try? await Task.sleep(for: Self.latency + delay)
         if fault == .lostRequest { return reply.fail(Self.reset) }
-        if delay > .zero { Trace.note("the late request arrives: \(caller.name) \(exchange.action)") }
+        if delay > .zero { RunLog.note("the late request arrives: \(caller.name) \(exchange.action)") }
         if fault == .calleeCrashBefore { crash(callee) }
         var result: Result<Reply, any Error> = await deliver(exchange, to: callee, handler: handler)
         if fault == .calleeCrashAfter { crash(callee) }
@@ -132,7 +132,7 @@ extension World: SimulatedListener, SimulatedNetwork {
         _ = reply.settle(result)
         guard fault == .duplicatedRequest else { return }
         try? await Task.sleep(for: .seconds(1))
-        Trace.note("the duplicate arrives: \(caller.name) \(exchange.action)")
+        RunLog.note("the duplicate arrives: \(caller.name) \(exchange.action)")
         _ = await deliver(exchange, to: callee, handler: Locked(nil))
     }
 

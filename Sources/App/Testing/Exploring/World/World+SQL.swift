@@ -75,10 +75,10 @@ extension World: SQLSimulator {
         let fault: Fault? =
             process === host || isTick ? nil : faults.fault(at: "\(process.role) \(text)", among: Self.commitFaults)
         if let fault {
-            Trace.note("\(process.name) \(text): \(fault)", as: .fault, frames: recorder.frames)
+            RunLog.note("\(process.name) \(text): \(fault)", as: .fault, frames: recorder.frames)
             apply(fault, to: process)
         } else if !own.isEmpty, faults.isRunning, process !== host {
-            Trace.note("\(process.name) \(text)", frames: recorder.frames)
+            RunLog.note("\(process.name) \(text)", frames: recorder.frames)
         }
         if fault == .crashBefore || fault == .crashAfter { crash(process) }
         if fault == .crashBefore { throw CancellationError() }

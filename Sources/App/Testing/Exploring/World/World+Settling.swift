@@ -47,7 +47,7 @@ extension World {
                 if work.due ?? 0 < never {
                     all.append(work)
                 } else if !work.mayWait {
-                    Trace.fail("The application does not settle: \(work.name), and does not go on by itself.")
+                    RunLog.fail("The application does not settle: \(work.name), and does not go on by itself.")
                 }
             }
         }
@@ -55,7 +55,7 @@ extension World {
             for group in topic.groups where group.lag > 0 || group.deadLetters > 0 {
                 let error: String = handlerErrors["\(topic.name) \(group.name)"].map { " (\($0))" } ?? ""
                 let name: String = "\(group.name) has not handled an event '\(topic.name)'\(error)"
-                if group.deadLetters > 0 { Trace.fail("An event has become a dead letter: \(name).") }
+                if group.deadLetters > 0 { RunLog.fail("An event has become a dead letter: \(name).") }
                 all.append(InspectedDatabase.Work(name: name))
             }
         }

@@ -74,7 +74,7 @@ final class World: @unchecked Sendable {
 
     /// Starts the servers and the programs, and returns when they are ready and have the wanted partitions.
     func start() async throws {
-        Trace.origin = apus_sim_now()
+        RunLog.origin = apus_sim_now()
         let logger: Logger = Logger(label: "") { _ in TimelineLogHandler(process: "the broker") }
         broker = try EmbeddedBroker(directory: directory.appending(path: "broker").path, logger: logger)
         sharedTasks.append(host.spawn { [store] in try? await store.run() })
@@ -154,7 +154,7 @@ final class World: @unchecked Sendable {
             // It gets a moment for what it does on waking.
             background("the pause of \(process.name)") { [options] in
                 try? await Task.sleep(for: options.delay)
-                Trace.note("\(process.name) continues")
+                RunLog.note("\(process.name) continues")
                 try? await Task.sleep(for: .seconds(1))
             }
         }
@@ -169,7 +169,7 @@ final class World: @unchecked Sendable {
         process.kill()
         background("the restart of \(process.name)") { [self] in
             try? await Task.sleep(for: Self.restartDelay)
-            Trace.note("\(process.name) restarts")
+            RunLog.note("\(process.name) restarts")
             launch(program, instance: process.instance).shiftClock(by: process.clockShift)
         }
     }
@@ -200,8 +200,8 @@ final class World: @unchecked Sendable {
         process.spawn { [self] in
             var ending: String = "\(process.name) has ended"
             do { try await program.run(launch) } catch { ending = "\(process.name) has failed: \(error)" }
-            guard isStarted, faults.hasHappened else { Trace.fail("The process of \(ending)") }
-            Trace.note(ending)
+            guard isStarted, faults.hasHappened else { RunLog.fail("The process of \(ending)") }
+            RunLog.note(ending)
             crash(process)
         }
         return process

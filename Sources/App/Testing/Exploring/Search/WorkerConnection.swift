@@ -3,7 +3,7 @@ import CSpawn
 import Foundation
 
 /// A child process that runs the calling test again, and then makes runs on request. See `WorkerProcess`.
-final class Worker: Sendable {
+final class WorkerConnection: Sendable {
     private let id: pid_t
     /// It is the standard input of the child, and carries both directions.
     private let socket: CInt

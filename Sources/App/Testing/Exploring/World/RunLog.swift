@@ -2,7 +2,7 @@ import CSimulation
 import Foundation
 
 /// Sends what happens in a run to the parent process, which reads it as a `RunRecord`.
-enum Trace {
+enum RunLog {
     /// The virtual time at which the run began, in nanoseconds.
     // Safe: a simulation has one thread.
     nonisolated(unsafe) static var origin: Int64 = 0
@@ -68,6 +68,6 @@ struct TimelineLogHandler: LogHandler {
     func log(event: LogEvent) {
         // Hosts set their own level.
         guard event.level >= .error else { return }
-        Trace.note("\(process) logs: \(event.message)" + (event.metadata?["error"].map { ": \($0)" } ?? ""))
+        RunLog.note("\(process) logs: \(event.message)" + (event.metadata?["error"].map { ": \($0)" } ?? ""))
     }
 }
