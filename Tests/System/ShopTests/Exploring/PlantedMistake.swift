@@ -36,7 +36,8 @@ enum PlantedMistake: String, CaseIterable, Codable, Sendable {
         case .sellsTwice: "sold is"
         case .releasesTwice: "the print was sold twice"
         case .lacksBarrier: "holds stock for an order that is cancelled"
-        case .chargesTwice, .refundsTwice: "its balance should be"
+        case .chargesTwice: "charged another amount"
+        case .refundsTwice: "its balance should be"
         case .mailsTwice: "must have one mail"
         }
     }
@@ -90,7 +91,7 @@ enum PlantedMistake: String, CaseIterable, Codable, Sendable {
             )
         case .chargesTwice:
             (
-                .payment, change(of: "charges", from: "pending", to: "pending"),
+                .payment, change(of: "charges", from: "pending", to: "pending") + " AND NEW.last_four = '4242'",
                 "INSERT INTO ledger VALUES (NEW.order_id, NEW.order_id, 'charge', 2 * NEW.amount, NEW.currency, 0)"
             )
         case .refundsTwice:

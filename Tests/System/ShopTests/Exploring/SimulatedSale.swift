@@ -179,6 +179,9 @@ final class SimulatedSale: Sendable {
             }
             guard let order = orders.first else { continue }
             #expect(order.quantities == [Self.plentiful: 1, Self.scarce: 1], "the order is not what the buyer chose")
+            // The audit checks only the balance, which a refund of a wrong charge restores.
+            let charges: [Int64] = books.ledger.filter { $0.orderID == order.id && $0.amount > 0 }.map(\.amount)
+            #expect(charges.isEmpty || charges == [Self.total], "the buyer was charged another amount")
             let isRefunded: Bool = books.isRefunded(order)
             let outcome: String = isRefunded ? Order.Status.confirmed.rawValue : order.status
             if let status = promise?.status { #expect(outcome == status.rawValue, "the buyer was told otherwise") }
