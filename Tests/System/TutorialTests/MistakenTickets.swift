@@ -28,7 +28,7 @@ struct MistakenTickets: App {
 
         static func build(_ app: ComponentContext) {
             let taken = Problem.conflict("The seat is taken.")
-            let holder: @Sendable (Booking) -> SQLQuery = { "SELECT buyer FROM holds WHERE seat = \($0.seat)" }
+            let holder: @Sendable (Booking) -> SQLQuery = { "SELECT buyer FROM holds WHERE seat = \($0.seat) LIMIT 1" }
             let insert: @Sendable (Booking) -> SQLQuery = { "INSERT INTO holds VALUES (\($0.seat), \($0.buyer))" }
             let take: @Sendable (Booking, any SQLConnection) throws -> Void = { booking, sql in
                 guard let buyer = try sql.queryValue(holder(booking), as: String.self) else {
