@@ -238,7 +238,6 @@ bench-grpc:
 	@scripts/prepare bench
 	Benchmarks/Network/grpc/run.py
 
-# On the debug build; takes a quarter of an hour.
 # FAULT, a regular expression, runs only those faults. Fails if a goal in the header of the script is missed.
 HEALING = Benchmarks/Operations/healing/run.py --programs "$(UNPACKED)/bin"
 bench-healing: unpacked
