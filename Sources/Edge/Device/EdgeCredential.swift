@@ -7,6 +7,7 @@ import Foundation
 ///
 /// Each secret is derived from the center's and a name, so nothing is registered, and one secret tells nothing of
 /// another. A node can check the secrets of devices, and no others. Only the first operator has the key that signs.
+/// The secret of a replacement also depends on its random `serial`.
 public struct EdgeCredential: Sendable, Codable, CustomStringConvertible {
     public enum Role: String, Sendable, Codable, CaseIterable {
         case center, `operator`, node, device
@@ -14,9 +15,14 @@ public struct EdgeCredential: Sendable, Codable, CustomStringConvertible {
 
     private static let keyBytes = 32
     private static let maxFileBytes = 4096
+    private static let replacementFormat: Int = 2
 
     public let role: Role
     public let name: String
+    /// Distinguishes a replacement from the other credentials of its name; nil for the original.
+    public private(set) var serial: String?
+    /// The format of the file. Format 1 has no number and no serial, and is still written for originals.
+    private var format: Int?
     private let secret: Data
     private let modelKey: Data
     private var deviceKey: Data?
@@ -54,11 +60,14 @@ public struct EdgeCredential: Sendable, Codable, CustomStringConvertible {
             throw EdgeError(.invalid, "cannot \(error)")
         }
         guard let read = try? JSONDecoder().decode(Self.self, from: Data(bytes)),
-            (try? EdgeName.check(read.name)) != nil,
+            (try? EdgeName.check(read.name)) != nil, (try? EdgeName.check(read.serial ?? read.name)) != nil,
             [read.secret, read.modelKey, read.deviceKey, read.signingKey].allSatisfy({
                 $0?.count ?? 32 == Self.keyBytes
             })
-        else { throw EdgeError(.invalid, "\(path) is not a credential; `apus edge keys` and `enroll` make them") }
+        else { throw EdgeError(.invalid, "\(path) is not a credential; `apus edge keys` and `enroll` create them") }
+        guard read.format ?? 1 <= Self.replacementFormat else {
+            throw EdgeError(.invalid, "\(path) has a credential format that only a later release can read")
+        }
         self = read
     }
 
@@ -81,12 +90,40 @@ public struct EdgeCredential: Sendable, Codable, CustomStringConvertible {
     ///
     /// - Throws: `EdgeError` `.invalid` for a bad name; `.denied`.
     public func issue(_ role: Role, named name: String) throws(EdgeError) -> EdgeCredential {
+        try issue(role, named: name, serial: nil)
+    }
+
+    /// Issues a credential with a new secret for a name. `EdgeOperator.replace(with:)` makes it the only valid one.
+    ///
+    /// - Parameter signer: a credential whose key for signing models is copied to a new operator's; it may be revoked.
+    /// - Throws: `EdgeError` `.invalid` for a bad name, or if the signing key cannot be copied; `.denied` as `issue` does.
+    public func reissue(_ role: Role, named name: String, signingKeyOf signer: EdgeCredential? = nil) throws(EdgeError)
+        -> EdgeCredential
+    {
+        var issued = try issue(role, named: name, serial: String(UInt64.random(in: 1 << 60 ... .max), radix: 16))
+        guard let signer else { return issued }
+        guard role == .operator else {
+            throw EdgeError(.invalid, "only an operator can have the key that signs models")
+        }
+        guard signer.signingKey != nil, signer.modelKey == modelKey else {
+            throw EdgeError(
+                .invalid, "the credential of \(signer) does not have the key that signs this fleet's models")
+        }
+        issued.signingKey = signer.signingKey
+        return issued
+    }
+
+    private func issue(_ role: Role, named name: String, serial: String?) throws(EdgeError) -> EdgeCredential {
         try EdgeName.check(name)
+        if let serial { try EdgeName.check(serial) }
         let devices = self.role == .center ? Self.derive("devices", from: secret) : deviceKey
         guard let parent = role == .device ? devices : self.role == .center ? secret : nil, role != .center else {
-            throw EdgeError(.denied, "the credential of \(self) cannot issue one of the role \(role)")
+            throw EdgeError(.denied, "the credential of \(self) cannot issue \(role) credentials")
         }
-        var issued = EdgeCredential(role, name, Self.derive("\(role)/\(name)", from: parent), modelKey: modelKey)
+        let label: String = Self.identity(role, name, serial)
+        var issued = EdgeCredential(role, name, Self.derive(label, from: parent), modelKey: modelKey)
+        issued.serial = serial
+        issued.format = serial == nil ? nil : Self.replacementFormat
         if role == .node { issued.deviceKey = devices }
         return issued
     }
@@ -110,25 +147,40 @@ public struct EdgeCredential: Sendable, Codable, CustomStringConvertible {
 
     package func require(_ wanted: Role) throws(EdgeError) {
         guard role == wanted else {
-            throw EdgeError(.denied, "this needs a credential of the role \(wanted), not that of \(self)")
+            throw EdgeError(.denied, "expected a credential of the role \(wanted), but got that of \(self)")
         }
     }
+
+    /// The name that it presents to a server: `role/name`, or `role/name/serial` for a replacement.
+    package var identity: String { Self.identity(role, name, serial) }
 
     /// The key of its TLS connections.
     var sharedKey: [UInt8] { Array(Self.derive("tls", from: secret)) }
 
     /// What it shows inside them, since a server is not told whose key opened a connection.
-    var proof: [UInt8] { Array(Self.derive("proof", from: secret)) }
+    package var proof: [UInt8] { Array(Self.derive("proof", from: secret)) }
 
-    func isProof(_ bytes: [UInt8]) -> Bool {
-        HMAC<SHA256>.isValidAuthenticationCode(bytes, authenticating: Array("proof".utf8), using: .init(data: secret))
+    /// Returns the credential of a peer that has proved its `identity`.
+    package func authenticate(_ identity: String, proof: [UInt8]) throws(EdgeError) -> EdgeCredential {
+        let peer: EdgeCredential = try self.peer(identity)
+        let key = SymmetricKey(data: peer.secret)
+        guard HMAC<SHA256>.isValidAuthenticationCode(proof, authenticating: Array("proof".utf8), using: key) else {
+            throw EdgeError(.denied, "the credential of \(peer) does not belong to this fleet")
+        }
+        return peer
     }
 
-    /// The credential of a peer that says `role/name`.
+    /// Derives the credential of a peer from its `identity`.
     func peer(_ identity: String) throws(EdgeError) -> EdgeCredential {
         let parts = identity.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
-        guard parts.count == 2, let role = Role(rawValue: parts[0]) else { throw EdgeError(.denied, "unknown role") }
-        return try issue(role, named: parts[1])
+        guard (2...3).contains(parts.count), let role = Role(rawValue: parts[0]) else {
+            throw EdgeError(.denied, "unknown role")
+        }
+        return try issue(role, named: parts[1], serial: parts.count == 3 ? parts[2] : nil)
+    }
+
+    private static func identity(_ role: Role, _ name: String, _ serial: String?) -> String {
+        "\(role)/\(name)" + (serial.map { "/\($0)" } ?? "")
     }
 
     private static func derive(_ label: String, from key: Data) -> Data {

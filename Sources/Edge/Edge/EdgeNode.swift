@@ -46,6 +46,7 @@ public final class EdgeNode: Service {
         uplink = try EdgeUplink(
             .edge, above: centers, credential: credential, folder: folder, settings: settings.uplink,
             logger: logger.lateBound)
+        if let listener { uplink.enforceRevocations(on: listener) }
     }
 
     /// The port for devices, once it listens.
@@ -104,7 +105,7 @@ public final class EdgeNode: Service {
             let (budget, tier): (Duration, EdgeTier) = (try request.readSpan(), try request.readCase())
             return ByteWriter.bytes(try await uplink.judge(request.readFloats(), from: tier, within: budget).write)
         case .hello, .operate:
-            throw EdgeError(.denied, "a device cannot ask for '\(call)'")
+            throw EdgeError(.denied, "a device is not allowed to call '\(call)'")
         }
     }
 }
@@ -112,7 +113,7 @@ public final class EdgeNode: Service {
 extension Duration {
     func checkedAsSyncInterval() throws(EdgeError) -> Duration {
         guard EdgeUplink.intervals.contains(self) else {
-            throw EdgeError(.invalid, "the sync interval is between 10 ms and an hour, not \(self)")
+            throw EdgeError(.invalid, "the sync interval must be between 10 ms and 1 h, not \(self)")
         }
         return self
     }

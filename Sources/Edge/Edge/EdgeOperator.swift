@@ -11,6 +11,9 @@ enum OperatorRequest: Codable {
     case publish(SignedModel, TrialPlan?)
     case takeBack(version: Int)
     case reports(after: Int)
+    case revocations
+    case revoke(EdgeCredential.Role, name: String)
+    case replace(identity: String, proof: [UInt8])
 }
 
 /// Manages a fleet through the first of its centers that takes a connection.
@@ -82,14 +85,32 @@ public struct EdgeOperator: Sendable {
         let status = try await status()
         if let trial = status.trial {
             _ = try await ask(.takeBack(version: trial))
-            return "model \(trial) was taken back"
+            return "model \(trial) was rolled back"
         }
         // A center must not get a model of its own signed this way.
         guard let former = status.former.last(where: credential.isGenuine) else {
-            throw EdgeError(.invalid, "there is no trial, and no earlier model to go back to")
+            throw EdgeError(.invalid, "there is no canary, and no earlier model to roll back to")
         }
         let version = try await publish(former.model, plan: nil, version: status.lastVersion + 1)
         return "model \(former.version) is stable again, as version \(version)"
+    }
+
+    /// Revokes all credentials of a node, a device or an operator, whether or not any exist. Repeating it changes nothing.
+    ///
+    /// Other centers enforce it within two seconds, and nodes after their next sync. A fleet can revoke 10,000 names.
+    public func revoke(_ role: EdgeCredential.Role, named name: String) async throws {
+        _ = try await ask(.revoke(role, name: name))
+    }
+
+    /// Makes a credential from `EdgeCredential.reissue` the only valid one of its name. Its secret is not sent.
+    public func replace(with replacement: EdgeCredential) async throws {
+        _ = try await ask(.replace(identity: replacement.identity, proof: replacement.proof))
+    }
+
+    /// Returns the names that were revoked or replaced, sorted by subject.
+    public func revocations() async throws -> [Revocation] {
+        var answer = try await ask(.revocations)
+        return try RevocationList(from: &answer).entries
     }
 
     private func ask(_ request: OperatorRequest, timeout: Duration = EdgeLink.patience) async throws -> ByteReader {

@@ -10,6 +10,8 @@ public struct EdgeError: Error, Equatable, CustomStringConvertible {
         public static let invalid = Code(rawValue: "invalid")
         /// The credential does not allow it.
         public static let denied = Code(rawValue: "denied")
+        /// An operator has revoked or replaced the credential; only its replacement is accepted.
+        public static let revoked = Code(rawValue: "revoked")
         /// The next tier is out of reach or has no answer; try again later.
         public static let unavailable = Code(rawValue: "unavailable")
         /// The queue is at its bound and took nothing; try again when reports have left.

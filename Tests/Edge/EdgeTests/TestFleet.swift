@@ -52,7 +52,7 @@ final class TestFleet: Sendable {
     }
 
     func node(
-        _ name: String = "node", at centers: String..., over link: BadLink? = nil,
+        _ name: String = "node", at centers: String..., over link: BadLink? = nil, credential: EdgeCredential? = nil,
         _ change: (inout UplinkSettings) -> Void = { _ in }
     ) throws -> EdgeNode {
         var settings = EdgeNode.Settings()
@@ -60,9 +60,9 @@ final class TestFleet: Sendable {
             "127.0.0.1:0", .milliseconds(50), uplink(link, change)
         )
         let node = try EdgeNode(
-            centers: centers, credential: keys.center.issue(.node, named: name), folder: folder.file(name),
-            settings: settings,
-            logger: Self.quiet)
+            centers: centers, credential: credential ?? keys.center.issue(.node, named: name),
+            folder: folder.file(name),
+            settings: settings, logger: Self.quiet)
         start(name) { try await node.run() }
         return node
     }

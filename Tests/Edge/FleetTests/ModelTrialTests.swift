@@ -78,7 +78,7 @@ struct ModelTrialTests {
         #expect(early.state.trial != nil)
         early.run(excess: -0.02)
         #expect(early.state.copy.stable?.version == 2)
-        #expect(small.verdict(excess: -0.02) == "model 2 was taken back: still undecided: waiting for outcomes")
+        #expect(small.verdict(excess: -0.02) == "model 2 was rolled back: still undecided: waiting for outcomes")
     }
 
     @Test func `a model whose nodes go silent is taken back, however good the rest of them is`() throws {
@@ -87,7 +87,7 @@ struct ModelTrialTests {
         fleet.run(excess: -0.02, silentFor: .seconds(59)) { $0[.trial] == 0 || $1 % 2 == 0 }
         #expect(fleet.state.trial != nil)
         fleet.run(excess: -0.02, silentFor: .seconds(60)) { $0[.trial] == 0 || $1 % 2 == 0 }
-        #expect(fleet.state.history.last?.hasPrefix("model 2 was taken back: its nodes went silent") == true)
+        #expect(fleet.state.history.last?.hasPrefix("model 2 was rolled back: its nodes went silent") == true)
     }
 
     @Test func `an outage that hits both groups decides nothing`() throws {

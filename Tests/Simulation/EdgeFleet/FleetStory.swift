@@ -70,7 +70,7 @@ struct FleetStory {
 
         let worse = try SyntheticRoad.model(from: good, isSpoiled: true)
         let tried = try await verdict(
-            "worse update", on: fleet.publish(worse, plan: plan), is: "was taken back: it is worse")
+            "worse update", on: fleet.publish(worse, plan: plan), is: "was rolled back: it is worse")
         guard !tried.isEmpty, tried.allSatisfy({ plan.chooses($0, for: 3) }) else {
             throw Broken("the worse model ran on other nodes than those of its trial")
         }
@@ -78,7 +78,7 @@ struct FleetStory {
             $0.node.status.model == 2
         }
 
-        let fooled = try await verdict("forged model", on: cloud.forge(worse, plan: plan), is: "have refused it")
+        let fooled = try await verdict("forged model", on: cloud.forge(worse, plan: plan), is: "rejected it")
         guard fooled.isEmpty else { throw Broken("\(fooled.count) nodes ran the forged model") }
         try await wait("the refusals") { $0.census.refusals["model 4 has no valid signature"] != nil }
     }

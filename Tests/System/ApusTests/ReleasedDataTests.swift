@@ -194,4 +194,31 @@ import Testing
         try await expectRejections(of: center, without: "edge/edge-center/log-0000000000000001")
         try await expectRejections(of: node, without: "edge/edge-node/queue-0000000000000000", "edge/edge-node/fleet")
     }
+
+    @Test func `the edge credentials of format 2 can be revoked and replaced`() async throws {
+        try await unpack("format-2/edge")
+        let address = "127.0.0.1:\(try await freePorts(1)[0])"
+        let center =
+            "apus edge center --credential edge/center.key --data-dir edge/edge-center --listen \(address) --sync-interval 100ms"
+        let node = "apus edge --data-dir edge/edge-node --centers \(address) --listen 127.0.0.1:0 --credential"
+        let admin = "--credential edge/operator.key --centers \(address)"
+        let reissue = "apus edge reissue node depot-1 --issuer edge/center.key \(admin)"
+        try await expect("! \(reissue) && test ! -e depot-1.key", "cannot connect")
+        var server = try await start(center, until: "listens")
+        let old = try await start("\(node) edge/depot-1.key", until: "connected to")
+        try await expect("apus edge revoke node depot-1 \(admin)", "Revoked node/depot-1")
+        try await old.wait(for: "has been revoked")
+        try await old.end(SIGKILL)
+        try await expect("apus edge revoke device car-1 \(admin)")
+        try await server.end(SIGKILL)
+
+        server = try await start(center, until: "listens")
+        try await expect("apus edge revocations \(admin)", "device/car-1 revoked\nnode/depot-1 revoked")
+        try await expect(reissue, "Wrote depot-1.key")
+        try await expect("apus edge revocations --json \(admin)", #"{"subject":"device/car-1"},{"replacement":"#)
+        let new = try await start("\(node) depot-1.key", until: "connected to")
+        try await expect("apus edge status \(admin)", "1 connected, 1 up to date", "winter")
+        for program in [new, server] { try await program.end(SIGKILL) }
+        try await expectRejections(of: "\(node) depot-1.key", without: "edge/edge-node/revocations")
+    }
 }

@@ -53,19 +53,19 @@ struct EdgeProgramTests {
         try await eventually { try await admin.status().reports >= 300 }
         #expect(try await edge("put speed-limit 90 \(at)").status == 0)
         #expect(try await edge("set mode=winter \(at)").status == 0)
-        #expect(try await edge("train alarms.model --steps 2000 \(at)").output.contains("It is wrong on"))
+        #expect(try await edge("train alarms.model --steps 2000 \(at)").output.contains("Its error rate is"))
         #expect(try await edge("publish alarms.model \(at)").output.contains("model 1 is stable"))
         try await eventually { try await admin.status().census.models == [1: 1] }
         let drive = try await ForeignProgram(vehicle).run()
         #expect(drive.contains("speed limit 90, from the cloud") && drive.contains("alarm, by model 1 on the device"))
         try await eventually { try await admin.status().reports >= 600 + kept }
 
-        #expect(try await edge("publish alarms.model \(at)").output.contains("too few for a verdict"))
+        #expect(try await edge("publish alarms.model \(at)").output.contains("too few to evaluate"))
         try await center.end(SIGKILL)
         center = try await serve("center", key: "center.key", at: places[0])
         let status = try await edge("status \(at)").output
-        #expect(status.contains("mode=winter") && status.contains("trial     model 2"))
-        #expect(try await edge("rollback \(at)").output.contains("model 2 was taken back"))
+        #expect(status.contains("mode=winter") && status.contains("canary    model 2"))
+        #expect(try await edge("rollback \(at)").output.contains("model 2 was rolled back"))
         #expect(try await edge("reports \(at)").output.split(separator: "\n").count == 600 + kept)
         #expect(try await [node.end(), center.end()] == [0, 0])
     }
@@ -84,6 +84,9 @@ struct EdgeProgramTests {
             ("--credential missing.key", "No such file"), ("--credential center.key", "of the role node"),
             ("--credential n.key --centers nowhere", "'nowhere' is not host:port"), ("set x", "not NAME=VALUE"),
             ("publish n.key", "not an edge model"), ("train center.key", "is not a model"),
+            ("revoke center center", "`apus edge keys`"), ("revoke car n", "'car' is not node, device or operator"),
+            ("reissue node n", "File exists"), ("reissue node m --issuer n.key", "cannot issue node credentials"),
+            ("reissue operator o --signing-key n.key", "does not have the key that signs"),
         ]
         for (words, message) in cases {
             let outcome = try await edge(words)

@@ -5,7 +5,7 @@ import Foundation
 
 /// How an operator reaches the fleet.
 struct EdgeOperatorOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("An operator's.", valueName: "file")) var credential = "operator.key"
+    @Option(help: ArgumentHelp("An operator's credential.", valueName: "file")) var credential = "operator.key"
     @OptionGroup var list: CenterList
 
     var fleet: EdgeOperator {
@@ -18,7 +18,7 @@ extension EdgeCommand {
         static let configuration = CommandConfiguration(abstract: "Show the nodes, the settings and the rollout.")
 
         @OptionGroup var options: EdgeOperatorOptions
-        @Flag(help: "As JSON.") var json = false
+        @Flag(help: "Print JSON.") var json = false
 
         func run() async throws {
             let status = try await options.fleet.status()
@@ -36,13 +36,13 @@ extension EdgeCommand {
                 ("devices", ["\(census.devices) connected"]),
                 (
                     "reports",
-                    ["\(status.reports) arrived; at the nodes \(census.queued) waiting, \(census.dropped) dropped"]
+                    ["\(status.reports) received, \(census.queued) queued on nodes, \(census.dropped) dropped"]
                 ),
                 ("stable", [status.stable.map { "model \($0)" } ?? "none"]),
-                ("trial", status.trial.map { ["model \($0): \(status.finding ?? "")"] } ?? []),
+                ("canary", status.trial.map { ["model \($0): \(status.finding ?? "")"] } ?? []),
                 ("running", models),
-                ("refused", census.refusals.sorted(by: <).map { "by \($0.value): \($0.key)" }),
-                ("troubles", census.troubles),
+                ("rejected", census.refusals.sorted(by: <).map { "by \($0.value): \($0.key)" }),
+                ("problems", census.troubles),
                 ("settings", status.settings.sorted(by: <).map { "\($0.key)=\($0.value)" }),
                 ("history", Array(status.history.suffix(10))),
             ]
@@ -56,7 +56,7 @@ extension EdgeCommand {
 
     struct Change: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "set", abstract: "Change settings of all nodes and devices, in one step.")
+            commandName: "set", abstract: "Change the settings of all nodes and devices atomically.")
 
         @Argument(help: ArgumentHelp("Settings and their new values.", valueName: "name=value")) var pairs: [String] =
             []
@@ -80,8 +80,8 @@ extension EdgeCommand {
     struct Put: AsyncParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Store a value that devices read through the tiers.")
 
-        @Argument(help: "What devices ask for.") var key: String
-        @Argument(help: "Its value.") var value: String?
+        @Argument(help: "The key that devices read.") var key: String
+        @Argument(help: "The value.") var value: String?
         @Flag(help: "Remove the key instead.") var remove = false
         @OptionGroup var options: EdgeOperatorOptions
 
@@ -93,7 +93,7 @@ extension EdgeCommand {
 
     struct Reports: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Print the reports that are kept, as lines of JSON.",
+            abstract: "Print the stored reports as JSON lines.",
             discussion: "An event is printed as text if it is UTF-8, and in Base64 otherwise.")
 
         private struct Line: Encodable {
@@ -103,7 +103,9 @@ extension EdgeCommand {
             var outcome: EdgeSample?
         }
 
-        @Option(help: ArgumentHelp("Go on after the last line of an earlier run.", valueName: "cursor")) var after = 0
+        @Option(
+            help: ArgumentHelp("Continue after this cursor, from the last line of an earlier run.", valueName: "cursor")
+        ) var after = 0
         @OptionGroup var options: EdgeOperatorOptions
 
         func run() async throws {
@@ -112,7 +114,7 @@ extension EdgeCommand {
             var page = try await fleet.reports(after: after)
             while !page.reports.isEmpty {
                 if page.hasGap {
-                    StandardStream.error.print("Earlier reports are no longer kept.")
+                    StandardStream.error.print("Earlier reports are no longer stored.")
                 }
                 for report in page.reports {
                     let id = "\(String(report.stream, radix: 16))-\(report.sequence)"

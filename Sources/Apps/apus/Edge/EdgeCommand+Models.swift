@@ -5,14 +5,14 @@ import Foundation
 extension EdgeCommand {
     struct Train: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Have the center train a model on the reported outcomes, and write it to a file.")
+            abstract: "Train a model on the center from the reported outcomes, and write it to a file.")
 
-        @Argument(help: "The file for the model.") var file: String
-        @Option(help: "At most so many of the latest outcomes.") var samples = 20_000
-        @Option(help: "Steps of gradient descent.") var steps = ModelTrainer().steps
-        @Option(help: "Hidden units of a new model.") var units = ModelTrainer().units
-        @Option(help: "Of the random numbers.") var seed = ModelTrainer().seed
-        @Flag(help: "Begin anew, instead of from the stable model.") var fresh = false
+        @Argument(help: "The file to write the model to.") var file: String
+        @Option(help: "The maximum number of recent outcomes to train on.") var samples = 20_000
+        @Option(help: "The number of steps of gradient descent.") var steps = ModelTrainer().steps
+        @Option(help: "The number of hidden units of a new model, at most 128.") var units = ModelTrainer().units
+        @Option(help: "The random seed.") var seed = ModelTrainer().seed
+        @Flag(help: "Train from scratch instead of continuing from the stable model.") var fresh = false
         @OptionGroup var options: EdgeOperatorOptions
 
         func run() async throws {
@@ -27,28 +27,32 @@ extension EdgeCommand {
             }
             print("Wrote \(file): \(trained.model.bytes.count) bytes, from \(trained.samples) outcomes.")
             guard trained.heldOut > 0 else { return }
-            let stable = trained.stableErrorRate.map { String(format: "; the stable model on %.1f %%", $0 * 100) } ?? ""
+            let stable =
+                trained.stableErrorRate.map { String(format: "; the stable model has %.1f %%", $0 * 100) } ?? ""
             print(
-                String(format: "It is wrong on %.1f %% of \(trained.heldOut) others", trained.errorRate * 100) + stable
+                String(
+                    format: "Its error rate is %.1f %% on \(trained.heldOut) held-out outcomes", trained.errorRate * 100
+                ) + stable
                     + ".")
         }
     }
 
     struct Publish: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Sign a model and try it on some nodes; it is promoted or taken back by itself.")
+            abstract: "Sign a model and start a canary, which is promoted or rolled back automatically.")
         private static let usual = TrialPlan()
 
-        @Argument(help: "From `apus edge train`.") var file: String
-        @Flag(help: "Give it to all nodes at once, without a trial.") var now = false
-        @Option(help: "Of the nodes that try it.") var percent = usual.percent
-        @Option(help: "How much higher its error rate may be.") var margin = usual.margin
-        @Option(help: "Nodes with outcomes that each group needs.") var minNodes = usual.minNodes
-        @Option(help: "Outcomes that each group needs.") var minOutcomes = usual.minOutcomes
-        @Option(help: "It is not promoted earlier.") var minDuration = EdgeSpan(usual.minDuration)
-        @Option(help: "It is taken back if it is undecided then.") var maxDuration = EdgeSpan(usual.maxDuration)
-        @Option(help: "It is taken back when its nodes are missing for so long.") var silence = EdgeSpan(usual.silence)
-        @Option(help: "Its version (the next).") var modelVersion: Int?
+        @Argument(help: "A model file from `apus edge train`.") var file: String
+        @Flag(help: "Deploy to all nodes immediately, without a canary.") var now = false
+        @Option(help: "The percentage of nodes that run the canary, 1 to 50.") var percent = usual.percent
+        @Option(help: "How far the canary's error rate may exceed the stable model's.") var margin = usual.margin
+        @Option(help: "The minimum number of nodes with outcomes in each group.") var minNodes = usual.minNodes
+        @Option(help: "The minimum number of outcomes in each group.") var minOutcomes = usual.minOutcomes
+        @Option(help: "The minimum time before promotion.") var minDuration = EdgeSpan(usual.minDuration)
+        @Option(help: "Roll back if there is no result after this time.") var maxDuration = EdgeSpan(usual.maxDuration)
+        @Option(help: "Roll back if the canary's nodes are missing for this long.") var silence = EdgeSpan(
+            usual.silence)
+        @Option(help: "The model's version. (default: the next one)") var modelVersion: Int?
         @OptionGroup var options: EdgeOperatorOptions
 
         func run() async throws {
@@ -62,7 +66,7 @@ extension EdgeCommand {
             print(status.history.last { $0.hasPrefix("model \(version) ") } ?? "model \(version) is published")
             if status.trial == version, status.census.nodes * percent < minNodes * 100 {
                 print(
-                    "\(status.census.nodes) nodes are connected: too few for a verdict. See --percent, --min-nodes and --now."
+                    "\(status.census.nodes) nodes are connected: too few to evaluate the canary. See --percent, --min-nodes and --now."
                 )
             }
         }
@@ -70,7 +74,7 @@ extension EdgeCommand {
 
     struct RollBack: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "rollback", abstract: "End the trial, or else go back to the model before the stable one.")
+            commandName: "rollback", abstract: "Roll back the canary or, if there is none, the stable model.")
 
         @OptionGroup var options: EdgeOperatorOptions
 

@@ -14,16 +14,21 @@ extension EdgeCommand {
         static let configuration = CommandConfiguration(abstract: "Run an edge node.")
         private static let usual = EdgeNode.Settings()
 
-        @Option(help: ArgumentHelp("From `apus edge enroll node`.", valueName: "file")) var credential: String
+        @Option(help: ArgumentHelp("The node's credential, from `apus edge enroll node`.", valueName: "file"))
+        var credential: String
         @OptionGroup var above: CenterList
-        @Option(help: ArgumentHelp("Where devices connect; port 0 picks a free one.", valueName: "host:port"))
+        @Option(help: ArgumentHelp("The address for devices; port 0 picks a free one.", valueName: "host:port"))
         var listen = usual.listen
-        @Option(help: ArgumentHelp("For the queue, the settings and the models.", valueName: "folder"))
+        @Option(
+            help: ArgumentHelp("The directory for the queue, settings, models and revocations.", valueName: "directory")
+        )
         var dataDir = "edge-node"
-        @Option(help: "The bound of the queue of reports.") var queueBytes = usual.uplink.maxQueueBytes
-        @Option(help: "What a full queue does: refuse, or drop-oldest.") var overflow = usual.uplink.overflow.rawValue
-        @Option(help: "The bound of the cache.") var cacheBytes = usual.uplink.maxCacheBytes
-        @Option(help: "How often devices ask for changes.") var syncInterval = EdgeSpan(usual.syncInterval)
+        @Option(help: "The maximum size of the report queue, 32 KiB to 128 MiB.") var queueBytes = usual.uplink
+            .maxQueueBytes
+        @Option(help: "The policy for a full queue: refuse (reject new reports) or drop-oldest.") var overflow = usual
+            .uplink.overflow.rawValue
+        @Option(help: "The maximum size of the cache of values.") var cacheBytes = usual.uplink.maxCacheBytes
+        @Option(help: "The interval at which devices poll for changes.") var syncInterval = EdgeSpan(usual.syncInterval)
         @OptionGroup var admin: AdminOptions
 
         func run() async throws {
@@ -47,30 +52,33 @@ extension EdgeCommand {
 
     struct Center: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Run a center: alone on a folder, or with others on a control plane.")
+            abstract: "Run a center, either with an embedded store or with others on a control plane.")
         private static let usual = CenterSettings()
 
-        @Option(help: ArgumentHelp("From `apus edge keys`.", valueName: "file")) var credential = "center.key"
+        @Option(help: ArgumentHelp("The center's credential, from `apus edge keys`.", valueName: "file"))
+        var credential = "center.key"
         @Option(
-            help: ArgumentHelp("Where nodes and operators connect; port 0 picks a free one.", valueName: "host:port"))
+            help: ArgumentHelp("The address for nodes and operators; port 0 picks a free one.", valueName: "host:port"))
         var listen = usual.listen
-        @Option(help: ArgumentHelp("Its own store, without --endpoints (edge-center).", valueName: "folder"))
+        @Option(
+            help: ArgumentHelp("The directory of the embedded store. (default: edge-center)", valueName: "directory"))
         var dataDir: String?
-        @Option(help: "Of the fleet's keys in the store.") var prefix = usual.prefix
-        @Option(help: "How often nodes send their health and ask for changes.")
+        @Option(help: "The prefix of the fleet's keys in the store.") var prefix = usual.prefix
+        @Option(help: "The interval at which nodes report their health and poll for changes.")
         var syncInterval = EdgeSpan(usual.syncInterval)
-        @Option(help: "New connections a second.") var admissionRate = usual.admissionRate
-        @Option(help: "Connections at one time.") var maxNodes = usual.maxNodes
-        @Option(help: "How long a value is fresh, in all tiers.") var ttl = EdgeSpan(usual.readPolicy.ttl)
-        @Option(help: "How long it is served after that when no fresh one can be had.")
+        @Option(help: "The maximum number of new connections per second.") var admissionRate = usual.admissionRate
+        @Option(help: "The maximum number of authenticated connections.") var maxNodes = usual.maxNodes
+        @Option(help: "How long a cached value is fresh, in all tiers.") var ttl = EdgeSpan(usual.readPolicy.ttl)
+        @Option(help: "How long an expired value is still served if it cannot be refreshed.")
         var maxStale = EdgeSpan(usual.readPolicy.maxStale)
-        @Option(help: "The most bytes of reports that the store keeps.") var reportBytes = usual.maxReportBytes
+        @Option(help: "The maximum size of the stored reports; at least the latest half is kept.") var reportBytes =
+            usual.maxReportBytes
         @OptionGroup var admin: AdminOptions
         @OptionGroup(title: "Control plane (only with --endpoints or APUS_ENDPOINTS)") var connection: GlobalOptions
 
         func run() async throws {
             guard dataDir == nil || connection.endpoints == nil else {
-                throw ValidationError("--data-dir and --endpoints are two places for the same state; give one")
+                throw ValidationError("--data-dir and --endpoints cannot be used together")
             }
             var settings = Self.usual
             (settings.listen, settings.prefix, settings.syncInterval) = (listen, prefix, syncInterval.value)

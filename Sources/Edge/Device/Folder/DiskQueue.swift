@@ -142,7 +142,7 @@ package final class DiskQueue {
     /// After any error but a lack of room, only a restart can find out what is on the disk.
     private func classify(_ error: any Error) -> EdgeError {
         if (error as? DiskError)?.isFull == true { return EdgeError(.diskFull, "the disk is full: cannot \(error)") }
-        let broken = EdgeError(.storage, "the queue takes nothing more until a restart: cannot \(error)")
+        let broken = EdgeError(.storage, "the queue rejects all reports until a restart: cannot \(error)")
         failure = broken
         return broken
     }

@@ -11,6 +11,7 @@ final class EdgeFolder: Sendable {
     }
 
     private static let copyName = "fleet"
+    private static let revocationsName: String = "revocations"
 
     private let installation: Installation
     private let folder: DiskFolder
@@ -20,7 +21,7 @@ final class EdgeFolder: Sendable {
     private let counts: Locked<(queued: Int, dropped: Int)>
 
     init(_ path: String, settings: UplinkSettings) throws(EdgeError) {
-        guard !path.isEmpty else { throw EdgeError(.invalid, "the path of a folder is missing") }
+        guard !path.isEmpty else { throw EdgeError(.invalid, "the path of the data directory is empty") }
         installation = Self.installation(at: path, disk: settings.disk)
         folder = installation.folder
         do {
@@ -28,7 +29,7 @@ final class EdgeFolder: Sendable {
             let lock = try Self.lock(folder)
             let queue = try DiskQueue(
                 in: path, maxBytes: settings.maxQueueBytes, overflow: settings.overflow, disk: settings.disk)
-            try installation.add([.constant(Self.copyName)])
+            try installation.add([.constant(Self.copyName), .constant(Self.revocationsName)])
             counts = Locked((queue.count, 0))
             files = Locked(Files(lock: lock, queue: queue))
         } catch let error as InstallationError {
@@ -36,7 +37,7 @@ final class EdgeFolder: Sendable {
         } catch DiskFolder.Failure.inUse(let owner) {
             throw EdgeError(.storage, "\(path) is in use by process \(owner)")
         } catch DiskFolder.Failure.cannotBeMade {
-            throw EdgeError(.storage, "cannot make the folder \(path)")
+            throw EdgeError(.storage, "cannot create the directory \(path)")
         } catch {
             throw EdgeError(
                 (error as? DiskError)?.isFull == true ? .diskFull : .storage, "cannot use \(path): \(error)")
@@ -75,15 +76,35 @@ final class EdgeFolder: Sendable {
 
     /// Nil if there is none or it is damaged: the next tier has it all.
     func readCopy() -> FleetOffer? {
-        guard let file = try? DiskFile(folder.file(Self.copyName), .read), var frames = try? FrameReader(file),
-            case .frame(let frame) = try? frames.next()
-        else { return nil }
-        var reader = ByteReader(frame.payload)
+        guard var reader = read(Self.copyName) else { return nil }
         return try? FleetOffer(from: &reader)
     }
 
-    func save(_ copy: FleetCopy) async throws {
+    /// Unlike the copy, a damaged list is an error: a node without it would accept revoked devices while it is offline.
+    func readRevocations() throws(EdgeError) -> RevocationList {
+        guard folder.has(Self.revocationsName) else { return RevocationList() }
+        guard var reader = read(Self.revocationsName), let list = try? RevocationList(from: &reader) else {
+            let signal: String = folder.file(Installation.signal(for: Self.revocationsName))
+            throw EdgeError(
+                .storage,
+                "\(folder.file(Self.revocationsName)) is damaged, or was written by a later release; "
+                    + "to fetch the list from a center again, remove the file and create \(signal)")
+        }
+        return list
+    }
+
+    private func read(_ name: String) -> ByteReader? {
+        guard let file = try? DiskFile(folder.file(name), .read), var frames = try? FrameReader(file),
+            case .frame(let frame) = try? frames.next()
+        else { return nil }
+        return ByteReader(frame.payload)
+    }
+
+    func save(_ copy: FleetCopy, _ revocations: RevocationList) async throws {
         try await withQueue { [installation] _ in
+            if revocations.version > 0 || installation.folder.has(Self.revocationsName) {
+                try installation.replace(Self.revocationsName, with: DiskFrame.encodeHead(revocations.bytes))
+            }
             try installation.replace(Self.copyName, with: DiskFrame.encodeHead(ByteWriter.bytes(copy.whole.write)))
         }
     }

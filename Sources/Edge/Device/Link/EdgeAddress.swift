@@ -17,10 +17,10 @@ package struct EdgeAddress: Sendable, CustomStringConvertible {
     }
 
     package static func list(_ texts: [String]) throws(EdgeError) -> [EdgeAddress] {
-        guard !texts.isEmpty else { throw EdgeError(.invalid, "the address of the next tier is missing") }
+        guard !texts.isEmpty else { throw EdgeError(.invalid, "no address of a center or node was given") }
         return try texts.map { text throws(EdgeError) in
             let address = try EdgeAddress(text)
-            guard address.port > 0 else { throw EdgeError(.invalid, "'\(text)': nothing listens on port 0") }
+            guard address.port > 0 else { throw EdgeError(.invalid, "'\(text)': cannot connect to port 0") }
             return address
         }
     }

@@ -33,7 +33,7 @@ package final class EdgeLink: Sendable {
             do {
                 _ = try await link.call(.hello, timeout: EdgeLink.patience) {
                     $0.write(count: EdgeWire.version)
-                    $0.write("\(credential)")
+                    $0.write(credential.identity)
                     $0.write(blob: credential.proof)
                 }
                 return link
@@ -64,7 +64,9 @@ package final class EdgeLink: Sendable {
     private init(_ channel: any Channel, _ address: EdgeAddress) { (self.channel, self.address) = (channel, address) }
 
     private func start(_ tls: NIOSSLContext, _ shaper: LinkShaper?) throws {
-        channel.closeFuture.whenComplete { _ in self.end(EdgeError(.unavailable, "\(self.address) has hung up")) }
+        channel.closeFuture.whenComplete { _ in
+            self.end(EdgeError(.unavailable, "\(self.address) closed the connection"))
+        }
         guard channel.isActive else { return }
         try shaper?(channel)
         try channel.pipeline.syncOperations.addHandlers(
@@ -79,10 +81,10 @@ package final class EdgeLink: Sendable {
     private func explain(_ error: any Error) -> EdgeError {
         let text = EdgeWire.reason(error)
         guard PreSharedKeyTLS.isKeyRejected(text) else {
-            return EdgeError(.unavailable, "the connection to \(address) broke: \(text)")
+            return EdgeError(.unavailable, "the connection to \(address) failed: \(text)")
         }
         return EdgeError(
-            .denied, "\(address) does not accept this credential: is it of another fleet, or another tier?")
+            .denied, "\(address) does not accept this credential, which may belong to another fleet or tier")
     }
 
     /// - Throws: `EdgeError`, which may be the other end's; `CancellationError`.
@@ -100,14 +102,14 @@ package final class EdgeLink: Sendable {
         let id = try state.withLock { state in
             if let failure = state.failure { throw failure }
             guard state.waiting.count < Self.maxCalls, channel.isWritable || state.waiting.count < 4 else {
-                throw EdgeError(.unavailable, "\(state.waiting.count) calls wait for \(address) already")
+                throw EdgeError(.unavailable, "\(state.waiting.count) calls to \(address) are already pending")
             }
             state.lastID &+= 1
             state.waiting[state.lastID] = answer
             return state.lastID
         }
         let timer = channel.eventLoop.scheduleTask(in: TimeAmount(timeout)) { [address] in
-            answer.fail(EdgeError(.unavailable, "\(address) did not answer within \(timeout)"))
+            answer.fail(EdgeError(.unavailable, "\(address) did not respond within \(timeout)"))
         }
         defer {
             timer.cancel()

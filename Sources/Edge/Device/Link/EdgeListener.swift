@@ -1,4 +1,4 @@
-import ApusFleet
+package import ApusFleet
 import ApusPSK
 import ApusPrimitives
 import ApusResilience
@@ -12,7 +12,12 @@ package final class EdgeListener: Sendable {
         var pacer: AdmissionPacer
         var sessions: LinkAdmission<EdgeSession>
         var isClosed = false
+        var revocations: RevocationList = RevocationList()
+        var isSuspended: Bool = false
     }
+
+    /// A rejected peer stays connected for this long, so that an operator who revokes itself still gets the response.
+    private static let closeDelay: Duration = .seconds(1)
 
     /// Unauthenticated connections have room for this many seconds of admissions: the wait for a turn, and a slow handshake.
     private static let handshakeSeconds = 20
@@ -26,7 +31,7 @@ package final class EdgeListener: Sendable {
 
     package init(_ credential: EdgeCredential, at address: String, maxConnections: Int, perSecond: Int) throws {
         guard maxConnections > 0, perSecond > 0 else {
-            throw EdgeError(.invalid, "the limits on connections must be 1 or more")
+            throw EdgeError(.invalid, "the connection limit and the admission rate must be at least 1")
         }
         (self.credential, self.address) = (credential, try EdgeAddress(address))
         tls = try EdgeWire.tls(credential, isServer: true)
@@ -49,6 +54,29 @@ package final class EdgeListener: Sendable {
             found[name] = (order, health)
         }
         return found.mapValues(\.health)
+    }
+
+    /// Rejects all further calls and connections of the peers that `revocations` lists.
+    package func enforce(_ revocations: RevocationList) {
+        state.withLock { $0.revocations = revocations }
+        closeRejected()
+    }
+
+    /// Rejects all peers while the listener's own credential is revoked, so that they move to another node.
+    func setSuspended(_ isSuspended: Bool) {
+        if state.withLock({ exchange(&$0.isSuspended, with: isSuspended) }) != isSuspended { closeRejected() }
+    }
+
+    private func check(_ peer: EdgeCredential) throws {
+        let (revocations, isSuspended) = state.withLock { ($0.revocations, $0.isSuspended) }
+        try revocations.check(peer.description, serial: peer.serial)
+        if isSuspended { throw EdgeError(.unavailable, "\(credential) is out of service: its credential is revoked") }
+    }
+
+    private func closeRejected() {
+        for session in state.withLock({ Array($0.sessions.authenticated.values) }) {
+            if let peer = session.peer, (try? check(peer)) == nil { session.expect(within: Self.closeDelay) }
+        }
     }
 
     /// Serves until it is cancelled.
@@ -91,12 +119,22 @@ package final class EdgeListener: Sendable {
         guard let (wait, id, evicted) = turn else { return channel.close(promise: nil) }
         evicted?.channel.close(promise: nil)
         channel.closeFuture.whenComplete { _ in self.state.withLock { $0.sessions.remove(id, from: source) } }
-        let takeSlot: @Sendable () -> Bool = { self.state.withLock { $0.sessions.authenticate(id, from: source) } }
+        let authorize: @Sendable (EdgeCredential) throws -> Void = { peer in
+            try self.check(peer)
+            guard self.state.withLock({ $0.sessions.authenticate(id, from: source) }) else {
+                throw EdgeError(.unavailable, "the connection limit is reached")
+            }
+        }
+        let checked: EdgeSession.Handler = { session, peer, call, request in
+            try self.check(peer)
+            return try await handle(session, peer, call, request)
+        }
         session.expect(within: EdgeLink.patience * 2)
         try channel.pipeline.syncOperations.addHandlers(
             NIOSSLServerHandler(context: tls),
             EdgeWire(
-                received: { session.receive($0, $1, as: self.credential, takeSlot: takeSlot, handle) }, failed: { _ in }
+                received: { session.receive($0, $1, as: self.credential, authorize: authorize, checked) },
+                failed: { _ in }
             ))
         channel.eventLoop.scheduleTask(in: TimeAmount(wait)) {
             try channel.syncOptions?.setOption(.autoRead, value: true)

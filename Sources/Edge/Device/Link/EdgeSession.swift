@@ -23,6 +23,9 @@ package final class EdgeSession: Sendable {
         channel.closeFuture.whenComplete { _ in self.state.withLock { $0.timer.take() }?.cancel() }
     }
 
+    /// Nil before it has authenticated.
+    var peer: EdgeCredential? { state.withLock { $0.peer } }
+
     /// Nil before its first sync.
     package var report: (name: String, health: NodeHealth)? {
         state.withLock { state in state.peer.flatMap { peer in state.health.map { (peer.name, $0) } } }
@@ -56,16 +59,17 @@ package final class EdgeSession: Sendable {
         }
     }
 
-    /// - Parameter takeSlot: called once the peer has authenticated; false if the listener is full.
+    /// - Parameter authorize: is called once the peer has authenticated, and throws to reject it.
     func receive(
-        _ id: UInt32, _ payload: [UInt8], as own: EdgeCredential, takeSlot: () -> Bool, _ handle: @escaping Handler
+        _ id: UInt32, _ payload: [UInt8], as own: EdgeCredential, authorize: (EdgeCredential) throws -> Void,
+        _ handle: @escaping Handler
     ) {
         let (peer, calls) = state.withLock { state in
             state.calls += 1
             return (state.peer, state.calls)
         }
         guard calls <= 2 * EdgeLink.maxCalls else { return channel.close(promise: nil) }
-        guard let peer else { return answer(id, Result { try greet(payload, as: own, takeSlot: takeSlot) }) }
+        guard let peer else { return answer(id, Result { try greet(payload, as: own, authorize: authorize) }) }
         Task {
             do {
                 var request = ByteReader(payload)
@@ -77,14 +81,15 @@ package final class EdgeSession: Sendable {
         }
     }
 
-    private func greet(_ payload: [UInt8], as own: EdgeCredential, takeSlot: () -> Bool) throws -> [UInt8] {
+    private func greet(_ payload: [UInt8], as own: EdgeCredential, authorize: (EdgeCredential) throws -> Void) throws
+        -> [UInt8]
+    {
         var request = ByteReader(payload)
         guard try request.readCase() == EdgeCall.hello, try request.readCount() == EdgeWire.version else {
-            throw EdgeError(.invalid, "expected the greeting of protocol version \(EdgeWire.version)")
+            throw EdgeError(.invalid, "expected the handshake of protocol version \(EdgeWire.version)")
         }
-        let peer = try own.peer(request.readString())
-        guard peer.isProof(try request.readBlob()) else { throw EdgeError(.denied, "this is not \(peer)") }
-        guard takeSlot() else { throw EdgeError(.unavailable, "the limit on connections is reached") }
+        let peer = try own.authenticate(request.readString(), proof: request.readBlob())
+        try authorize(peer)
         state.withLock { $0.peer = peer }
         return []
     }

@@ -66,6 +66,6 @@ final class EdgeWire: ChannelInboundHandler {
 
     static func tls(_ credential: EdgeCredential, isServer: Bool) throws -> NIOSSLContext {
         if isServer { return try PreSharedKeyTLS.server(hint: "apus") { Array(try credential.peer($0).sharedKey) } }
-        return try PreSharedKeyTLS.client(identity: "\(credential)") { _ in Array(credential.sharedKey) }
+        return try PreSharedKeyTLS.client(identity: credential.identity) { _ in Array(credential.sharedKey) }
     }
 }

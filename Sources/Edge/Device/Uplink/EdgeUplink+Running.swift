@@ -19,7 +19,8 @@ extension EdgeUplink {
                 try await converse(with: addresses[place], devices: devices)
             } catch {
                 let (link, before) = state.withLock { ($0.link.take(), exchange(&$0.problem, with: "\(error)")) }
-                if before != "\(error)", !Task.isCancelled { logger.warning("cut off: \(error)") }
+                if before != "\(error)", !Task.isCancelled { logger.warning("disconnected: \(error)") }
+                if (error as? EdgeError)?.code == .revoked { state.withLock { $0.listener }?.setSuspended(true) }
                 (failures, place) = (link == nil ? failures + 1 : 1, (place + 1) % addresses.count)
                 untried = link == nil ? untried - 1 : 0
                 // At the start, an address that is down must not make the others wait.
@@ -38,6 +39,7 @@ extension EdgeUplink {
         defer { link.close() }
         var told = NodeHealth()
         let first = try await sync(on: link, told: &told, devices: devices())
+        state.withLock { $0.listener }?.setSuspended(false)
         state.withLock { ($0.link, $0.problem) = (link, nil) }
         hasTried.send()
         logger.notice("connected to \(address)")
@@ -64,9 +66,21 @@ extension EdgeUplink {
         let interval = min(max(try answer.readSpan(), Self.intervals.lowerBound), Self.intervals.upperBound)
         var offer = try FleetOffer(from: &answer)
         if !settings.holdsModel { offer.updates = [] }
+        // The list follows the offer, where release 0.1.0 neither writes nor reads anything.
+        if tier == .edge, answer.remaining > 0 { enforce(try RevocationList(from: &answer)) }
         await accept(offer)
         // What became of a model is news for the center.
         return offer.updates.isEmpty ? interval : interval / 2
+    }
+
+    private func enforce(_ revocations: RevocationList) {
+        let listener: EdgeListener? = state.withLock { state in
+            state.revocations = revocations
+            state.isCopySaved = false
+            return state.listener
+        }
+        listener?.enforce(revocations)
+        logger.notice("activated version \(revocations.version) of the revocation list")
     }
 
     private func accept(_ offer: FleetOffer) async {
@@ -83,16 +97,16 @@ extension EdgeUplink {
             }
             return !state.isCopySaved
         }
-        if let refusal { logger.error("refused a model: \(refusal)") }
-        if isNewModel { logger.notice("model \(after.active?.version ?? 0) judges here") }
+        if let refusal { logger.error("rejected a model: \(refusal)") }
+        if isNewModel { logger.notice("activated model \(after.active?.version ?? 0)") }
         guard needsSaving else { return }
         do {
-            try await folder.save(after)
+            try await folder.save(after, state.withLock { $0.revocations })
             state.withLock { ($0.isCopySaved, $0.isCopyDiskFull) = (true, false) }
         } catch {
             let isFull = (error as? DiskError)?.isFull == true
             if !state.withLock({ exchange(&$0.isCopyDiskFull, with: isFull) }) {
-                logger.error("settings and models are only in memory: cannot \(error)")
+                logger.error("settings, models and revocations are held only in memory: cannot \(error)")
             }
         }
     }
@@ -102,6 +116,10 @@ extension EdgeUplink {
         (health[.queued], health[.dropped], health[.devices]) = (folder.queued, folder.dropped, devices)
         health[.declinesModels] = settings.holdsModel ? 0 : 1
         state.withLock { state in
+            if tier == .edge {
+                health.revocationVersion = state.revocations.version
+                health.revocationDigest = state.revocations.digest
+            }
             (health[.generation], health.refusal) = (state.copy.generation, state.refusal)
             (health[.stable], health[.trial]) = (state.copy.stable?.version ?? 0, state.copy.trial?.version ?? 0)
             (health[.tallyTrial], health[.outcomes]) = (state.copy.running, state.tally.outcomes)

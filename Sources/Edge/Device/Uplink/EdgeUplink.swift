@@ -8,6 +8,9 @@ package import Logging
 package final class EdgeUplink: Sendable {
     struct State {
         var copy: FleetCopy
+        var revocations: RevocationList
+        /// The listener of a node, which enforces `revocations`.
+        var listener: EdgeListener?
         var link: EdgeLink?
         var problem: String?
         var refusal: ModelRefusal?
@@ -50,7 +53,14 @@ package final class EdgeUplink: Sendable {
         cache = TierCache(tier: tier, maxBytes: settings.maxCacheBytes, time: settings.time)
         var saved = folder.readCopy()
         if !settings.holdsModel { saved?.updates = [] }
-        state = Locked(State(copy: saved.map { FleetCopy(restoring: $0, verify: credential.verify) } ?? FleetCopy()))
+        let copy: FleetCopy = saved.map { FleetCopy(restoring: $0, verify: credential.verify) } ?? FleetCopy()
+        state = Locked(State(copy: copy, revocations: try folder.readRevocations()))
+    }
+
+    /// Makes `listener` enforce the saved revocations and all later ones. Call it before either of the two runs.
+    package func enforceRevocations(on listener: EdgeListener) {
+        state.withLock { $0.listener = listener }
+        listener.enforce(state.withLock { $0.revocations })
     }
 
     package var copy: FleetCopy { state.withLock { $0.copy } }
@@ -143,7 +153,8 @@ package final class EdgeUplink: Sendable {
     private func link() throws -> EdgeLink {
         try state.withLock { state in
             if let link = state.link { return link }
-            throw EdgeError(.unavailable, "\(credential) is cut off: \(state.problem ?? "it has not connected yet")")
+            throw EdgeError(
+                .unavailable, "\(credential) is disconnected: \(state.problem ?? "it has not connected yet")")
         }
     }
 }

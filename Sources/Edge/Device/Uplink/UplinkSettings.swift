@@ -35,11 +35,14 @@ public struct UplinkSettings: Sendable {
 
     func check() throws(EdgeError) {
         guard (Self.minQueueBytes...128 << 20).contains(maxQueueBytes) else {
-            throw EdgeError(.invalid, "a queue has \(Self.minQueueBytes) to \(128 << 20) bytes, not \(maxQueueBytes)")
+            throw EdgeError(
+                .invalid, "the queue size must be \(Self.minQueueBytes) to \(128 << 20) bytes, not \(maxQueueBytes)")
         }
-        guard maxCacheBytes >= 0 else { throw EdgeError(.invalid, "a cache cannot have \(maxCacheBytes) bytes") }
+        guard maxCacheBytes >= 0 else {
+            throw EdgeError(.invalid, "the cache size must not be negative, but is \(maxCacheBytes)")
+        }
         guard timeout > .zero, timeout <= .seconds(3_600), backOff.baseDelay > .zero else {
-            throw EdgeError(.invalid, "the timeout must be above 0 and at most an hour, and the back-off above 0")
+            throw EdgeError(.invalid, "the timeout must be positive and at most 1 h, and the backoff must be positive")
         }
     }
 }

@@ -28,10 +28,11 @@ public struct CenterSettings: Sendable {
         _ = try syncInterval.checkedAsSyncInterval()
         guard maxSyncRate > 0, maxReportBytes > 0, maxCacheBytes >= 0, !prefix.isEmpty else {
             throw EdgeError(
-                .invalid, "the sync rate and the room for reports must be above 0, and the prefix not empty")
+                .invalid,
+                "the sync rate and the report storage limit must be positive, and the prefix must not be empty")
         }
         guard [readPolicy.ttl, readPolicy.maxStale].allSatisfy({ $0 >= .zero && $0 <= .seconds(366 * 86_400) }) else {
-            throw EdgeError(.invalid, "the time to live and the time to serve stale values are between 0 and a year")
+            throw EdgeError(.invalid, "the TTL and the maximum staleness must be between 0 and 1 year")
         }
     }
 }

@@ -27,7 +27,7 @@ extension EdgeCenter {
     /// Counts its nodes into the store and judges the trial by the counts of all centers, until it is cancelled.
     func watchOverFleet() async throws {
         var watch = Watch(lastEvent: ledger.state.history.last)
-        let task = PeriodicTask("counting the fleet in the store", logger: logger) { [settings] _ in
+        let task = PeriodicTask("syncing the fleet's state with the store", logger: logger) { [settings] _ in
             settings.censusInterval
         }
         await task.run {
@@ -36,6 +36,7 @@ extension EdgeCenter {
                     logger.notice("\(event)")
                 }
             }
+            try await revocations.refresh()
             try await ledger.refresh()
             try await publishCensus(&watch)
             try await judgeTrial(&watch)
@@ -66,7 +67,9 @@ extension EdgeCenter {
         let state = ledger.state
         enroll(for: state)
         var census = FleetCensus(running: state.copy.running)
-        for (name, health) in listener.health.sorted(by: { $0.key < $1.key }) { census.count(name, health, in: state) }
+        for (name, health) in listener.health.sorted(by: { $0.key < $1.key }) {
+            census.count(name, health, in: state, revocations: revocations.value)
+        }
         EdgeMetrics.record(census, in: state)
         let enrolled = enrolled.withLock { $0 }
         if enrolled.running == census.running {

@@ -14,16 +14,31 @@ extension EdgeCenter {
 
     func operate(_ bytes: [UInt8], by peer: EdgeCredential) async throws -> [UInt8] {
         guard let request = try? JSONDecoder().decode(OperatorRequest.self, from: Data(bytes)) else {
-            throw EdgeError(.invalid, "the center does not know this request")
+            throw EdgeError(.invalid, "the center does not support this request; it may need an upgrade")
         }
         switch request {
         case .status: return Array(try JSONEncoder().encode(await status()))
         case .train(let trainer, let samples, let isFresh):
             return Array(try JSONEncoder().encode(await train(trainer, samples: samples, isFresh: isFresh)))
         case .reports(let cursor): return try await page(after: cursor)
+        case .revocations:
+            try await revocations.refresh()
+            return revocations.value.bytes
+        case .revoke(let role, let name):
+            guard role != .center else {
+                throw EdgeError(.invalid, "all credentials derive from the center's; to revoke it, create new keys")
+            }
+            try await revoke(credential.issue(role, named: name).description, except: nil, by: peer)
+        case .replace(let identity, let proof):
+            // A credential of another fleet must not displace one that works.
+            let new: EdgeCredential = try credential.authenticate(identity, proof: proof)
+            guard let serial = new.serial else {
+                throw EdgeError(.invalid, "this is the original credential of \(new), not a replacement")
+            }
+            try await revoke(new.description, except: serial, by: peer)
         case .set(let changes):
             try await ledger.change { try $0.set(changes) }
-            logger.notice("\(peer) has set \(changes.keys.sorted().joined(separator: ", "))")
+            logger.notice("\(peer) changed the settings \(changes.keys.sorted().joined(separator: ", "))")
         case .put(let key, let value):
             try EdgeName.check(key: key)
             try Self.check(value: value)
@@ -40,9 +55,9 @@ extension EdgeCenter {
         case .takeBack(let version):
             try await ledger.change { state in
                 guard state.copy.running == version else {
-                    throw EdgeError(.invalid, "the trial of model \(version) has just ended; look at the status")
+                    throw EdgeError(.invalid, "the canary of model \(version) has just ended; check the status")
                 }
-                state.takeBack(version, because: "\(peer) asked for it")
+                state.takeBack(version, because: "requested by \(peer)")
             }
         }
         return []
@@ -60,7 +75,9 @@ extension EdgeCenter {
     }
 
     private func page(after cursor: Int) async throws -> [UInt8] {
-        guard (0...ByteReader.maxCount).contains(cursor) else { throw EdgeError(.invalid, "\(cursor) is not a cursor") }
+        guard (0...ByteReader.maxCount).contains(cursor) else {
+            throw EdgeError(.invalid, "\(cursor) is not a valid cursor")
+        }
         let batches = try await reports.batches(after: cursor)
         var (items, bytes, last): ([[UInt8]], Int, Int) = ([], 0, cursor)
         for batch in batches where bytes < Self.maxPageBytes {
@@ -77,7 +94,7 @@ extension EdgeCenter {
     private func train(_ trainer: ModelTrainer, samples limit: Int, isFresh: Bool) async throws -> TrainedModel {
         guard (ModelTrainer.minSamples...Self.maxSamples).contains(limit) else {
             throw EdgeError(
-                .invalid, "training takes \(ModelTrainer.minSamples) to \(Self.maxSamples) outcomes, not \(limit)")
+                .invalid, "training needs \(ModelTrainer.minSamples) to \(Self.maxSamples) outcomes, not \(limit)")
         }
         guard training.tryAcquire() else { throw EdgeError(.unavailable, "the center is training another model") }
         defer { training.release() }

@@ -16,7 +16,7 @@ public final class EdgeCenter: Service {
     /// Finds the value of a key, or nil.
     public typealias Origin = @Sendable (_ key: String) async throws -> [UInt8]?
 
-    private static let storeTimeout = Duration.seconds(10)
+    static let storeTimeout = Duration.seconds(10)
 
     let store: any CoordinationStore
     let credential: EdgeCredential
@@ -24,6 +24,7 @@ public final class EdgeCenter: Service {
     let logger: Logger
     let listener: EdgeListener
     let ledger: FleetLedger
+    let revocations: StoredValue<RevocationList>
     let reports: ReportLog
     /// One training at a time.
     let training = Semaphore(permits: 1)
@@ -46,6 +47,7 @@ public final class EdgeCenter: Service {
         listener = try EdgeListener(
             credential, at: settings.listen, maxConnections: settings.maxNodes, perSecond: settings.admissionRate)
         ledger = FleetLedger(store: store, prefix: settings.prefix, credential: credential)
+        revocations = Self.revocations(in: store, prefix: settings.prefix, enforcedBy: listener)
         reports = ReportLog(store: store, prefix: settings.prefix, maxBytes: settings.maxReportBytes)
         cache = TierCache(tier: .cloud, maxBytes: settings.maxCacheBytes, time: .continuous)
         self.origin = origin ?? { try await store.get(settings.key(ofValue: $0))?.value.array }
@@ -86,10 +88,12 @@ public final class EdgeCenter: Service {
                     try await ledger.change { $0.overtake(health) }
                 }
             }
+            let update: [UInt8] = await revocationUpdate(for: health)
             let state = ledger.state
             enroll(for: state)
             let interval = max(settings.syncInterval, .seconds(listener.count) / settings.maxSyncRate)
             return session.offer(state.copy, to: health, isChosen: state.chooses(peer.name), interval: interval)
+                + update
         case .reports:
             let bytes = request.remaining
             let list: [EdgeReport] = try EdgeReport.list(from: &request)
@@ -106,7 +110,7 @@ public final class EdgeCenter: Service {
             session.expect(within: EdgeOperator.trainingPatience)
             return try await operate(request.readBlob(), by: peer)
         case .hello:
-            throw EdgeError(.invalid, "\(peer) has greeted twice")
+            throw EdgeError(.invalid, "\(peer) has already completed the handshake")
         }
     }
 
@@ -126,7 +130,10 @@ public final class EdgeCenter: Service {
     private func waitForStore() async throws {
         while true {
             do {
-                return try await Deadline.within(Self.storeTimeout) { [ledger] in try await ledger.refresh() }
+                return try await Deadline.within(Self.storeTimeout) { [ledger, revocations] in
+                    try await revocations.refresh()
+                    try await ledger.refresh()
+                }
             } catch {
                 try Task.checkCancellation()
                 logger.warning("waiting for the store: \(error)")

@@ -59,7 +59,7 @@ final class ReportLog: Sendable {
         let upload = Upload(reports: reports, bytes: bytes)
         try waiting.withLock { waiting in
             guard !waiting.isClosed, waiting.bytes + bytes <= Self.maxWaitingBytes else {
-                throw EdgeError(.unavailable, "the center takes no more reports now; \(waiting.bytes) bytes wait")
+                throw EdgeError(.unavailable, "the center is overloaded: \(waiting.bytes) bytes of reports are pending")
             }
             waiting.uploads.append(upload)
             waiting.bytes += bytes

@@ -61,7 +61,7 @@ public struct ModelRefusal: Error, Hashable, Sendable, CustomStringConvertible {
         switch reason {
         case .signature: "model \(version) has no valid signature"
         case .damaged: "model \(version) is damaged"
-        case .replayed: "model \(version) is outdated or was taken back"
+        case .replayed: "model \(version) is outdated or was rolled back"
         }
     }
 }

@@ -4,7 +4,7 @@ public struct FleetCensus: Equatable, Sendable, Codable {
     public static let maxListed = 20
 
     public private(set) var nodes = 0
-    /// Nodes with the latest settings.
+    /// Nodes with the latest settings and revocations.
     public private(set) var current = 0
     public private(set) var devices = 0
     /// Reports that wait in the nodes' queues.
@@ -16,7 +16,7 @@ public struct FleetCensus: Equatable, Sendable, Codable {
     public private(set) var models: [Int: Int] = [:]
     /// Nodes by what they have refused.
     public private(set) var refusals: [String: Int] = [:]
-    /// Some of the nodes with a full disk or a refusal, as `name: what`.
+    /// Some of the nodes with a full disk, a rejected model or an outdated revocation list, as `name: what`.
     public private(set) var troubles: [String] = []
     /// The trial that the groups are about.
     package private(set) var running: Int
@@ -46,6 +46,18 @@ public struct FleetCensus: Equatable, Sendable, Codable {
             group.addNode(outcomes: health[.outcomes], errors: health[.errors])
         }
         if isChosen { trial.add(group) } else { rest.add(group) }
+    }
+
+    /// Counts a node, and names it if it does not enforce `revocations`.
+    package mutating func count(_ node: String, _ health: NodeHealth, in state: FleetState, revocations: RevocationList)
+    {
+        let currentBefore: Int = current
+        count(node, health, in: state)
+        guard !revocations.isEnforced(by: health) else { return }
+        current = currentBefore
+        guard troubles.count < Self.maxListed else { return }
+        let isTooOld: Bool = health.revocationDigest == 0
+        troubles.append("\(node): \(isTooOld ? "it needs an upgrade to enforce" : "it lacks the latest") revocations")
     }
 
     package mutating func add(_ other: FleetCensus) {

@@ -27,7 +27,7 @@ package struct FleetState: Equatable, Sendable, Codable {
         try plan?.check()
         guard model != copy.active else { return }
         guard trial == nil else {
-            throw EdgeError(.invalid, "model \(copy.running) is on trial; wait for its verdict, or roll it back")
+            throw EdgeError(.invalid, "model \(copy.running) is still a canary; wait for the result, or roll it back")
         }
         guard model.version > lastVersion, model.version <= SignedModel.maxVersion else {
             throw EdgeError(.invalid, "version \(model.version) cannot follow version \(lastVersion)")
@@ -35,13 +35,13 @@ package struct FleetState: Equatable, Sendable, Codable {
         if let plan, let stable = copy.stable {
             guard model.model.inputs == stable.model.inputs else {
                 let counts = "\(model.model.inputs) features and the stable one \(stable.model.inputs)"
-                throw EdgeError(.invalid, "the model takes \(counts), so they cannot be compared in a trial")
+                throw EdgeError(.invalid, "the model takes \(counts), so they cannot be compared in a canary rollout")
             }
             (copy.trial, copy.running, trial) = (model, model.version, ModelTrial(plan))
-            record("model \(model.version) is on trial on \(plan.percent) % of the nodes")
+            record("model \(model.version) is a canary on \(plan.percent) % of the nodes")
         } else {
             copy.promote(model)
-            record("model \(model.version) is stable, without a trial")
+            record("model \(model.version) is stable, without a canary")
         }
         lastVersion = model.version
     }
@@ -50,7 +50,7 @@ package struct FleetState: Equatable, Sendable, Codable {
     package mutating func takeBack(_ version: Int, because reason: String) {
         guard trial != nil, copy.running == version else { return }
         (copy.trial, copy.running, copy.takenBack, trial) = (nil, 0, version, nil)
-        record("model \(version) was taken back: \(reason)")
+        record("model \(version) was rolled back: \(reason)")
     }
 
     /// See `ModelTrial.judge`. A census of another trial changes nothing.

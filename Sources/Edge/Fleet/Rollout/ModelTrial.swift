@@ -38,11 +38,12 @@ package struct ModelTrial: Equatable, Sendable, Codable {
         let (trial, rest) = (census.trial, census.rest)
         (peakTrial, peakRest) = (max(peakTrial, trial.enrolled, trial.heard), max(peakRest, rest.enrolled, rest.heard))
         if trial.refusing * 2 > max(trial.heard, peakTrial / 2) {
-            return .takeBack("\(trial.refusing) of its \(trial.heard) nodes have refused it")
+            return .takeBack("\(trial.refusing) of its \(trial.heard) nodes rejected it")
         }
         if isSilent(census), silentFor >= plan.silence {
             return .takeBack(
-                "its nodes went silent: \(trial.heard) of \(peakTrial) answer, and \(rest.heard) of \(peakRest) others")
+                "its nodes went silent: \(trial.heard) of \(peakTrial) respond, and \(rest.heard) of \(peakRest) others"
+            )
         }
         // The nodes that are left do not speak for those that the model may have stopped.
         let (missing, missingOthers) = (Self.missing(trial, of: peakTrial), Self.missing(rest, of: peakRest))
@@ -54,8 +55,8 @@ package struct ModelTrial: Equatable, Sendable, Codable {
             (looks, nextLook) = (looks + 1, trial.outcomes * 1.25)
             hasLookedAfterMinimum = hasLookedAfterMinimum || mayPromote
             finding =
-                "\(Self.percent(trial.errorRate)) wrong on \(trial.nodes) nodes, \(Self.percent(rest.errorRate)) on "
-                + "\(rest.nodes) others; the excess is \(Self.percent(excess.lowerBound)) to \(Self.percent(excess.upperBound))"
+                "\(Self.percent(trial.errorRate)) errors on \(trial.nodes) canary nodes, \(Self.percent(rest.errorRate)) on "
+                + "\(rest.nodes) others; the difference is \(Self.percent(excess.lowerBound)) to \(Self.percent(excess.upperBound))"
             if excess.lowerBound > 0 { return .takeBack("it is worse: \(finding)") }
             if excess.upperBound < plan.margin, mayPromote { return .promote("it is not worse: \(finding)") }
         }

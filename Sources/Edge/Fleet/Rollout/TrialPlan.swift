@@ -22,11 +22,14 @@ public struct TrialPlan: Hashable, Sendable, Codable {
     /// - Throws: `EdgeError` `.invalid`, which names the value that is out of range.
     public func check() throws(EdgeError) {
         let rules = [
-            ((1...50).contains(percent), "a trial takes 1 to 50 % of the nodes, not \(percent)"),
-            ((0.001...0.5).contains(margin), "the margin is between 0.001 and 0.5, not \(margin)"),
-            (minNodes > 0 && minOutcomes > 0, "a trial needs at least one node and one outcome in each group"),
-            (minDuration >= .zero && minDuration < maxDuration, "a trial's minimum duration must be below its maximum"),
-            (silence > .zero, "the silence that ends a trial must be longer than 0"),
+            ((1...50).contains(percent), "a canary must run on 1 to 50 % of the nodes, not \(percent)"),
+            ((0.001...0.5).contains(margin), "the margin must be between 0.001 and 0.5, not \(margin)"),
+            (minNodes > 0 && minOutcomes > 0, "a canary needs at least one node and one outcome in each group"),
+            (
+                minDuration >= .zero && minDuration < maxDuration,
+                "a canary's minimum duration must be below its maximum"
+            ),
+            (silence > .zero, "a canary's silence timeout must be positive"),
         ]
         if let broken = rules.first(where: { !$0.0 }) { throw EdgeError(.invalid, broken.1) }
     }

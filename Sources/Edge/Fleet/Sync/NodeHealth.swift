@@ -9,7 +9,8 @@ package struct NodeHealth: Equatable, Sendable {
         case tallyTrial, outcomes, errors
     }
 
-    private static let fieldCount = Field.allCases.count
+    /// The two values about revocations follow the fields, because a released enum cannot get new cases.
+    private static let fieldCount = Field.allCases.count + 2
 
     private var values = [Int](repeating: 0, count: fieldCount)
 
@@ -18,6 +19,18 @@ package struct NodeHealth: Equatable, Sendable {
     package subscript(field: Field) -> Int {
         get { values[field.rawValue] }
         set { values[field.rawValue] = newValue }
+    }
+
+    /// The `RevocationList.version` that a node enforces.
+    package var revocationVersion: Int {
+        get { values[Self.fieldCount - 2] }
+        set { values[Self.fieldCount - 2] = newValue }
+    }
+
+    /// The `RevocationList.digest` that a node enforces; 0 from a device, and from a node of release 0.1.0.
+    package var revocationDigest: Int {
+        get { values[Self.fieldCount - 1] }
+        set { values[Self.fieldCount - 1] = newValue }
     }
 
     package var refusal: ModelRefusal? {
