@@ -75,14 +75,19 @@ import Testing
             var refusals: [[EtcdError?]] = []
             for server in [etcd, apus] {
                 let ports = try await freePorts(2)
-                func add(_ url: String) async throws -> EtcdError? {
-                    try await server.failure {
+                // etcd 3.5.1 responds to a membership change before Raft marks it as applied. Until then Raft drops the next
+                // change, which times out (etcd-io/etcd#14040). A later write completes only after that mark.
+                func awaitPreviousChange() async throws { _ = try await server.put("barrier", "") }
+                func add(_ url: String, hasQuorum: Bool = true) async throws -> EtcdError? {
+                    if hasQuorum { try await awaitPreviousChange() }
+                    return try await server.failure {
                         let _: EtcdMemberAddResponse = try await server.call(
                             "\(EtcdService.cluster)/MemberAdd", EtcdMemberAddRequest.with { $0.peerUrls = [url] })
                     }
                 }
                 func tell<Request: Message>(_ method: String, _ request: Request) async throws -> EtcdError? {
-                    try await server.failure {
+                    try await awaitPreviousChange()
+                    return try await server.failure {
                         let _: EtcdMemberRemoveResponse = try await server.call(
                             "\(EtcdService.cluster)/\(method)", request)
                     }
@@ -94,7 +99,8 @@ import Testing
                     try await tell("MemberPromote", EtcdMemberPromoteRequest.with { $0.id = 1 }),
                     try await tell("MemberPromote", EtcdMemberPromoteRequest.with { $0.id = own.members[0].id }),
                     try await add("nonsense"), try await add(own.members[0].peerUrls[0]),
-                    try await add("http://127.0.0.1:\(ports[0])"), try await add("http://127.0.0.1:\(ports[1])"),
+                    try await add("http://127.0.0.1:\(ports[0])"),
+                    try await add("http://127.0.0.1:\(ports[1])", hasQuorum: false),
                 ])
             }
             #expect(refusals[1] == refusals[0])
