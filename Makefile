@@ -11,9 +11,8 @@ CONFIGURATION ?= debug
 # Where `make install` puts bin/apus, lib/apus and share/apus.
 PREFIX ?= $(if $(filter 0,$(shell id -u)),/usr/local,$(HOME)/.local)
 
-# How many Raft clusters are simulated, and how many by `make prove`.
+# How many Raft clusters are simulated.
 SEEDS ?= 2000
-PROVE_SEEDS ?= 100000
 
 # How long the shop is explored, in minutes. All single faults are tried even if they take longer.
 export APUS_EXPLORE_MINUTES ?= 45
@@ -39,7 +38,7 @@ TSAN_SECONDS ?= 20
 # The package that benchmarks measure.
 UNPACKED = $(or $(PACKAGE),.build/unpacked)
 
-.PHONY: unpacked help install run run-cluster flash-sale profile-orders package check release-check test test-peers test-bundle prove prove-shop prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-dns bench-edge bench-gateway bench-growth bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-scale bench-sql bench-shards bench-sites bench-telemetry bench-transactions smoke soak format lint tidy clean
+.PHONY: unpacked help install run run-cluster flash-sale profile-orders package check release-check test test-peers test-bundle prove prove-shop prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-dns bench-edge bench-gateway bench-growth bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-scale bench-sql bench-shards bench-sites bench-telemetry bench-transactions smoke soak format reference lint tidy clean
 
 help:
 	@echo 'Run:'
@@ -52,6 +51,7 @@ help:
 	@echo '  check               lint, build and test what the change affects;  BASE=main FILES= SYSTEM=1 DRY_RUN=1'
 	@echo '  test                build and run every test, with a slice of the long searches'
 	@echo '  format              format the Swift sources'
+	@echo '  reference           generate the pages of commands, variables and metrics in docs/reference'
 	@echo '  lint                lint the sources and the scripts'
 	@echo '  tidy                check the package layout and the lint rules of the project'
 	@echo '  smoke               place orders with curl, as docs/shop/shop.md does'
@@ -60,9 +60,9 @@ help:
 	@echo '  clean               remove all build products'
 	@echo 'Check a release:'
 	@echo '  release-check       build the package and check it against earlier releases;  PARTS="api examples package smoke samples tutorial"'
-	@echo '  prove               run every test with the full searches, 100,000 Raft clusters and prove-package;  takes hours'
-	@echo '  prove-shop          the part of prove that explores the shop and its planted mistakes;  APUS_EXPLORE_MINUTES=45 APUS_SEED=1'
-	@echo '  prove-package       test the package, its units, the image, Apus as a dependency, and three sites, as root'
+	@echo '  prove               run every test and search at full size, in shards of under an hour;  SHARD=raft APUS_SEED=7 PROVE_SEEDS=100000'
+	@echo '  prove-shop          the shards that explore the shop and its planted mistakes;  APUS_EXPLORE_MINUTES=45'
+	@echo '  prove-package       the shards that test the package, its units, the image, Apus as a dependency, and three sites, as root'
 	@echo '  attack              inject faults into three members of the control plane, as root;  ATTACK_SECONDS=300 SEED=1'
 	@echo 'Measure:'
 	@echo '  bench               compare with the peers on this machine; bench-NAME runs one of cache, channels, dns, gateway,'
@@ -128,32 +128,15 @@ test-peers:
 test-bundle:
 	scripts/build --build-tests
 
-# What only long searches find; APUS_SEED=7 does one seed of each again.
-# scripts/test prints only failures, so the report of the exploration is read from its log.
-PROVE_TESTS = APUS_PROVE=1 scripts/test --logs .build/prove $(1) && grep -a '^Explored' .build/prove/ShopTests-ShopExplorationTests.log
-
+# scripts/prove lists the shards, and builds what each needs.
 prove:
-	@scripts/prepare test
-	scripts/build --build-tests
-	@$(call PROVE_TESTS)
-	Tests/Simulation/scripts/simulate $(if $(APUS_SEED),--seed $(APUS_SEED),--seeds $(PROVE_SEEDS))
-	$(MAKE) bench-edge
-	$(MAKE) prove-package
+	@scripts/prove $(SHARD)
 
 prove-shop:
-	@scripts/prepare test
-	scripts/build --build-tests
-	@$(call PROVE_TESTS,ShopTests.ShopExplorationTests)
+	@scripts/prove explore explore-mistakes
 
-prove-package: package
-	@scripts/prepare prove
-	Tests/System/Packaging/units.py
-	Tests/System/Packaging/deb.py
-	Tests/System/Packaging/image.py
-	Tests/System/Packaging/dependency.py
-	Tests/System/Packaging/sites.py --walk restart
-	Tests/System/Packaging/sites.py --walk rolling
-	Tests/System/Packaging/sites.py --seeds $(or $(APUS_SEED),$(SITE_SEEDS)) --limits
+prove-package:
+	@scripts/prove package package-sites
 
 simulate:
 	@scripts/prepare
@@ -328,6 +311,12 @@ smoke:
 
 format:
 	swift format format --in-place --parallel --recursive Package.swift Sources Tests Examples Benchmarks/*
+
+reference:
+	@scripts/prepare
+	scripts/build --product apus
+	scripts/build --product shop
+	scripts/reference
 
 lint:
 	swift format lint --strict --parallel --recursive Package.swift Sources Tests Examples Benchmarks/*

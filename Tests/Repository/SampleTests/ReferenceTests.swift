@@ -5,7 +5,8 @@ import Testing
 /// Runs `scripts/reference` on the repository, and on a small tree with planted changes.
 struct ReferenceTests {
     private static let files: [String: String] = [
-        "apus": #"echo '{"command": {"subcommands": [{"commandName": "up", "abstract": "Run.", "shouldDisplay": true}]}}'"#,
+        "apus":
+            #"echo '{"command": {"subcommands": [{"commandName": "up", "abstract": "Run.", "shouldDisplay": true}]}}'"#,
         "shop": #"echo '{"command": {}}'"#,
         "variables.txt": "[All]\nAPUS_GONE | none | Nothing reads it.",
         "Planted.swift": #"""
