@@ -29,6 +29,9 @@ package struct AnomalyAlarm: Sendable {
         return isNew ? newEvidence / (newEvidence + Self.threshold) : 0
     }
 
+    /// Lets the next evidence raise an alarm, even within an event.
+    package mutating func rearm() { quietFor = 0 }
+
     /// Whether a detector has its share of the evidence for an alarm. In every alarm, at least one has.
     static func agrees(_ evidence: Double) -> Bool {
         evidence >= threshold / Double(AnomalyVerdict.Detector.allCases.count)

@@ -66,6 +66,8 @@ public struct AnomalyDetector: Sendable {
             for member in opinions.indices { verdict.evidence[member] = opinions[member].evidence }
         }
         if verdict.evidence != .zero { verdict.evidence *= credibility(of: value) }
+        verdict.doublesRecord = whiteNoise.doublesRecord(value)
+        if verdict.doublesRecord { alarm.rearm() }
         verdict.score = alarm.score(verdict.evidence.sum())
         band.observe(value, around: normal, tolerance: tolerance)
         verdict.samplesOutside = band.excursion?.outside ?? 0

@@ -68,6 +68,9 @@ public struct AnomalyVerdict: Hashable, Sendable {
     public var findings: [Finding] = []
     /// What each detector has against this sample, 0 or more, in the order of ``Detector``.
     package var evidence = SIMD4<Double>.zero
+    /// Whether the sample is more than twice as far from the mean as any before it. That raises another alarm within an
+    /// event, because evidence saturates and would not show it.
+    package var doublesRecord: Bool = false
 
     /// Whether something new begins with this sample: a score of at least 0.5.
     public var isAlarm: Bool { score >= 0.5 }

@@ -26,22 +26,35 @@ struct FalseAlarmTests {
             for file in 0..<files {
                 var detector = AnomalyDetector()
                 var hasAlarmed = false
-                for (row, value) in noise.samples(60, of: distribution).enumerated() {
-                    if row == 30 + 3 * file % 30, !hasAlarmed {
-                        var copy = detector
-                        let verdict = copy.observe(distribution.spike, at: .zero)
-                        if !verdict.isAlarm { missed += 1 }
-                        #expect(!verdict.isAlarm || verdict.confidence > 0)
+                let values = noise.samples(60, of: distribution)
+                // Now and then a heavy tail has a value of its own that is as large as any fixed spike.
+                let clearSpike = max(2 * distribution.spike, 4 * values.reduce(0) { max($0, abs($1)) })
+                for (row, value) in values.enumerated() {
+                    if row == 30 + 7 * file % 30 {
+                        var copies = (detector, detector)
+                        if !copies.0.observe(distribution.spike, at: .zero).isAlarm { missed += 1 }
+                        let verdict = copies.1.observe(clearSpike, at: .zero)
+                        #expect(verdict.isAlarm && verdict.confidence > 0, "\(distribution), file \(file)")
                     }
                     if detector.observe(value, at: .zero).isAlarm { hasAlarmed = true }
                 }
                 if hasAlarmed { alarmed[alarmed.count - 1] += 1 }
             }
         }
-        // In a few of a thousand files, a heavy tail has a value of its own that is nearly as large as the spike.
-        #expect(missed <= Search.count(0, of: alarmed.count * files / 100))
+        #expect(missed <= Search.count(0, of: alarmed.count * files / 500))
         #expect(alarmed.reduce(0, +) <= alarmed.count * files / 20, "\(alarmed)")
         #expect(!Search.isWhole || alarmed.allSatisfy { $0 <= files / 20 }, "\(alarmed)")
+    }
+
+    @Test mutating func `an outlier in the warm-up does not hide a spike`() {
+        var values = noise.normal(32, mean: 100, deviation: 5)
+        values[10] = 250
+        #expect(judge(values + [450]).last?.isAlarm == true)
+    }
+
+    @Test mutating func `an alarm does not hide a much larger spike just after it`() {
+        let verdicts = judge(noise.normal(40, mean: 100, deviation: 5) + [200, 100, 900, 100, 1000])
+        #expect(verdicts.indices.filter { verdicts[$0].isAlarm } == [40, 42])
     }
 
     @Test mutating func `a metric that wanders raises no alarm just after the warm-up`() {

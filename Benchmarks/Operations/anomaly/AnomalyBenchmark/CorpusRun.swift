@@ -28,8 +28,9 @@ struct CorpusRun {
         NABScorer(
             zip(verdicts, series).map { verdicts, series in
                 var alarm = AnomalyAlarm()
-                let scores = verdicts.map {
-                    $0.status == .learning || $0.status == .missing ? 0 : alarm.score(evidence($0.evidence))
+                let scores: [Double] = verdicts.map {
+                    if $0.doublesRecord { alarm.rearm() }
+                    return $0.status == .learning || $0.status == .missing ? 0 : alarm.score(evidence($0.evidence))
                 }
                 return (scores, series.windows)
             })

@@ -7,7 +7,7 @@ import NAB
 enum NoiseReport {
     private static let longFiles = 20
     private static let longRows = 10_000
-    private static let shortFiles = 1000
+    private static let shortFiles = 10_000
     private static let shortRows = 60
 
     static func printTables() {
@@ -28,7 +28,7 @@ enum NoiseReport {
                 if alarms(on: values).contains(row) { found += 1 }
             }
             let rates = [fresh, steady].map { String(format: "%.2f", Double($0.count) / Double(longFiles)) }
-            let shares = [alarmed, found].map { String(format: "%.1f %%", 100 * Double($0) / Double(shortFiles)) }
+            let shares = [alarmed, found].map { String(format: "%.2f %%", 100 * Double($0) / Double(shortFiles)) }
             print("| \(([distribution.rawValue] + rates + shares).joined(separator: " | ")) |")
         }
     }

@@ -2,7 +2,7 @@
 ///
 /// The largest distances from the mean are fitted with a Pareto tail (Hill's estimator), so the test is
 /// conservative for lighter tails. Until there are enough samples to have a tail, the rule is a multiple of the
-/// standard deviation that grows quickly if the samples are not normal.
+/// samples' spread that grows if their shape suggests a heavy tail.
 struct TailTest: Sendable {
     private typealias Distances = InlineArray<17, Double>
 
@@ -12,14 +12,22 @@ struct TailTest: Sendable {
     private static let youngFalseAlarms = 0.02
     /// The number of samples from which the largest are far enough out to show the tail.
     private static let tailSamples = 200
-    /// The rule of the standard deviation applies up to this many samples, when the fit has become as sensitive.
+    /// The rule for a short history applies up to this many samples, when the fit has become as sensitive.
     private static let youngSamples = 500
-    /// With this multiple, fewer than one in twenty histories of 60 samples raise an alarm, even with a heavy tail.
-    private static let youngDeviations = 7.5
-    /// The ratio of the standard deviation to the mean deviation is 1.25 for a normal distribution, and higher for a
-    /// heavy tail. Beyond this ratio, the multiple grows with the fourth power of the excess, up to `maxWidening`.
-    private static let normalRatio = 1.3
-    private static let maxWidening = 2.0
+    /// The distance in L-scales that is too far for normal samples: 7.6 standard deviations. Less would not do, because
+    /// 30 samples of a heavy tail often look normal.
+    private static let youngScales: Double = 13.5
+    /// Normal samples usually stay below this L-skewness, and are close to this L-kurtosis.
+    private static let normalShape: Double = 0.125
+    /// The distance grows by this many L-scales for each unit of shape beyond that, up to `maxWidening`. Then fewer than
+    /// one in twenty histories of 60 samples raise an alarm, even if they are log-normal or follow Student's t.
+    private static let wideningPerShape: Double = 60
+    private static let maxWidening: Double = 16
+    /// Those two hold for this many samples. A heavy tail reaches further in a longer history, so the widening grows
+    /// with the fourth root of its length.
+    private static let wideningSamples: Double = 30
+    /// A change of fewer steps than this is not an outlier, even in a count that is nearly constant.
+    private static let minSteps: Double = 3.75
 
     private var recent = RecentSamples<256>()
     /// The largest distances of this generation and of the one before, descending.
@@ -54,6 +62,9 @@ struct TailTest: Sendable {
         return chance * Double(current.count) / count < max(Self.falseAlarmRate, Self.youngFalseAlarms / count)
     }
 
+    /// The largest distance from the mean that is remembered.
+    var maxDistance: Double { max(current[0], previous[0]) }
+
     /// - Parameter distance: from the mean of the earlier values.
     mutating func learn(_ value: Double, distance: Double) {
         let step = recent.added == 0 ? 0 : abs(value - recent[ago: 0])
@@ -77,14 +88,13 @@ struct TailTest: Sendable {
     }
 
     private func isFarFromRecent(_ value: Double) -> Bool {
-        let samples = recent.all.sorted()
-        let median = samples[samples.count / 2]
-        let mean = samples.reduce(0) { $0 + abs($1 - median) } / Double(samples.count)
-        // In mean deviations, so that the squares cannot overflow.
-        let scaled = samples.map { ($0 - median).measured(in: mean, limit: Double(samples.count)) }
-        let ratio = (scaled.reduce(0) { $0 + $1 * $1 } / Double(samples.count)).squareRoot()
-        let excess = max(1, ratio / Self.normalRatio)
-        let deviation = max(mean * ratio * min(excess * excess * excess * excess, Self.maxWidening), resolution / 2)
-        return abs(value - median) > Self.youngDeviations * deviation
+        let samples: [Double] = recent.all
+        let moments: LMoments = LMoments(samples)
+        // Only a skew towards the value makes it more likely.
+        let skewness: Double = value > moments.median ? moments.skewness : -moments.skewness
+        let shape: Double = max(0, skewness - Self.normalShape) + max(0, moments.kurtosis - Self.normalShape) / 2
+        let growth: Double = (Double(samples.count) / Self.wideningSamples).squareRoot().squareRoot()
+        let scales: Double = Self.youngScales + growth * min(Self.wideningPerShape * shape, Self.maxWidening)
+        return abs(value - moments.median) > max(scales * moments.scale, Self.minSteps * resolution)
     }
 }

@@ -47,6 +47,9 @@ struct WhiteNoiseTest: Sendable {
     /// Returns whether `value` is too far out for the tail of the metric's distribution.
     func isOutlier(_ value: Double) -> Bool { tail.rejects(value, level: level.value, deviation: deviation.value) }
 
+    /// Returns whether `value` is more than twice as far from the mean as any earlier sample.
+    func doublesRecord(_ value: Double) -> Bool { abs(value - level.value) > 2 * tail.maxDistance }
+
     mutating func learn(_ value: Double) {
         let error = level.isEmpty ? 0 : value - level.value
         let clipped = error.measured(in: deviation.value, limit: Self.maxDeviations)
