@@ -71,7 +71,7 @@ struct ZoneFileTests {
     @Test(arguments: [
         ("www A 192.0.2", "z:5: the A record's address: expected an IPv4 address, found '192.0.2'"),
         ("www AAAA 192.0.2.1", "z:5: the AAAA record's address: expected an IPv6 address"),
-        ("www A 192.0.2.1 # web", "z:5: '#' is one word too many; a comment begins with ';'"),
+        ("www A 192.0.2.1 # web", "z:5: '#' is an unexpected extra field; a comment begins with ';'"),
         ("# web", "z:5: a comment begins with ';'"),
         ("www CNAM other", "did you mean 'CNAME'?"),
         ("www MX mail", "z:5: the MX record's preference: expected a number from 0 to 65535, found 'mail'"),
@@ -79,7 +79,7 @@ struct ZoneFileTests {
         ("www TXT (a\n\n", "z:5: this '(' is never closed"),
         ("www TXT a)", "z:5: this ')' has no '('"),
         ("www TXT \"a\nb\"", "z:5: a quote is not closed"),
-        ("www TXT a\u{1}", "z:5: the control character \\u{01} may stand only between quotes"),
+        ("www TXT a\u{1}", "z:5: the control character \\u{01} is allowed only inside quotes"),
         ("www TXT \\256", "z:5: '\\\\256' has a backslash without"),
         ("www TXT " + String(repeating: "x", count: 256), "z:5: the TXT record's text has 256 bytes; split it"),
         ("www TXT" + String(repeating: " xxxxxxxxx", count: 6501), "z:5: the record has more than 65000 bytes"),
@@ -99,7 +99,7 @@ struct ZoneFileTests {
         ("www OPENPGPKEY abc", "z:5: the OPENPGPKEY record's key: expected Base64"),
         ("www TYPE41 \\# 0", "z:5: records of the type TYPE41 are not supported"),
         ("www TYPE999 \\# 2 00", "z:5: the length is 2, but 1 bytes follow"),
-        ("www NS \\# 2 c00c", "z:5: the bytes are no NS record"),
+        ("www NS \\# 2 c00c", "z:5: the bytes are not a valid NS record"),
         ("www CNAME a\nwww TXT a", "z:6: www.example.test. has a CNAME record, and so can have no other"),
         ("@ CNAME a", "z:5: example.test. has a CNAME record"),
         ("@ SOA a b 2 2 2 2 2", "z:5: a zone has only one SOA record"),
@@ -112,7 +112,7 @@ struct ZoneFileTests {
         ("$GENERATE 1-2 a$ MX 10 m$", "z:5: put data of several words in one pair of quotes"),
         ("$GENERATE 0-\(ZoneFile.maxGeneratedRecords) a$ TXT a", "z:5: a zone can generate at most 1048576 records"),
         ("$GENERATE 1-999999 a$ TXT ${0,127}${0,127}", "z:5: the zone expands to more than 256 MiB"),
-        ("$INCLUDE z", "z:5: more than 10000 files are included, or 10 in each other"),
+        ("$INCLUDE z", "z:5: more than 10000 files are included, or they are nested more than 10 deep"),
     ])
     func `an error names the file, the line and the cause`(line: String, message: String) {
         let error = #expect(throws: PolicyError.self) { try zone(DNSFixture.start + line) }
@@ -129,7 +129,7 @@ struct ZoneFileTests {
         ("www.other.test. A 192.0.2.1", "www.other.test. is outside the zone example.test., and is ignored"),
         ("#www A 192.0.2.1", "'#www' is read as a name"),
         ("a.old TXT a\nold DNAME b.", "never served, because old.example.test. has a DNAME record"),
-        ("@ 5 NS b.", "share a TTL; the first, 60, counts"),
+        ("@ 5 NS b.", "share a TTL; the first, 60, applies"),
     ])
     func `a likely mistake is a warning`(line: String, message: String) throws {
         #expect(

@@ -5,14 +5,18 @@ import Logging
 
 /// What the commands of `apus dns` share.
 struct DNSArguments: ParsableArguments {
-    @Option(help: ArgumentHelp("Zones, names and networks, in YAML.", valueName: "file")) var config: String?
-    @Option(help: ArgumentHelp("For UDP and TCP; may be repeated. (default: 127.0.0.1:53)", valueName: "ip:port"))
+    @Option(help: ArgumentHelp("The YAML file with zones, steered names and client networks.", valueName: "file"))
+    var config: String?
+    @Option(
+        help: ArgumentHelp(
+            "The address for UDP and TCP; may be repeated. (default: 127.0.0.1:53)", valueName: "ip:port"))
     var listen: [String] = []
     @Option(help: ArgumentHelp("A zone file; may be repeated.", valueName: "[origin=]file")) var zone: [String] = []
     @Option(help: "A name that is steered to the nearest healthy site; may be repeated.") var name: [String] = []
-    @Option(help: ArgumentHelp("The file that lists the sites.", valueName: "file")) var sites: String?
+    @Option(help: ArgumentHelp("The site file.", valueName: "file")) var sites: String?
     @Option(help: "The site that this server is in.") var site: String?
-    @Flag(help: "Tell anybody why a name is answered as it is, in the TXT records of _why.NAME.") var explain = false
+    @Flag(help: "Explain the routing of each steered name to any client, in the TXT records of _why.NAME.")
+    var explain = false
 
     var options: DNSOptions {
         var options = DNSOptions { path in

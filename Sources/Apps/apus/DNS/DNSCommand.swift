@@ -21,7 +21,7 @@ struct DNSCommand: AsyncParsableCommand {
 
     struct Run: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Serve zones and steered names, and follow the changes of their files.",
+            abstract: "Serve zones and steered names, and reload their files when they change.",
             discussion: "SIGHUP reloads the files immediately. SIGTERM and SIGINT stop it.")
 
         @OptionGroup var arguments: DNSArguments
@@ -31,7 +31,7 @@ struct DNSCommand: AsyncParsableCommand {
 
         func run() async throws {
             guard arguments.config != "-" else {
-                throw ValidationError("the standard input cannot be followed; give a file")
+                throw ValidationError("the standard input cannot be reloaded; specify a file")
             }
             ApusObservability.bootstrap(service: "dns", logLevel: logLevel)
             let logger = Logger(label: "apus.dns")
@@ -61,7 +61,7 @@ struct DNSCommand: AsyncParsableCommand {
 
     struct Check: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Say what is wrong with the files, without serving them.")
+            abstract: "Validate the configuration and the zone files without serving them.")
 
         @OptionGroup var arguments: DNSArguments
         @Flag(help: "Fail on warnings too.") var strict = false
@@ -76,7 +76,7 @@ struct DNSCommand: AsyncParsableCommand {
 
     struct Explain: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Probe the sites as a server here would, and say where a client would be sent, and why.")
+            abstract: "Probe the sites, and show where a server on this machine would route a client, and why.")
 
         /// For a quorum's word on each site.
         private static let patience = Duration.seconds(5)

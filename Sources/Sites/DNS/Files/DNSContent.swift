@@ -26,7 +26,9 @@ package struct DNSContent: Sendable {
     /// A line for each zone and each steered name.
     package var summary: [String] {
         zones.map { "zone \($0.apex) has \($0.recordCount) records" }
-            + names.map { "name \($0.name) goes by \($0.method) to \($0.sites.map(\.name).joined(separator: ", "))" }
+            + names.map {
+                "name \($0.name) is routed by \($0.method) to \($0.sites.map(\.name).joined(separator: ", "))"
+            }
     }
 
     /// Why a client is given its addresses, in lines for a person.

@@ -30,15 +30,18 @@ extension SteeringPlan {
     }
 
     private func rule(_ pool: Pool, client: ClientAddress?, region: NetworkTable.Region?) -> String {
-        if pool.candidates.isEmpty { return "no answer, because no usable site has such an address" }
+        if pool.candidates.isEmpty { return "an empty answer, because no usable site has such an address" }
         if SiteStanding.isCutOff(local, in: view) {
             let names = pool.candidates.map(\.name).joined(separator: ", ")
-            return "this server's site has no majority and cannot judge the others, so it answers \(names)"
+            return
+                "this server's site has no majority and cannot determine the health of the others, so it returns \(names)"
         }
-        if pool.everything != nil { return "no site is known to be up, so all of the least bad are answered" }
+        if pool.everything != nil {
+            return "no site is known to be up, so all sites in the best remaining condition are returned"
+        }
         let spill =
             pool.candidates.contains { $0.load > name.maximumLoad }
-            ? "; above a load of \(Self.percent(name.maximumLoad)), some go to the next" : ""
+            ? "; above a load of \(Self.percent(name.maximumLoad)), some clients overflow to the next site" : ""
         switch name.method {
         case .distance:
             guard let client, let region else {

@@ -117,7 +117,7 @@ struct AuthoritativeZone: Sendable {
             let first = node.sets[index].records[0].timeToLive
             if record.timeToLive != first {
                 warnings.append(
-                    line.error("records of one name and type share a TTL; the first, \(first), counts").description)
+                    line.error("records of one name and type share a TTL; the first, \(first), applies").description)
                 record.timeToLive = first
             }
             node.sets[index].records.append(record)

@@ -38,7 +38,7 @@ struct ZoneEntryReader {
     mutating func end() throws(PolicyError) {
         guard !words.isEmpty else { return }
         let extra = try word("")
-        throw error("\(extra.shown) is one word too many; a comment begins with ';'")
+        throw error("\(extra.shown) is an unexpected extra field; a comment begins with ';'")
     }
 
     mutating func name(_ what: String) throws(PolicyError) -> DNSName {
@@ -134,7 +134,9 @@ struct ZoneEntryReader {
         let length = try value("the length", "a number of bytes") { UInt16($0) }
         let data = words.isEmpty ? [] : try read(.hex, "the data")
         guard data.count == length else { throw error("the length is \(length), but \(data.count) bytes follow") }
-        guard let data = syntax.normalized(data) else { throw error("the bytes are no \(syntax.mnemonic) record") }
+        guard let data = syntax.normalized(data) else {
+            throw error("the bytes are not a valid \(syntax.mnemonic) record")
+        }
         return data
     }
 

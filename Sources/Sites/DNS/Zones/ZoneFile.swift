@@ -107,10 +107,13 @@ struct ZoneFile {
             includes += 1
             guard scope.depth < Self.maximumDepth, includes <= Self.maximumIncludes else {
                 throw reader.error(
-                    "more than \(Self.maximumIncludes) files are included, or \(Self.maximumDepth) in each other")
+                    "more than \(Self.maximumIncludes) files are included, or they are nested more than \(Self.maximumDepth) deep"
+                )
             }
             try load(locate(file, from: path), Scope(origin: origin, owner: scope.owner, depth: scope.depth + 1))
-        default: throw reader.error("\(word.shown) is not supported; there are $ORIGIN, $TTL, $INCLUDE and $GENERATE")
+        default:
+            throw reader.error(
+                "\(word.shown) is not supported; the directives are $ORIGIN, $TTL, $INCLUDE and $GENERATE")
         }
         try reader.end()
     }

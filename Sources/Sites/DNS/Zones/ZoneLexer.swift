@@ -109,7 +109,7 @@ struct ZoneLexer {
                 if spaceBytes > 0 || ";()\"".utf8.contains(byte) { break }
                 guard byte >= 0x20 else {
                     let shown: String = Unicode.Scalar(byte).escaped(asASCII: true)
-                    throw error("the control character \(shown) may stand only between quotes", at: line)
+                    throw error("the control character \(shown) is allowed only inside quotes", at: line)
                 }
             }
             raw.append(rest.removeFirst())
