@@ -772,7 +772,7 @@ house.tests(
     on: [
         "apus", "Primitives", "Resilience", "KV", "CRDT", "SiteHealth", "SQL", "Coordination", "RPC", "Consistency",
         "Sites", "Etcd", "PSK", "Config",
-    ], support: ["TestSupport"], using: [.logging, .nioCore, .nioHTTP1, .nioPosix])
+    ], support: ["TestSupport"], using: [.lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix])
 house.tests(
     "Shop",
     on: [

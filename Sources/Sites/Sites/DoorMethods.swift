@@ -8,6 +8,8 @@ enum DoorMethods {
     struct Probe: Codable {
         /// The site of the caller.
         var from: String?
+        /// Whether the caller has a recent change. Nil from version 0.1.0, which does not report changes.
+        var hasChange: Bool?
     }
 
     struct Pulse: Codable {
@@ -15,6 +17,8 @@ enum DoorMethods {
         var drill: SiteDrill?
         /// The door's time of day, since 1970.
         var microseconds: Int64
+        /// Whether the endpoint knows of a recent change in any process. Nil from version 0.1.0.
+        var hasChange: Bool?
     }
 
     struct Order: Codable {

@@ -74,7 +74,8 @@ struct DoorProbe: Sendable {
         do {
             try await connection.opened()
             let (asked, clock) = (network.time.now(), network.microseconds)
-            let pulse = try await connection.call(DoorMethods.probe, DoorMethods.Probe(from: network.local))
+            let request = DoorMethods.Probe(from: network.local, hasChange: network.activity.hasOwnChange)
+            let pulse = try await connection.call(DoorMethods.probe, request)
             let now = network.time.now()
             line.withLock { $0.schedule.answered(connection: number, at: now) }
             let offset = Duration.microseconds(pulse.microseconds &- clock) - (now - asked) / 2
@@ -87,6 +88,7 @@ struct DoorProbe: Sendable {
                 }
                 return wasSilent
             }
+            if endsSilence || pulse.hasChange != false { network.activity.wake() }
             // A new connection got through before the old ones, so that for calls is backing off too.
             if endsSilence, connection.answers == 1 { link.renew() }
         } catch {

@@ -34,7 +34,7 @@ struct ReportKeeper: Sendable {
     private func follow(_ other: String) async {
         let key = Bytes("apus/sites/reports/\(site)/\(other)")
         var (unsaved, needsLoading) = (Stored?.none, true)
-        await network.repeating("keeping the report of \(other)") {
+        await network.repeatingWhileActive("fetching the report of \(other)") {
             let (asked, microseconds) = (network.time.now(), network.microseconds)
             if let report = try? await network.call(DoorMethods.report, DoorMethods.Nothing(), at: other) {
                 reports.withLock { $0[other] = (report, asked) }

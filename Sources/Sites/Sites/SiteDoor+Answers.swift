@@ -36,9 +36,11 @@ extension SiteDoor {
 
     private func pulse(for probe: DoorMethods.Probe) throws -> DoorMethods.Pulse {
         guard !playsDead || probe.from == door.site else { throw Problem.playingDead(door.site) }
+        if probe.from != nil, probe.hasChange != false { network.activity.relay() }
         return DoorMethods.Pulse(
             records: network.state.withLock { $0.health.records(at: network.time.now()) },
-            drill: state.withLock { $0.drill?.drill }, microseconds: network.microseconds)
+            drill: state.withLock { $0.drill?.drill }, microseconds: network.microseconds,
+            hasChange: network.activity.hasKnownChange)
     }
 
     private var status: DoorStatus {
@@ -66,7 +68,7 @@ extension SiteDoor {
         do {
             return try await body()
         } catch let error as CoordinationError {
-            throw Problem.unavailable("The store of the site \(door.site) failed: \(error)")
+            throw Problem.unavailable("The coordination store of the site \(door.site) failed: \(error)")
         }
     }
 }

@@ -70,7 +70,8 @@ public final class SiteDoor: Service {
         let links = try network.map.site(named: door.site).links
         guard links.indices.contains(door.index) else {
             throw SiteError(
-                .invalidRequest, "the site \(door.site) has no link \(door.index): it has \(links.count), from 0")
+                .invalidRequest,
+                "the site \(door.site) has no link with the index \(door.index); it has \(links.count) links")
         }
         let address = SiteAddress(
             host: network.settings.listenHost ?? links[door.index].host, port: links[door.index].port)
@@ -90,11 +91,15 @@ public final class SiteDoor: Service {
                 group.addTask { [self] in await registry?.run() }
                 group.addTask { [self] in await reports.run() }
                 group.addTask { [self] in await recordMetrics() }
-                group.addTask { [self] in await network.repeating("asking for the site's report", askForReport) }
+                for prefix in watchedPrefixes { group.addTask { [self] in await watch(prefix) } }
+                group.addTask { [self] in await network.repeating("checking the site's health", askForReport) }
+                let interval: Duration = network.settings.interval / 2
+                // A health check that hangs must make the site unready.
+                group.addTask { [self] in await network.repeating("updating the heartbeat", every: interval, announce) }
                 group.addTask { [self] in
-                    await network.repeating("reading the drill", every: network.settings.interval / 2) {
-                        defer { announce() }
+                    await network.repeatingWhileActive("reading the drill", every: interval) {
                         try await readDrill()
+                        announce()
                     }
                 }
             }
@@ -128,11 +133,27 @@ public final class SiteDoor: Service {
         }
         state.withLock { ($0.drill, $0.orders) = (stored, $0.orders + 1) }
         announce()
-        logger.notice(drill.map { "the drill '\($0.rawValue)' begins" } ?? "the drill is over")
+        logger.notice(drill.map { "started the drill '\($0.rawValue)'" } ?? "ended the drill")
     }
 
     /// With the site's name, so that a site that is made from another's backup does not inherit its drill.
     private var drillKey: Bytes { Bytes("apus/sites/drills/\(door.site)") }
+
+    /// The keys that the endpoint's loops read.
+    private var watchedPrefixes: [Bytes] {
+        var prefixes: [Bytes] = ["apus/sites/"]
+        if registry != nil { prefixes.append(ServiceInstance.keyPrefix) }
+        return prefixes + (settings?.prefixes ?? [])
+    }
+
+    /// Wakes the sites when a key changes or the watch breaks. The loops read the store themselves.
+    private func watch(_ prefix: Bytes) async {
+        try? await PrefixFollower(store: store, prefix: prefix, time: network.time).run { [self] update in
+            if case .changed(let events, _) = update, events.isEmpty { return }
+            if case .away = update { settings?.noteBrokenWatch() }
+            network.activity.record()
+        }
+    }
 
     private func readDrill() async throws {
         let orders = state.withLock { $0.orders }
@@ -146,6 +167,7 @@ public final class SiteDoor: Service {
         var value = try await Deadline.within(Self.reportTimeout, report)
         value.load = value.load.isNaN ? 0 : min(max(value.load, 0), 1)
         state.withLock { $0.report = (value, asked) }
+        if value.copies.contains(where: { $0.uncopiedCount > 0 }) { network.activity.record() }
         announce()
     }
 

@@ -28,7 +28,7 @@ public struct SiteKey: Sendable, Equatable {
         do {
             text = try DocumentFile.text(at: path)
         } catch {
-            throw SiteError(.invalidFile, "\(path): \(error); `apus site key FILE` makes a key")
+            throw SiteError(.invalidFile, "\(path): \(error); create a key with `apus site key FILE`")
         }
         guard let bytes = Data(base64Encoded: text.trimmed), bytes.count == Self.byteCount else {
             throw SiteError(.invalidFile, "\(path): expected 32 bytes in Base64, as `apus site key FILE` writes them")

@@ -8,9 +8,13 @@ public struct SiteMap: Sendable, Equatable {
     public static let maxSites = 16
     /// Of one site.
     public static let maxLinks = 8
+    private static let maxKeys: Int = 2
 
     public var sites: [Site]
+    /// The key that the endpoints of this process accept, and that its callers try first.
     public var key: SiteKey
+    /// The key that callers try when an endpoint rejects `key`. During a rotation it is the new key at first, and then the old one.
+    public var secondaryKey: SiteKey?
     /// Whether links may use the handshake of the releases before TLS, for a rolling upgrade. With nil they may only if the key was
     /// not made by this release's `SiteKey()` or `apus site key`.
     public var legacyHandshake: Bool?
@@ -20,21 +24,17 @@ public struct SiteMap: Sendable, Equatable {
         (self.sites, self.key) = (sites, key)
     }
 
-    /// Reads the file and the key that it names.
+    /// Reads the file and the keys that it names.
     ///
     /// - Throws: `SiteError` `.invalidFile`, with file and line.
     public init(contentsOf path: String) throws {
         self = try Self.reading(path) { fields in
-            let (sites, node) = (try Self.sites(in: fields), try fields.require("key"))
-            let file = try node.path()
-            let legacyHandshake = try fields["legacyHandshake"]?.bool()
-            do throws(SiteError) {
-                var map = SiteMap(sites: sites, key: try SiteKey(contentsOf: file))
-                map.legacyHandshake = legacyHandshake
-                return map
-            } catch {
-                throw node.error(error.description)
-            }
+            let sites: [Site] = try Self.sites(in: fields)
+            let keys: [SiteKey] = try Self.list(fields.require("key"), atMost: Self.maxKeys).map(Self.key(in:))
+            var map = SiteMap(sites: sites, key: keys[0])
+            map.secondaryKey = keys.dropFirst().first
+            map.legacyHandshake = try fields["legacyHandshake"]?.bool()
+            return map
         }
     }
 
@@ -74,6 +74,15 @@ public struct SiteMap: Sendable, Equatable {
         return sites
     }
 
+    private static func key(in node: PolicyNode) throws -> SiteKey {
+        let file: String = try node.path()
+        do throws(SiteError) {
+            return try SiteKey(contentsOf: file)
+        } catch {
+            throw node.error(error.description)
+        }
+    }
+
     private static func site(_ node: PolicyNode) throws -> Site {
         let fields = try PolicyFields(node, allowing: ["name", "url", "link", "addresses", "location", "weight"])
         return Site(
@@ -111,9 +120,10 @@ public struct SiteMap: Sendable, Equatable {
 extension SiteMap {
     /// A link to each door, in the order of the file.
     func links(_ legacy: LegacyHandshake) -> [DoorLink] {
-        sites.flatMap { site in
+        let keys: [SiteKey] = [key, secondaryKey].compactMap(\.self)
+        return sites.flatMap { site in
             site.links.enumerated().map {
-                DoorLink(LinkDialer(door: DoorID(site: site.name, index: $0), address: $1, key: key, legacy: legacy))
+                DoorLink(LinkDialer(door: DoorID(site: site.name, index: $0), address: $1, keys: keys, legacy: legacy))
             }
         }
     }

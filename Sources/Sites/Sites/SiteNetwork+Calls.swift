@@ -22,7 +22,7 @@ extension SiteNetwork {
         do {
             return try await deadline.run { try await callDoors(method, input, of: site) }
         } catch let error as ResilienceError where error.code == .deadlineExceeded {
-            throw Problem.timeout("The site \(site) did not answer before the deadline.")
+            throw Problem.timeout("The site \(site) did not respond before the deadline.")
         } catch let problem as Problem {
             throw problem.received
         }
@@ -30,7 +30,20 @@ extension SiteNetwork {
 
     /// The other sites as peers of a `CRDTStore`, named by site. Their doors must expose the store's `changesMethod(of:)`.
     public func peers() -> [CRDTPeer] {
-        otherSites.map { site in CRDTPeer(site) { [self] in try await call($0, $1, at: site) } }
+        otherSites.map { site in
+            let lastHash: Locked<Int?> = Locked(nil)
+            return CRDTPeer(site) { [self] method, cursor in
+                let page: [UInt8] = try await call(method, cursor, at: site)
+                // A peer without changes sends the same page each time.
+                let hash: Int = page.withUnsafeBytes { bytes in
+                    var hasher: Hasher = Hasher()
+                    hasher.combine(bytes: bytes)
+                    return hasher.finalize()
+                }
+                if lastHash.withLock({ exchange(&$0, with: hash) }) != hash { activity.record() }
+                return page
+            }
+        }
     }
 
     private func callDoors<Input, Output>(
@@ -51,7 +64,7 @@ extension SiteNetwork {
                 throw problem
             }
         }
-        let known = reason ?? failure(of: site) ?? "it does not answer"
+        let known = reason ?? failure(of: site) ?? "it does not respond"
         var problem = Problem.unavailable("The site \(site) cannot be reached: \(known).", policy: "site-link")
         if !wasSent { problem.headers[ServiceResponse.unprocessedHeader] = "1" }
         throw problem
@@ -80,7 +93,7 @@ extension SiteNetwork {
 
 extension Problem {
     static func playingDead(_ site: String) -> Problem {
-        var problem = Problem.unavailable("The site \(site) plays dead in a drill.", policy: "site-drill")
+        var problem = Problem.unavailable("The site \(site) is down for a drill.", policy: "site-drill")
         problem.headers[ServiceResponse.unprocessedHeader] = "1"
         return problem
     }

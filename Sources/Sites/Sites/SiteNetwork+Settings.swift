@@ -6,7 +6,7 @@ public struct SiteSettings: Sendable {
     public var timing = SiteTiming()
     /// For a call without a deadline.
     public var callTimeout = Duration.seconds(30)
-    /// The pause between two rounds of a door: asking for its report, for the others' reports and for their changes.
+    /// The interval of an endpoint's health check and, unless the sites are idle, of fetching the others' reports and changes.
     public var interval = Duration.milliseconds(500)
     /// The most settings or instances in one answer to another site; at least 1.
     public var pageEntries = 256

@@ -36,6 +36,7 @@ public final class SiteNetwork: Service {
     let logger: Logger
     let legacy: LegacyHandshake
     let links: [DoorLink]
+    let activity: SiteActivity
     let state: Locked<State>
     let time = TimeSource.continuous
 
@@ -45,6 +46,7 @@ public final class SiteNetwork: Service {
         (self.map, self.local, self.settings, self.logger) = (map, local, settings, logger)
         legacy = LegacyHandshake(map, logger: logger)
         links = map.links(legacy)
+        activity = SiteActivity(linger: settings.timing.silence / 2)
         let sites = map.sites.map { (name: $0.name, doors: $0.links.count) }
         state = Locked(State(health: SiteHealth(sites: sites, local: local, timing: settings.timing, at: time.now())))
     }
@@ -69,6 +71,7 @@ public final class SiteNetwork: Service {
     public func run() async throws {
         if let local { _ = try map.site(named: local) }
         legacy.warnIfOn()
+        activity.record()
         state.withLock { state in
             state.probingSince = time.now()
             state.health.start(at: time.now())
@@ -97,6 +100,14 @@ public final class SiteNetwork: Service {
         }
     }
 
+    /// Whether each other site has an endpoint that responds to probes at its usual pace.
+    private var areOthersPrompt: Bool {
+        let prompt: [DoorID] = state.withLock { state in
+            links.map(\.door).filter { state.health.isPrompt($0, at: time.now()) }
+        }
+        return otherSites.allSatisfy { site in prompt.contains { $0.site == site } }
+    }
+
     private func judge() async throws {
         var logged = view
         while true {
@@ -108,6 +119,7 @@ public final class SiteNetwork: Service {
                     "the site \(new.name) is \(new.condition.rawValue)", metadata: ["was": "\(old.condition.rawValue)"])
             }
             logged = view
+            if !view.sites.allSatisfy({ $0.condition == .up }) || !areOthersPrompt { activity.wake() }
             try await time.sleep(for: settings.timing.interval / 2)
         }
     }

@@ -78,7 +78,7 @@ struct LegacyHandshakeTests {
             try await replay.send(Self.recordedGreeting)
             try await replay.waitUntilClosed(within: .seconds(30))
             try await silent.waitUntilClosed(within: .seconds(30))
-            #expect(replay.received.count > LinkCipher.greetingBytes && !replay.receivedText.contains("another key"))
+            #expect(replay.received.count > LinkCipher.greetingBytes && !replay.receivedText.contains("different key"))
             #expect(try await call(2) != nil)
             await client.close()
         }
@@ -115,6 +115,10 @@ struct LegacyHandshakeTests {
             let found = try await problem { try await network.call(echo, "a longer message", at: "a") }
             #expect(
                 found?.status == 503 && found?.isBeforeWork == false && found?.detail?.contains("unsealed") == false)
+            var rotated = SiteMap(sites: map.sites)
+            rotated.secondaryKey = map.key
+            rotated.legacyHandshake = true
+            #expect(try await SiteNetwork(rotated, local: nil, logger: .silent).call(echo, "", at: "a") == "earlier")
             map.legacyHandshake = false
             let strict = SiteNetwork(map, local: nil, logger: .silent)
             #expect(

@@ -31,7 +31,7 @@ struct SiteDrillTests {
             world.start("a")
             try await world.center("a").set("x", to: .string("from a"))
             try await world.center("b").set("y", to: .string("from b"))
-            try await eventually { try await world.command("status").output.contains("not yet copied: app/x") }
+            try await eventually { try await world.command("status").output.contains("not yet replicated: app/x") }
             #expect(world["a"].drill == .fail)
             let refused = try await world.command("fail", "b")
             #expect(refused.status == 1 && refused.output.contains("--force"), "\(refused.output)")
@@ -80,7 +80,8 @@ struct SiteDrillTests {
             for site in ["a", "b"] { try await world.wait(until: world[site], sees: .up, .up, .down) }
             let status = try await world.command("status").output
             for words in [
-                "c: down", "nothing is known", "not yet copied: o-7", "a: up", "warning: the clock of b is 3",
+                "c: down", "later changes are unknown", "not yet replicated: o-7", "a: up",
+                "warning: the clock of b is 3",
             ] {
                 #expect(status.contains(words), "\(status)")
             }

@@ -77,7 +77,7 @@ struct SiteLinkTests {
             var (otherKey, swapped) = (world.map, world.map)
             otherKey.key = SiteKey()
             swapped.sites[0].links = world.map.sites[1].links
-            for (map, words) in [(otherKey, "has another key"), (swapped, "is the site b, not a")] {
+            for (map, words) in [(otherKey, "not in the local site file"), (swapped, "is the site b, not a")] {
                 let network = SiteNetwork(map, local: nil, logger: .silent)
                 #expect(
                     try await problem { try await network.call(echo, "", at: "a") }?.detail?.contains(words) == true)

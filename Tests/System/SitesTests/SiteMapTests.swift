@@ -62,7 +62,8 @@ struct SiteMapTests {
         #expect(try FileManager.default.attributesOfItem(atPath: path)[.posixPermissions] as? Int == 0o600)
         #expect(throws: SiteError.self) { try SiteKey().write(to: path) }
         #expect(try read("  - \(Self.good)}").key == key)
-        for name in ["missing.key", "sites.yaml"] {
+        #expect(throws: SiteError.self) { try read("  - \(Self.good)}", key: "[sites.key, sites.key, sites.key]") }
+        for name in ["missing.key", "sites.yaml", "[sites.key, missing.key]"] {
             let error = #expect(throws: SiteError.self) { try read("  - \(Self.good)}", key: name) }
             #expect(error?.description.contains("apus site key") == true)
             #expect(try SiteMap.sites(inFile: folder.file("sites.yaml")).count == 1)

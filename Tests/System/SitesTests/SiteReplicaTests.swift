@@ -1,8 +1,13 @@
 import ApusCRDT
 import ApusConsistency
+import ApusCoordination
+import ApusKV
+import ApusPrimitives
 import ApusSQL
+import ApusSiteHealth
 import ApusSites
 import Logging
+import ServiceLifecycle
 import TestSupport
 import Testing
 
@@ -35,6 +40,61 @@ struct SiteReplicaTests {
             try await eventually { replica.isReady }
             try await replica.admit()
             #expect(try await local.value(of: "photo", .eventual).value.elements == ["sea"])
+        }
+    }
+
+    @Test func `idle sites neither fetch nor read their stores, and each kind of change wakes them`() async throws {
+        try await SiteWorld.with(1, 1) { world in
+            var settings: SiteSettings = SiteWorld.settings
+            settings.timing.silence = .milliseconds(600)
+            let (reads, fetches) = (Locked<Int>(0), Locked<Int>(0))
+            var (sites, stores) = ([LocalSite](), [Tags]())
+            for name in ["a", "b"] {
+                // The store has a network of its own, as if it were in another process than the endpoint.
+                let site = LocalSite(name, of: world.map, settings: settings, logger: .silent)
+                let store: Tags = try await tags(peers: site.network.peers())
+                let replica = SiteReplica(
+                    store, id: .init(application: "album", component: "tags"), at: site, logger: .silent)
+                let changes = SiteMethod(Tags.changesMethod(of: "tags")) { cursor in
+                    fetches.withLock { $0 += 1 }
+                    return try await store.changes(after: cursor)
+                }
+                world.replaceStore(name, by: CountingStore(base: world.store(name), reads: reads))
+                world.start(name, settings: settings, exposing: [changes])
+                world.background { try await site.network.run() }
+                world.background { try await replica.replication(every: .milliseconds(20)).run() }
+                sites.append(site)
+                stores.append(store)
+            }
+            func waitUntilIdle() async throws {
+                try await eventually {
+                    let before: [Int] = [reads, fetches].map { count in count.withLock { $0 } }
+                    // Polling would make about a hundred calls meanwhile.
+                    try await Task.sleep(for: .milliseconds(400))
+                    return before == [reads, fetches].map { count in count.withLock { $0 } }
+                }
+            }
+            let beforeResync: Duration = SiteActivity.resyncInterval / 2
+
+            try await waitUntilIdle()
+            try await eventually {
+                let age: Duration = try #require(stores[1].staleness)
+                return sites[1].activity.lag(ofCopyAged: age) == .zero
+            }
+            try await stores[0].update("photo", .eventual) { set, change in set.insert("sea", at: change.replica) }
+            sites[0].activity.record()
+            try await eventually(within: beforeResync) {
+                try await stores[1].value(of: "photo", .eventual).value.elements == ["sea"]
+            }
+
+            let instance: Bytes = ServiceInstance.keyPrefix + "cart/1"
+            let copy: Bytes = SiteMirror.instancePrefix(of: "a") + "cart/1"
+            let setting: Bytes = "apus/config/app/x"
+            for (written, replicated) in [(setting, setting), (instance, copy)] {
+                try await waitUntilIdle()
+                try await world.store("a").put(written, "{}")
+                try await eventually(within: beforeResync) { try await world.store("b").get(replicated) != nil }
+            }
         }
     }
 }

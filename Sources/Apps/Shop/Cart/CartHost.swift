@@ -20,7 +20,7 @@ enum CartHost {
         let replica = peers.map {
             CartReplica(
                 database: platform.data.database, partition: platform.partition,
-                storeDatabase: platform.firstPartitionDatabase, peers: $0,
+                storeDatabase: platform.firstPartitionDatabase, peers: $0, activity: platform.site?.activity,
                 settings: platform.site == nil ? CRDTStoreSettings() : ShopPart.cart.siteStoreSettings,
                 clock: platform.clock, logger: platform.logger)
         }

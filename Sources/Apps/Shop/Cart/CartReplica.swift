@@ -7,6 +7,7 @@ import ApusRPC
 import ApusResilience
 import ApusSQL
 import ApusSecurity
+import ApusSites
 import Logging
 import NIOCore
 import NIOPosix
@@ -39,11 +40,13 @@ struct CartReplica: Sendable {
     private let logger: Logger
     private let partitioned: PartitionedCarts?
     private let sweep: PartitionSweep?
+    /// Nil unless the shop is a site, whose `SiteReplica` runs the store.
+    private let activity: SiteActivity?
 
     /// - Parameter storeDatabase: the database of the CRDTs if the shop has partitions.
     init(
         database: any SQLDatabase, partition: Partition? = nil, storeDatabase: (any SQLDatabase)? = nil,
-        peers: [CRDTPeer], settings: CRDTStoreSettings = CRDTStoreSettings(),
+        peers: [CRDTPeer], activity: SiteActivity? = nil, settings: CRDTStoreSettings = CRDTStoreSettings(),
         clock: WallClock, time: TimeSource = .continuous, logger: Logger
     ) {
         var merging: CRDTStore<Pieces>.Merge?
@@ -56,6 +59,7 @@ struct CartReplica: Sendable {
         self.logger = logger
         self.store = store
         self.sweep = sweep
+        self.activity = activity
         partitioned = storeDatabase.map { _ in PartitionedCarts(store: store, database: database) { sweep?.request() } }
     }
 
@@ -92,8 +96,13 @@ struct CartReplica: Sendable {
     }
 
     func cart(of userID: String) async throws -> Answer<Cart> {
-        if let partitioned { return try await partitioned.cart(of: userID) }
-        return try await store.view(userID, .boundedStaleness(Self.maxStaleness), otherwise: .degrade) {
+        var consistency: Consistency = .boundedStaleness(Self.maxStaleness)
+        // Idle sites do not fetch, so the store's own staleness overstates the lag.
+        if let activity, let age = store.staleness, activity.lag(ofCopyAged: age) <= Self.maxStaleness {
+            consistency = .eventual
+        }
+        if let partitioned { return try await partitioned.cart(of: userID, consistency) }
+        return try await store.view(userID, consistency, otherwise: .degrade) {
             try CartBook.cart(of: userID, $1)
         }
     }
@@ -147,6 +156,7 @@ struct CartReplica: Sendable {
         let adoption: any Service =
             sweep?.service(name, every: Self.adoptionInterval, logger: logger) { try await adoptAll() }
             ?? PeriodicWork(name: name, pause: { Self.adoptionInterval }, logger: logger) { try await adoptAll() }
+        guard activity == nil else { return [adoption] }
         // A process has one address, but may own several partitions.
         guard let address, sweep?.partition.number ?? 1 == 1 else { return [store, adoption] }
         var settings = FrameSettings()

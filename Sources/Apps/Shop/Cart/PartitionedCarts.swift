@@ -27,9 +27,9 @@ struct PartitionedCarts: Sendable {
             "INSERT INTO cart_states SELECT key, value FROM apus_crdt_values WHERE store = \(CartReplica.storeName)")
     }
 
-    func cart(of userID: String) async throws -> Answer<Cart> {
+    func cart(of userID: String, _ consistency: Consistency) async throws -> Answer<Cart> {
         let cart = try await sharedCart(of: userID)
-        let stored = try await store.value(of: userID, .boundedStaleness(CartReplica.maxStaleness), otherwise: .degrade)
+        let stored = try await store.value(of: userID, consistency, otherwise: .degrade)
         if let cart, stored.value.isShown(by: cart) { return Answer(cart, stored.receipt) }
         return Answer(try await change(of: userID) { try CartBook.cart(of: userID, $0) }.outcome, stored.receipt)
     }

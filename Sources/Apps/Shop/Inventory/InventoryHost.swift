@@ -34,7 +34,9 @@ enum InventoryHost {
         if let cache = catalogue.cache { services.append(cache) }
         if let pending = service.editor.pendingStock {
             services.append(
-                platform.repeating("applying stock changes", every: .milliseconds(250)) { try await pending.applyAll() }
+                platform.repeatingWhileActive("applying stock changes", every: .milliseconds(250)) {
+                    try await pending.applyAll()
+                }
             )
         }
         if let borrower { services.append(borrower.exchanges(logger: platform.logger)) }

@@ -1,4 +1,5 @@
 import ApusApp
+import ApusConsistency
 import ApusConsole
 import ApusCoordination
 import ApusHosting
@@ -85,7 +86,8 @@ struct ShopPlatform: Sendable {
         app.run(services)
         var methods: [RPCService] = rpc.map { [$0] } ?? []
         if let site {
-            app.run(site.services + [site.replica])
+            let replication: any Service = site.replica.replication(every: part.siteStoreSettings.interval)
+            app.run(site.services + [replication, site.replica])
             methods += site.rpc + site.replica.rpc
         }
         let faults = controls.faults?.middleware(for: part.rawValue, except: OperatorSettings.path)
@@ -95,7 +97,7 @@ struct ShopPlatform: Sendable {
         app.internalMiddleware(PeerProblems(detail: detail, logger: logger))
         // Its policy admits plaintext, for the operator's curl.
         if part == .dashboard, let credentials { app.internalMiddleware(OperatorGuard(credentials)) }
-        if let site { app.internalMiddleware(SiteMiddleware(replica: site.replica)) }
+        if let site { app.internalMiddleware(SiteMiddleware(part: site)) }
         app.internalMiddleware(MirroredWrites())
         if let partition, [.cart, .order].contains(part) {
             app.internalMiddleware(

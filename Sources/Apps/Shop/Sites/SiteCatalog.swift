@@ -1,5 +1,6 @@
 import ApusApp
 import ApusPlacement
+import ApusPrimitives
 import ApusSecurity
 import ApusSites
 import ServiceLifecycle
@@ -23,8 +24,8 @@ struct SiteCatalog: Sendable {
     }
 
     func services(of platform: ShopPlatform, at site: LocalSite) -> [any Service] {
-        site.others.map { other in
-            platform.repeating("copying the catalog of \(other)", every: Self.interval) {
+        let fetching: [any Service] = site.others.map { other in
+            platform.repeatingWhileActive("replicating the catalog of \(other)", every: Self.interval) {
                 guard site.reachable.contains(other) else { return }
                 try await catchUp(with: other) { revision in
                     try await Deadline.within(Self.timeout) {
@@ -33,6 +34,25 @@ struct SiteCatalog: Sendable {
                 }
             }
         }
+        // Commands such as `shop products` write to the database from another process, which cannot notify this one.
+        let lastRevision: Locked<Int64> = Locked(0)
+        let check: any Service = platform.repeating("checking the catalog for changes", every: Self.interval) {
+            let rows = try await database.query(
+                "SELECT COALESCE(MAX(revision), 0), (SELECT COUNT(*) FROM pending_stock) FROM products")
+            let revision: Int64 = try rows[0].decode(at: 0)
+            let pending: Int64 = try rows[0].decode(at: 1)
+            let previous: Int64 = lastRevision.withLock { exchange(&$0, with: revision) }
+            if revision != previous || pending > 0 { site.activity.record() }
+        }
+        return fetching + [check]
+    }
+
+    /// Returns whether a path only shows products, for which outdated data does no harm: an order checks the stock again.
+    ///
+    /// A database without stock ledgers has never been in contact with another site, and may have only the sample products.
+    func allowsStaleRead(of path: String) async -> Bool {
+        guard path == "/products" || path.hasPrefix("/products/") else { return false }
+        return (try? await database.query("SELECT 1 FROM stock_ledger LIMIT 1"))?.isEmpty == false
     }
 
     func changes(after revision: Int64) async throws -> [Product] {

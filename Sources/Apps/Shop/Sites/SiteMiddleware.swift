@@ -12,14 +12,18 @@ struct SiteMiddleware: RouterMiddleware {
     private static let header = HTTPField.Name("Apus-Site")!
     private static let pathsForOperators = ["/internal/", "/livez", "/readyz", "/metrics", LocalSite.path]
 
-    let replica: SiteReplica
+    let part: SitePart
 
     func handle(
         _ request: Request, context: ServiceContext,
         next: @concurrent (Request, ServiceContext) async throws -> Response
     ) async throws -> Response {
+        let isRead: Bool = request.method == .get || request.method == .head
+        // Reporting it at the start gives the other sites time to wake up.
+        if !isRead { part.replica.site.activity.record() }
+        defer { if !isRead { part.replica.site.activity.record() } }
         do {
-            if !Self.pathsForOperators.contains(where: request.uri.path.hasPrefix) { try await replica.admit() }
+            try await admit(request.uri.path, isRead: isRead)
             var response = try await next(request, context)
             response.headers[Self.header] = label
             return response
@@ -29,8 +33,16 @@ struct SiteMiddleware: RouterMiddleware {
         }
     }
 
+    private func admit(_ path: String, isRead: Bool) async throws {
+        guard !Self.pathsForOperators.contains(where: path.hasPrefix) else { return }
+        if isRead, !part.replica.isReady, await part.allowsStaleRead(path) {
+            return try await part.replica.admitStaleRead()
+        }
+        try await part.replica.admit()
+    }
+
     private var label: String {
-        let site = replica.site
+        let site = part.replica.site
         return site.name + (site.network.view.hasMajority ? "" : "; minority") + (site.isDraining ? "; draining" : "")
     }
 }

@@ -33,13 +33,13 @@ extension SiteOrders {
 
     func part(of platform: ShopPlatform, door: WaitingRoom) -> SitePart {
         var publishing = desk.services.flatMap { service in
-            RowSweep.services("copying orders", of: platform.app, firstID: Identifiers.first) {
-                try await publish(after: $0, in: service.store)
-            }
+            platform.sweeps("replicating orders") { try await publish(after: $0, in: service.store) }
         }
         publishing.append(
-            platform.repeating("copying the ends of orders", every: RowSweep.interval) { try await publishEnds() })
-        let mending = platform.repeating("mending orders", every: .milliseconds(500)) {
+            platform.repeatingWhileActive("replicating the outcomes of orders", every: RowSweep.interval) {
+                try await publishEnds()
+            })
+        let mending = platform.repeatingWhileActive("repairing orders", every: .milliseconds(500)) {
             // The first partition distributes the chores of all.
             guard partition?.number ?? 1 == 1 else { return }
             try await perform(.check)
@@ -66,7 +66,7 @@ extension SiteOrders {
                 return Losses(areKnown: true, pieces: try await copies.lostPieces(), reruns: reruns)
             }
         }
-        return SitePart(replica: replica, services: [copies.store, mending] + publishing, rpc: [rpc])
+        return SitePart(replica: replica, services: [mending] + publishing, rpc: [rpc])
     }
 
     private func publish(after last: String, in store: OrderStore) async throws -> [String] {
@@ -81,6 +81,8 @@ extension SiteOrders {
     private func publishEnds() async throws {
         var ended = try await copies.pending()
         if let partition { ended = ended.filter { partition.serves($0.value) } }
+        // An open order can end at any time, without a request.
+        if !ended.isEmpty { site.activity.record() }
         for service in desk.services where !ended.isEmpty {
             for id in try await service.store.openIDs(upTo: .max) { ended[id] = nil }
         }
@@ -111,6 +113,7 @@ extension SiteOrders {
     private func perform(_ chore: OrderCopies.Chore) async throws {
         var last = ""
         while case let page = try await copies.copies(toDo: chore, after: last), let end = page.last {
+            site.activity.record()
             for copy in page { _ = try await repair(Repair(chore: chore, copy: copy)) }
             last = end.order.id
         }

@@ -120,6 +120,7 @@ struct SiteOrders: Sendable {
 
     /// Takes the order here, unless a site is known to have taken it.
     func take(_ request: Request) async throws -> Reply {
+        defer { site.activity.record() }
         let key = request.key.flatMap(IdempotencyKey.init)
         let card: CardNumber? = CardNumber(request.card)
         guard Identifiers.isRecordID(request.user), card != nil || request.card.isEmpty, key?.text == request.key else {

@@ -7,4 +7,6 @@ struct SitePart: Sendable {
     let replica: SiteReplica
     var services: [any Service] = []
     var rpc: [RPCService] = []
+    /// Returns whether a `GET` of a path may be served before the replica is ready.
+    var allowsStaleRead: @Sendable (_ path: String) async -> Bool = { _ in false }
 }

@@ -5,6 +5,7 @@ import ApusPrimitives
 import ApusSecurity
 import ApusSites
 import Foundation
+import ServiceLifecycle
 
 /// Makes an access token good at every site, and a logout end it at every site. Private keys stay where they were made.
 struct SiteSessions: Sendable {
@@ -29,9 +30,12 @@ struct SiteSessions: Sendable {
     func part(of platform: ShopPlatform, keys: SigningKeys) async throws -> SitePart {
         // Before any site can fetch, so that one that has caught up knows the keys.
         try await share(keys)
+        let sharing: any Service = platform.repeatingWhileActive("sharing signing keys", every: .seconds(5)) {
+            try await share(keys)
+        }
         return SitePart(
             replica: SiteReplica(store, id: platform.part.replicaID, at: site, logger: platform.logger),
-            services: [store, platform.repeating("sharing signing keys", every: .seconds(5)) { try await share(keys) }])
+            services: [sharing])
     }
 
     /// The public keys of the other sites.

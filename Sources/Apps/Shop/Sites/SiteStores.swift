@@ -1,5 +1,6 @@
 import ApusApp
 import ApusCRDT
+import ApusChannels
 import ApusConsistency
 import ApusPrimitives
 import ApusSecurity
@@ -21,8 +22,6 @@ extension ShopPart {
         var settings: CRDTStoreSettings = CRDTStoreSettings()
         // Accounts, carts and stock are also fetched on demand, but an order that is not copied yet can be lost.
         settings.interval = .milliseconds(self == .order ? 200 : self == .inventory ? 2_000 : 500)
-        // A call to a site that does not respond to probes fails without traffic.
-        settings.maxInterval = .seconds(1)
         return settings
     }
 }
@@ -49,5 +48,23 @@ extension ShopPlatform {
         -> any Service
     {
         PeriodicWork(name: name, pause: { pause }, time: .continuous, logger: logger, work: work)
+    }
+
+    /// Repeats `work`, but not while the shop is a site and all sites are idle.
+    func repeatingWhileActive(
+        _ name: String, every interval: Duration, _ work: @escaping @Sendable () async throws -> Void
+    ) -> any Service {
+        guard let gate = site?.activity.makeGate() else { return repeating(name, every: interval, work) }
+        return repeating(name, every: interval) { try await gate.run(work) }
+    }
+
+    /// Returns the services of a `RowSweep` that waits at the end of a pass while all sites are idle.
+    func sweeps(_ name: String, page: @escaping RowSweep.Page) -> [any Service] {
+        RowSweep.services(name, of: app, firstID: Identifiers.first) { [site] last in
+            let start: MonotonicTime = TimeSource.continuous.now()
+            let ids: [String] = try await page(last)
+            if ids.count < RowSweep.pageRows { try await site?.activity.wait(since: start) }
+            return ids
+        }
     }
 }

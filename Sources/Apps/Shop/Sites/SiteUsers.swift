@@ -53,18 +53,16 @@ struct SiteUsers: Sendable {
     }
 
     func part(of platform: ShopPlatform) -> SitePart {
-        let copying = RowSweep.services("copying users", of: platform.app, firstID: Identifiers.first) {
-            try await publish(after: $0)
-        }
+        let copying = platform.sweeps("replicating users") { try await publish(after: $0) }
         let cursor: Locked<String?> = Locked("")
-        let upgrade: any Service = platform.repeating("checking copied users", every: .seconds(5)) {
+        let upgrade: any Service = platform.repeatingWhileActive("checking replicated users", every: .seconds(5)) {
             while let last = cursor.withLock({ $0 }) {
                 let next: String? = try await applyIgnoredChanges(after: last)
                 cursor.withLock { $0 = next }
             }
         }
         let rpc = RPCService("shop.SiteUsers") { $0.on(Self.homeMethod) { try await home(of: $0) } }
-        return SitePart(replica: replica, services: [store, upgrade] + copying, rpc: [rpc])
+        return SitePart(replica: replica, services: [upgrade] + copying, rpc: [rpc])
     }
 
     private func home(of id: String) async throws -> String {

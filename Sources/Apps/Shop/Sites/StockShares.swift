@@ -77,21 +77,23 @@ final class StockShares: StockSource {
             prepare: { try await self.settle() })
         let rounds =
             rotations.map { other, rotation in
-                platform.repeating("levelling stock with \(other)", every: Self.pause) { [self] in
+                platform.repeatingWhileActive("rebalancing stock with \(other)", every: Self.pause) { [self] in
                     if site.reachable.contains(other) { _ = try await ask(other, about: rotation.next(in: database)) }
                 }
-            } + [platform.repeating("settling stock", every: Self.pause) { try await self.settle() }]
+            } + [platform.repeatingWhileActive("settling stock", every: Self.pause) { try await self.settle() }]
         let rpc = RPCService("shop.StockShares") { $0.on(Self.askMethod) { try await self.answer($0) } }
         let catalog = SiteCatalog(
             siteName: site.name, database: database, isPartitioned: recall != nil, clock: platform.clock)
         var services: [any Service] = catalog.services(of: platform, at: site)
-        services.append(stock.store)
         services += rounds.map { $0.starting(after: replica.waitUntilReady) }
-        return SitePart(replica: replica, services: services, rpc: [rpc, catalog.rpc])
+        return SitePart(replica: replica, services: services, rpc: [rpc, catalog.rpc]) {
+            await catalog.allowsStaleRead(of: $0)
+        }
     }
 
     /// Adds the units that the reachable sites have available, and refreshes those figures in the next round.
     func shown(_ products: [Product]) async throws -> [Product] {
+        site.activity.record()
         let ids = products.map(\.id)
         var products = products
         for other in site.reachable {

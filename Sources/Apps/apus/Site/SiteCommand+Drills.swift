@@ -8,24 +8,24 @@ extension SiteCommand {
             abstract: "Move a site's traffic away, and wait until the others have all its data.")
 
         @OptionGroup var options: DrillOptions
-        @Flag(help: "Also if no site would be up afterwards.") var force = false
+        @Flag(help: "Proceed even if no site would be up afterwards.") var force = false
 
         func run() async throws { try await options.run(.drain, force: force) }
     }
 
     struct Fail: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Let a site play dead, and wait until the others agree that it is down.")
+            abstract: "Simulate the failure of a site, and wait until the others agree that it is down.")
 
         @OptionGroup var options: DrillOptions
-        @Flag(help: "Also if no site would be up afterwards.") var force = false
+        @Flag(help: "Proceed even if no site would be up afterwards.") var force = false
 
         func run() async throws { try await options.run(.fail, force: force) }
     }
 
     struct Return: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "End a site's drill, and wait until it is up and has caught up both ways.")
+            abstract: "End a site's drill, and wait until it is up and has caught up in both directions.")
 
         @OptionGroup var options: DrillOptions
 
@@ -33,9 +33,10 @@ extension SiteCommand {
     }
 
     struct DrillOptions: ParsableArguments {
-        @Argument(help: "The site.") var name: String
+        @Argument(help: "The name of the site.") var name: String
         @OptionGroup var file: SiteFileOption
-        @Option(help: ArgumentHelp("How long to wait. The order stays in force after that.", valueName: "duration"))
+        @Option(
+            help: ArgumentHelp("How long to wait. The command stays in effect after a timeout.", valueName: "duration"))
         var timeout = "60s"
         @Flag(help: "Print JSON.") var json = false
 
@@ -45,14 +46,14 @@ extension SiteCommand {
             do {
                 report = try await SiteOperator(map).run(drill, at: name, force: force, patience: patience)
             } catch let error as SiteError where error.code == .refused {
-                throw Refusal(description: "refused: \(error); --force does it anyway")
+                throw RejectionError(description: "rejected: \(error); use --force to proceed")
             }
             print(json ? try SiteText.json(report) : SiteText.drill(report))
             if !report.waitingFor.isEmpty { throw ExitCode.failure }
         }
     }
 
-    private struct Refusal: Error, CustomStringConvertible {
+    private struct RejectionError: Error, CustomStringConvertible {
         let description: String
     }
 

@@ -6,7 +6,7 @@ import Foundation
 extension SiteCommand {
     struct Request: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Send an HTTP request to the best site, and to the next if that fails.",
+            abstract: "Send an HTTP request to the nearest healthy site, with failover.",
             discussion: """
                 The body goes to the standard output; the status, the site and the time go to the standard error. It needs no key. \
                 Exit status: 0 for a status below 400.
@@ -36,7 +36,7 @@ extension SiteCommand {
             let site = ([response.site].compactMap(\.self) + response.remarks).joined(separator: "; ")
             let source = site.isEmpty ? response.url : "\(site) (\(response.url))"
             let lines =
-                response.passedOver.map { "passed over \($0)" }
+                response.passedOver.map { "skipped \($0)" }
                 + ["\(response.status) from \(source) after \(SiteText.time(ContinuousClock.now - start))"]
             StandardStream.error.print(lines.joined(separator: "\n"))
             try FileHandle.standardOutput.write(contentsOf: response.body)

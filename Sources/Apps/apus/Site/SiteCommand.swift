@@ -5,13 +5,16 @@ import Foundation
 struct SiteCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "site", abstract: "Show site health, run failover drills, and send requests with failover.",
-        discussion: "Exit status: 0 if all is well; 1 if not; 64 for an invalid flag.",
+        discussion: "Exit status: 0 on success; 1 on failure; 64 for an invalid flag.",
         subcommands: [Key.self, Status.self, Services.self, Drain.self, Fail.self, Return.self, Request.self])
 
     struct Key: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Write a new key for the links between sites.",
-            discussion: "Only its owner can read the file. An existing file is never replaced.")
+            discussion: """
+                Only its owner can read the file. An existing file is never replaced. To rotate the key, set `key` in the site file \
+                to [OLD, NEW], then to [NEW, OLD], and then to NEW, and restart every process of every site after each step.
+                """)
 
         @Argument(help: "The file to create.") var file: String
 
@@ -23,8 +26,8 @@ struct SiteCommand: AsyncParsableCommand {
 
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show each site's condition, links, load, clock, lag, and what it has not yet copied.",
-            discussion: "Exit status: 0 if any site answers, whatever the conditions; 1 if none does.")
+            abstract: "Show each site's condition, links, load, clock offset, replication lag and unreplicated keys.",
+            discussion: "Exit status: 0 if any site responds, in any condition; 1 if none does.")
 
         @OptionGroup var file: SiteFileOption
         @Flag(help: "Print JSON.") var json = false
@@ -38,10 +41,10 @@ struct SiteCommand: AsyncParsableCommand {
 
     struct Services: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List the instances of all sites, as one site has them.")
+            abstract: "List the instances of all sites, as one site has replicated them.")
 
         @OptionGroup var file: SiteFileOption
-        @Option(help: ArgumentHelp("The site to ask; by default the first that answers.", valueName: "name")) var at:
+        @Option(help: ArgumentHelp("The site to query; by default the first that responds.", valueName: "name")) var at:
             String?
         @Flag(help: "Print JSON.") var json = false
 

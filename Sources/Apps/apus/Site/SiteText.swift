@@ -19,7 +19,8 @@ enum SiteText {
 
     static func services(_ sites: [SiteInstances]) -> String {
         sites.enumerated().flatMap { position, site in
-            let age = site.ageMilliseconds.map { "copied \(time($0)) ago" } ?? "not reached since the door started"
+            let age =
+                site.ageMilliseconds.map { "replicated \(time($0)) ago" } ?? "not reached since the endpoint started"
             return ["\(site.site): \(site.instances.count) instances, \(position == 0 ? "its own registry" : age)"]
                 + site.instances.map {
                     let address = SiteAddress(host: $0.host, port: $0.port)
@@ -32,14 +33,15 @@ enum SiteText {
         let order =
             switch report.drill {
             case .drain: "is draining"
-            case .fail: "plays dead"
+            case .fail: "is simulating a failure"
             case nil:
-                report.previousDrillMilliseconds.map { "returns after a drill of \(time($0))" } ?? "was in no drill"
+                report.previousDrillMilliseconds.map { "returns after a drill of \(time($0))" } ?? "was not in a drill"
             }
         var lines = ["\(report.site) \(order)."]
         if let agreed = report.agreedMilliseconds { lines.append("Seen by the sites after \(time(agreed)).") }
         if let copied = report.copiedMilliseconds {
-            lines.append("\(report.drill == nil ? "Caught up both ways" : "Everything copied") after \(time(copied)).")
+            lines.append(
+                "\(report.drill == nil ? "Caught up in both directions" : "Fully replicated") after \(time(copied)).")
         }
         lines += section("Lost", report.lost)
         let wait = report.copiedMilliseconds.map {
@@ -47,7 +49,7 @@ enum SiteText {
         }
         let span = report.drill == .fail ? " until it returns" : wait.map { " for up to \(time($0))" } ?? ""
         lines += section(report.delayed.isEmpty ? "Delayed" : "Delayed\(span)", report.delayed)
-        if report.drill != .fail, !report.waitingFor.isEmpty { lines += section("Still uncopied", report.uncopied) }
+        if report.drill != .fail, !report.waitingFor.isEmpty { lines += section("Still unreplicated", report.uncopied) }
         return (lines + report.waitingFor.map { "Not complete: \($0)." }).joined(separator: "\n")
     }
 
@@ -79,9 +81,9 @@ enum SiteText {
         guard let status = site.status else {
             let first = [head] + site.failures.map { "  \($0)" }
             guard let last = site.lastReport else {
-                return first + ["  no site has a report of it: what it has not copied is unknown"]
+                return first + ["  no site has a report from it, so its unreplicated keys are unknown"]
             }
-            return first + ["  last report \(time(last.ageMilliseconds)) ago; nothing is known of what it did since"]
+            return first + ["  last report \(time(last.ageMilliseconds)) ago; later changes are unknown"]
                 + last.report.copies.flatMap(lines).map { "  \($0)" }
         }
         var facts = [head, "load \(Int((status.report.load * 100).rounded())) %"]
@@ -104,7 +106,7 @@ enum SiteText {
             peer.age.map { "\(time($0)) behind \(peer.name)" } ?? "never caught up with \(peer.name)"
         }
         let uncopied =
-            copy.uncopiedCount == 0 ? [] : ["    not yet copied: \(keys(copy.uncopied, of: copy.uncopiedCount))"]
+            copy.uncopiedCount == 0 ? [] : ["    not yet replicated: \(keys(copy.uncopied, of: copy.uncopiedCount))"]
         return ["  \(copy.store): \(lags.isEmpty ? "no peers" : lags.joined(separator: ", "))"] + uncopied
     }
 }

@@ -106,7 +106,7 @@ public final class SiteClient: Sendable {
                 state.withLock { $0.ranking.note(Self.outcome(of: result), of: gateway) }
                 switch result {
                 case .success(var response):
-                    response.passedOver = reasons + silent.map { "\(gateways[$0].url): no answer in time" }
+                    response.passedOver = reasons + silent.map { "\(gateways[$0].url): no response in time" }
                     guard response.isRefusal, request.isRepeatable || response.wasNotBegun else {
                         state.withLock { state in for other in silent { state.ranking.note(.failed, of: other) } }
                         return response
@@ -129,7 +129,7 @@ public final class SiteClient: Sendable {
         if let refusal { return refusal }
         throw SiteError(
             .unreachable,
-            "no site answered: \(reasons.isEmpty ? "the deadline has passed" : reasons.joined(separator: "; "))")
+            "no site responded: \(reasons.isEmpty ? "the deadline has passed" : reasons.joined(separator: "; "))")
     }
 
     private func probeIfDue() {

@@ -80,11 +80,11 @@ struct SiteGateway: Sendable {
     private static func failure(_ error: any Error) -> GatewayFailure {
         switch error {
         case let failure as GatewayFailure: failure
-        case is ResilienceError: GatewayFailure(reason: "no answer before the deadline", wasSent: true)
+        case is ResilienceError: GatewayFailure(reason: "no response before the deadline", wasSent: true)
         case is NIOConnectionError, ChannelError.connectTimeout: GatewayFailure(reason: "no connection", wasSent: false)
         case let error as HTTPClientError
         where [.connectTimeout, .getConnectionFromPoolTimeout, .tlsHandshakeTimeout].contains(error):
-            GatewayFailure(reason: "no connection in time", wasSent: false)
+            GatewayFailure(reason: "the connection attempt timed out", wasSent: false)
         case let error as IOError where error.errnoCode == ECONNREFUSED:
             GatewayFailure(reason: "no connection", wasSent: false)
         default: GatewayFailure(reason: "\(error)", wasSent: true)

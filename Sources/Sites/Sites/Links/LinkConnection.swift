@@ -57,7 +57,9 @@ final class LinkConnection: Sendable {
             closeIfDone()
         }
         let transport = try await opened()
-        guard transport.client.takesCalls else { throw LinkFailure.notSent("has closed", at: dialer.address) }
+        guard transport.client.takesCalls else {
+            throw LinkFailure.notSent("has closed the connection", at: dialer.address)
+        }
         let answer = try await transport.send(message.bytes)
         state.withLock { $0.answers += 1 }
         return try LinkMessage.decode(LinkMessage.output(of: answer), blaming: 502)

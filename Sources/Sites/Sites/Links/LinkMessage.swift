@@ -47,7 +47,7 @@ enum LinkMessage {
         do {
             return try decoder.decode(Value.self, from: Data(bytes))
         } catch {
-            throw Problem(status: status, detail: "Another site sent no \(Value.self): \(error)")
+            throw Problem(status: status, detail: "The message of another site is not a valid \(Value.self): \(error)")
         }
     }
 }
@@ -57,15 +57,18 @@ struct LinkFailure: Error, CustomStringConvertible {
     let description: String
     /// The door may have begun with the call.
     let wasSent: Bool
+    var isKeyRejected: Bool = false
 
     static func notSent(_ reason: String, at address: SiteAddress) -> LinkFailure {
         LinkFailure(description: "\(address) \(reason)", wasSent: false)
     }
 
-    static func silent(_ address: SiteAddress) -> LinkFailure { notSent("does not answer", at: address) }
+    static func silent(_ address: SiteAddress) -> LinkFailure { notSent("does not respond", at: address) }
 
     static func otherKey(at address: SiteAddress) -> LinkFailure {
-        notSent("has another key than the site file here names", at: address)
+        LinkFailure(
+            description: "\(address) uses a key that is not in the local site file", wasSent: false, isKeyRejected: true
+        )
     }
 
     static func otherSite(_ found: String, not expected: String, at address: SiteAddress) -> LinkFailure {

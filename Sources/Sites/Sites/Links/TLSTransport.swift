@@ -41,7 +41,7 @@ struct TLSTransport: LinkTransport {
         do {
             return try await client.call(LinkMessage.call, message)
         } catch let problem as Problem where problem.status != 504 && problem.status != 413 {
-            throw LinkFailure(description: "\(address) did not answer: \(problem)", wasSent: !problem.isBeforeWork)
+            throw LinkFailure(description: "\(address) did not respond: \(problem)", wasSent: !problem.isBeforeWork)
         }
     }
 }

@@ -33,7 +33,7 @@ final class FeedExchange: Sendable {
         SiteMethod(method) { [self] request in
             var reader = ByteReader(request)
             guard let feed = state.withLock({ $0.isStale ? nil : $0.feed }) else {
-                throw Problem.unavailable("The site cannot read its store, or has not yet.")
+                throw Problem.unavailable("The site has no current data from its coordination store.")
             }
             return feed.page(after: try ChangeFeed.Cursor(from: &reader), network.settings).encoded
         }
@@ -42,7 +42,9 @@ final class FeedExchange: Sendable {
     /// The lag behind each other site.
     var peers: [ReplicationProgress.Peer] {
         let (applied, now) = (state.withLock { $0.applied }, network.time.now())
-        return network.otherSites.map { .init(name: $0, age: applied[$0].map { now - $0 }) }
+        return network.otherSites.map {
+            .init(name: $0, age: applied[$0].map { network.activity.lag(ofCopyAged: now - $0) })
+        }
     }
 
     /// Runs what reads the store for the feed. From its failure to its next success, the feed is not served.
@@ -59,6 +61,7 @@ final class FeedExchange: Sendable {
         var feed = state.withLock { $0.feed } ?? ChangeFeed()
         feed.publish(table)
         state.withLock { $0.feed = feed }
+        network.activity.record()
     }
 
     /// Reads a site's changes to their end, one page at a time. One caller at a time for each site.
@@ -69,6 +72,7 @@ final class FeedExchange: Sendable {
             let asked = network.time.now()
             let page = try ChangeFeed.Page(decoding: await network.call(method, copy.cursor.encoded, at: site))
             copy.take(page)
+            if !page.changes.isEmpty { network.activity.wake() }
             if page.isLast { return Fetched(table: copy.table, cursor: copy.cursor, asked: asked) }
         }
     }

@@ -23,7 +23,7 @@ struct RegistryMirror: Sendable {
         await withDiscardingTaskGroup { group in
             for site in network.otherSites { group.addTask { await follow(site) } }
             var own = StoreFolder(ServiceInstance.keyPrefix)
-            await network.repeating("reading the registry") {
+            await network.repeatingWhileActive("reading the registry") {
                 let hasNews = try await exchange.reading { try await own.refresh(from: store) }
                 if hasNews { exchange.publish(own.entries.mapValues(\.value)) }
             }
@@ -33,7 +33,7 @@ struct RegistryMirror: Sendable {
     private func follow(_ site: String) async {
         var folder = StoreFolder(SiteMirror.instancePrefix(of: site))
         var settled: ChangeFeed.Cursor?
-        await network.repeating("copying the registry of \(site)") {
+        await network.repeatingWhileActive("replicating the registry of \(site)") {
             // Read before the fetch, so that nothing newer from another door is overwritten.
             if try await folder.refresh(from: store) { settled = nil }
             let fetched = try await exchange.fetch(from: site)

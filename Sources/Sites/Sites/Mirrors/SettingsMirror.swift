@@ -12,6 +12,8 @@ struct SettingsMirror: Sendable {
     private struct State {
         var fetched: [String: FeedExchange.Fetched] = [:]
         var uncopied: [String] = []
+        /// Whether the store was unavailable since the last round, and may have been restored.
+        var hasGap: Bool = false
     }
 
     /// What the rounds keep between them.
@@ -44,23 +46,31 @@ struct SettingsMirror: Sendable {
             uncopied: Array(keys.prefix(ReplicationProgress.maxNamedKeys)))
     }
 
+    /// The keys of the mirrored settings.
+    var prefixes: [Bytes] { namespaces.map { Bytes(ConfigLayout.root) + MirroredFolder(namespace: $0).name } }
+
+    func noteBrokenWatch() { state.withLock { $0.hasGap = true } }
+
     /// Until the task is cancelled.
     func run() async {
         await withDiscardingTaskGroup { group in
             for other in network.otherSites {
                 group.addTask {
-                    await network.repeating("fetching the settings of \(other)") {
+                    await network.repeatingWhileActive("fetching the settings of \(other)") {
                         let fetched = try await exchange.fetch(from: other)
                         state.withLock { $0.fetched[other] = fetched }
                     }
                 }
             }
             var work = Work(folders: namespaces.map(MirroredFolder.init), clock: SharedClock(site: site))
-            await network.repeating("merging settings", every: network.settings.interval / 2) { try await round(&work) }
+            await network.repeatingWhileActive("merging settings", every: network.settings.interval / 2) {
+                try await round(&work)
+            }
         }
     }
 
     private func round(_ work: inout Work) async throws {
+        if state.withLock({ Swift.exchange(&$0.hasGap, with: false) }) { work.settled = nil }
         let (fetched, before) = (state.withLock { $0.fetched }, work.settled)
         work.settled = nil
         var hasNews = before != fetched.mapValues(\.cursor)
@@ -103,7 +113,7 @@ struct SettingsMirror: Sendable {
             _ = try await Deadline.within(StoreFolder.timeout) { try await store.txn(request) }
             _ = try await folder.refresh(from: store)
         }
-        throw CoordinationError(.overloaded, "the settings in \(folder.name) have more changes than one round takes")
+        throw CoordinationError(.overloaded, "the settings in \(folder.name) have too many changes for one iteration")
     }
 
     private func publish(_ folders: [MirroredFolder], others: [Bytes: SharedSetting]) {

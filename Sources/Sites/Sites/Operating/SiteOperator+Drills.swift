@@ -48,18 +48,18 @@ extension DrillReport {
             // During `fail` the others get no reports, so theirs may be older than what the operator has seen.
             let kept = survey[site]?.lastReport.flatMap { $0.ageMilliseconds < sinceOrder.milliseconds ? $0 : nil }
             lost = kept?.report.uncopied ?? uncopied
-            return waitingFor = ["\(site) no longer answers"]
+            return waitingFor = ["\(site) no longer responds"]
         }
         (lost, uncopied) = ([], status.report.uncopied)
         if drill == .fail { delayed = uncopied }
         let disagreeing = survey.disagreeing(with: drill, at: site)
         agreedMilliseconds = disagreeing.isEmpty ? agreedMilliseconds ?? elapsed.milliseconds : nil
-        var copying = uncopied.map { "\(site) has \($0.count) uncopied in \($0.store)" }
+        var copying = uncopied.map { "\(site) has \($0.count) unreplicated keys in \($0.store)" }
         switch drill {
         case .fail: return waitingFor = disagreeing
         case .drain:
             if !status.report.isReady {
-                copying.append("\(site) is not ready, so its report may lack what is uncopied")
+                copying.append("\(site) is not ready, so its report may omit unreplicated keys")
             }
             // Requests still arrive until the others have seen it.
             if copying.isEmpty, !disagreeing.isEmpty { return waitingFor = disagreeing }
@@ -87,7 +87,7 @@ extension SiteSurvey {
         }
         let left = others.count { [.up, .starting, .draining].contains($0.condition) && $0.status?.drill != .fail }
         return drill == .fail && left <= sites.count / 2
-            ? "\(left) of \(sites.count) sites would be left, which is no majority" : nil
+            ? "\(left) of \(sites.count) sites would be left, which is not a majority" : nil
     }
 
     /// Who does not yet see what the drill leads to. Sites without a majority can only see silence.

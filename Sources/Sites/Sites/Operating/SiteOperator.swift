@@ -76,7 +76,7 @@ public struct SiteOperator: Sendable {
             do {
                 return try await Deadline.within(Self.timeout) { try await link.call(method, input) }
             } catch is ResilienceError {
-                reasons.append("\(link.address) does not answer within \(Self.timeout)")
+                reasons.append("\(link.address) did not respond within \(Self.timeout)")
             } catch {
                 reasons.append((error as? Problem)?.detail ?? "\(error)")
             }

@@ -42,11 +42,11 @@ public struct SiteSurvey: Sendable, Codable {
 
     private func warnings(of site: Entry) -> [String] {
         guard let status = site.status else { return [] }
-        var warnings = site.failures.map { "a door of \(site.name) is unreachable: \($0)" }
+        var warnings = site.failures.map { "an endpoint of \(site.name) is unreachable: \($0)" }
         warnings += LegacyHandshake.warnings(of: site.name, status.legacyHandshake)
         let names = status.view.sites.map(\.name)
         if names.sorted() != sites.map(\.name).sorted() {
-            warnings.append("\(site.name) has another site file, with \(names.joined(separator: ", "))")
+            warnings.append("\(site.name) has a different site file, which lists \(names.joined(separator: ", "))")
         }
         for other in status.view.sites where other.name != site.name && status.drill != .fail {
             let answers = self[other.name]?.status.map { $0.drill != .fail } ?? false

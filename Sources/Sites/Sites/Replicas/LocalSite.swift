@@ -16,6 +16,9 @@ public struct LocalSite: Sendable {
         others = network.otherSites
     }
 
+    /// Suspends background work while all sites are idle.
+    public var activity: SiteActivity { network.activity }
+
     /// The other sites that respond to probes from here.
     public var reachable: [String] {
         let view: SiteView = network.view

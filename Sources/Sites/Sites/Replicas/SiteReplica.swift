@@ -5,6 +5,7 @@ import ApusObservability
 import ApusPrimitives
 public import ApusRPC
 import ApusResilience
+import ApusSiteHealth
 public import Logging
 public import ServiceLifecycle
 
@@ -50,11 +51,14 @@ public final class SiteReplica: Service {
     private let progress: @Sendable () async throws -> ReplicationProgress
     private let caughtUpPeers: @Sendable () -> Set<String>
     private let fetch: @Sendable (CRDTPeer) async throws -> Void
+    private let collect: @Sendable () async throws -> Bool
     private let prepare: @Sendable () async throws -> Void
     private let load: @Sendable () async throws -> Double
     private let opening: Signal<Void> = Signal()
     private let created: MonotonicTime = TimeSource.continuous.now()
     private let isOpen: Locked<Bool> = Locked(false)
+    /// Whether `replication(every:)` drives the store.
+    private let sleepsWhenIdle: Locked<Bool> = Locked(false)
 
     /// - Parameters:
     ///   - store: has `site.network.peers()` as its peers.
@@ -74,13 +78,27 @@ public final class SiteReplica: Service {
         progress = { try await store.progress() }
         caughtUpPeers = { store.caughtUpPeers }
         fetch = { try await store.catchUp(with: $0) }
+        collect = { try await store.collect() }
+    }
+
+    /// Returns a service to run instead of the store itself. It replicates in the same way, but not while the sites are idle.
+    ///
+    /// Call `SiteActivity.record()` after an update. Without that, the update waits for the site's next `SiteReport`, which must
+    /// include the replica's `State.progress`.
+    ///
+    /// - Parameter interval: the time between two fetches from a peer while the sites are active.
+    public func replication(every interval: Duration) -> any Service {
+        sleepsWhenIdle.withLock { $0 = true }
+        var logger: Logger = logger
+        logger[metadataKey: "replica"] = "\(id.component)"
+        return ReplicationService(site: site, interval: interval, logger: logger, fetch: fetch, collect: collect)
     }
 
     /// The methods that the instance should serve: the changes of the store, and those of `ID`.
     public var rpc: [RPCService] {
         let own: RPCService = RPCService(id.service) { service in
             service.on(id.state) { [self] _ in
-                State(isReady: isReady, load: try await load(), progress: try await progress())
+                State(isReady: isReady, load: try await load(), progress: try await currentProgress())
             }
             service.on(id.catchUp) { [self] _ in
                 await catchUp()
@@ -115,13 +133,25 @@ public final class SiteReplica: Service {
     ///
     /// - Throws: `Problem` 503 during a failure drill, or if the replica is not ready within `timeout`.
     public func admit() async throws {
-        guard site.network.drill != .fail else { throw site.unavailable("is down for a drill") }
+        try checkDrill()
         guard !isReady else { return }
         do {
             try await Deadline.within(Self.timeout) { [opening] in try await opening.value }
         } catch {
             throw site.notCaughtUp
         }
+    }
+
+    /// Returns when the instance may serve a read for which outdated data is better than an error.
+    ///
+    /// It waits for the replica only during the first `SiteTiming.silence` (4 s) after the start, in which a partition is not yet known.
+    ///
+    /// - Throws: `Problem` 503 during a failure drill.
+    public func admitStaleRead() async throws {
+        try checkDrill()
+        let remaining: Duration = created + site.network.settings.timing.silence - TimeSource.continuous.now()
+        guard !isReady, remaining > .zero else { return }
+        try? await Deadline.within(remaining) { [opening] in try await opening.value }
     }
 
     /// Waits without a time limit until the replica is ready.
@@ -148,5 +178,16 @@ public final class SiteReplica: Service {
             }
         }
         try? await gracefulShutdown()
+    }
+
+    private func checkDrill() throws {
+        if site.network.drill == .fail { throw site.unavailable("is down for a drill") }
+    }
+
+    private func currentProgress() async throws -> ReplicationProgress {
+        var current: ReplicationProgress = try await progress()
+        guard sleepsWhenIdle.withLock({ $0 }) else { return current }
+        current.peers = current.peers.map { .init(name: $0.name, age: $0.age.map(site.activity.lag)) }
+        return current
     }
 }

@@ -41,6 +41,29 @@ struct LiveSites {
         for shop in all { try await shop.sees(["up", "up", "up"]) }
     }
 
+    /// Returns once no site has served a call of replication or rebalancing for longer than a cart may be stale.
+    func waitUntilIdle() async throws {
+        func counts() async throws -> [Substring] {
+            var lines: [Substring] = []
+            for shop in all {
+                let url: String = try Operator(of: shop, client: .shared).url.replacing(
+                    "/internal/settings", with: "/metrics")
+                let metrics: String = try await Customer.call(.shared, .GET, url).text
+                lines += metrics.split(separator: "\n").filter {
+                    $0.hasPrefix("rpc_server_call_duration_seconds_count")
+                        && ($0.contains("Changes") || $0.contains("Ask"))
+                }
+            }
+            try #require(!lines.isEmpty)
+            return lines
+        }
+        try await eventually {
+            let before: [Substring] = try await counts()
+            try await Task.sleep(for: .seconds(6))
+            return try await counts() == before
+        }
+    }
+
     /// Stops them.
     ///
     /// - Returns: what the audit of all has printed.

@@ -102,6 +102,14 @@ extension LiveTests {
             try await sites.a.kill()
             try FileManager.default.removeItem(atPath: sites.a.data)
             try await LiveShop.expect(0, "verified", "restore", "--from", backup, "--data", sites.a.data)
+            // Until it reaches the others, the restored site shows its products, but trusts none of its sessions.
+            for shop in [sites.b, sites.c] { shop.freeze(true) }
+            try await sites.a.start()
+            #expect(try await ada.get("/cart").status == 503)
+            for path in ["/products", "/products/nest-box", "/"] {
+                try await eventually { try await Customer.call(.shared, .GET, sites.a.url + path).status == 200 }
+            }
+            for shop in [sites.b, sites.c] { shop.freeze(false) }
             try await sites.start()
             try await eventually { try await ada.get("/cart").status == 401 }
             try await ada.logInAgain()
@@ -149,6 +157,26 @@ extension LiveTests {
             try await eventually { try await last.at(sites.c).orders().map(\.status) == ["cancelled", "confirmed"] }
             let losses = try await sites.audit().split(separator: "\n").filter { $0.contains("lost it in a restore") }
             #expect(!losses.isEmpty && losses.allSatisfy { $0.contains(lost.id) })
+        }
+
+        @Test(.enabled(if: Search.isWhole), .timeLimit(.minutes(5)))
+        func `idle sites fetch nothing, show current carts, and wake up for an order and for a command`() async throws {
+            let sites = try await LiveSites()
+            try await sites.start()
+            let ada = try await Customer("ada", client: .shared, url: sites.a.url)
+            #expect(try await ada.buy(1, Self.print, key: "first").status == "confirmed")
+
+            try await sites.waitUntilIdle()
+            #expect(try await !ada.at(sites.b).get("/cart").text.contains("cut_off"))
+            let order = try await ada.buy(1, Self.print, key: "second")
+            try await eventually(within: .seconds(20)) {
+                try await ada.at(sites.c).orders().first.map { [$0.id, $0.status] } == [order.id, "confirmed"]
+            }
+
+            try await sites.waitUntilIdle()
+            try await sites.a.edit([ProductChange(id: "tea", name: "Tea", price: 100, stock: .set(4))])
+            try await eventually(within: .seconds(20)) { try await ada.at(sites.b).get("/products/tea").status == 200 }
+            try await sites.audit()
         }
 
         private func reshard(_ shop: LiveShop, to count: Int) async throws {

@@ -37,10 +37,10 @@ struct LegacySession: Sendable {
     }
 
     private func shakeHands(_ greeting: [UInt8]) throws -> [UInt8] {
-        guard state.withLock({ $0.cipher == nil }) else { throw Problem.badRequest("The link is open already.") }
+        guard state.withLock({ $0.cipher == nil }) else { throw Problem.badRequest("The link is already open.") }
         let handshake = LinkCipher.Handshake(key)
         guard let cipher = handshake.finish(greeting, asCaller: false) else {
-            throw Problem(status: 401, detail: "The caller has another key.")
+            throw Problem(status: 401, detail: "The caller uses a different key.")
         }
         state.withLock { $0.cipher = $0.cipher ?? cipher }
         return try handshake.greeting + cipher.seal(LinkMessage.encode(identity), number: 0)
@@ -51,7 +51,7 @@ struct LegacySession: Sendable {
         guard let cipher = state.withLock({ $0.cipher }), let number = try? reader.read(UInt64.self),
             let message = cipher.open(request.suffix(reader.remaining), number: number),
             state.withLock({ $0.numbers.admit(number) })
-        else { throw Problem(status: 401, detail: "The call is forged or repeated.") }
+        else { throw Problem(status: 401, detail: "The call is forged or replayed.") }
         guard authenticate() else { throw Problem.unavailable("The site has too many connections.") }
         if state.withLock({ !exchange(&$0.isCounted, with: true) }) {
             legacy.callerAuthenticated(from: source)

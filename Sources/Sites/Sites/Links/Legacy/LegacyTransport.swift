@@ -28,7 +28,7 @@ struct LegacyTransport: LinkTransport {
             let found: LegacyMessage.Identity = try LinkMessage.decode(sealed, blaming: 502)
             guard found.site == site else { throw LinkFailure.otherSite(found.site, not: site, at: address) }
             guard found.speaksTLS != true else {
-                throw LinkFailure.notSent("speaks TLS, but something on the way prevents it", at: address)
+                throw LinkFailure.notSent("speaks TLS, but the network path blocks it", at: address)
             }
             return LegacyTransport(client: client, address: address, cipher: cipher)
         } catch {
@@ -36,7 +36,7 @@ struct LegacyTransport: LinkTransport {
             switch (error as? Problem)?.status {
             case nil: throw error
             case 401: throw LinkFailure.otherKey(at: address)
-            case 501: throw LinkFailure.notSent("is not the link of a site", at: address)
+            case 501: throw LinkFailure.notSent("is not a site endpoint", at: address)
             default: throw LinkFailure.silent(address)
             }
         }
@@ -63,7 +63,7 @@ struct LegacyTransport: LinkTransport {
         }
         guard let answer = cipher.open(sealed[...], number: number) else {
             await client.close()
-            throw LinkFailure(description: "an answer of \(address) was changed on its way", wasSent: true)
+            throw LinkFailure(description: "a response of \(address) was modified in transit", wasSent: true)
         }
         return answer
     }
