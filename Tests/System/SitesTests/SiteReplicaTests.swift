@@ -70,7 +70,8 @@ struct SiteReplicaTests {
                 try await eventually {
                     let before: [Int] = [reads, fetches].map { count in count.withLock { $0 } }
                     // Polling would make about a hundred calls meanwhile.
-                    try await Task.sleep(for: .milliseconds(400))
+                    let checks: Int = world.healthChecks.withLock { $0 }
+                    try await eventually { world.healthChecks.withLock { $0 } >= checks + 12 }
                     return before == [reads, fetches].map { count in count.withLock { $0 } }
                 }
             }

@@ -17,6 +17,8 @@ final class SiteWorld: Sendable {
     let map: SiteMap
     let folder: TemporaryDirectory
     let reports = Locked<[String: SiteReport]>([:])
+    /// The number of reports that all endpoints have asked for.
+    let healthChecks: Locked<Int> = Locked(0)
     private let stores = Locked<[String: any CoordinationStore]>([:])
     private let doors = Locked<[String: Door]>([:])
     private let ended = Locked<[Task<Void, any Error>]>([])
@@ -76,7 +78,10 @@ final class SiteWorld: Sendable {
             let door = SiteDoor(
                 network, index: index, store: store(site), exposing: exposing, mirroring: SiteMirror(settings: ["app"]),
                 logger: .silent
-            ) { [reports] in reports.withLock { $0[site] } ?? SiteReport() }
+            ) { [reports, healthChecks] in
+                healthChecks.withLock { $0 += 1 }
+                return reports.withLock { $0[site] } ?? SiteReport()
+            }
             let task = Task {
                 async let probing: Void = network.run()
                 try await door.run()

@@ -41,27 +41,30 @@ struct LiveSites {
         for shop in all { try await shop.sees(["up", "up", "up"]) }
     }
 
-    /// Returns once no site has served a call of replication or rebalancing for longer than a cart may be stale.
+    /// Returns once the sites have served no call of replication or rebalancing during a dozen health checks each, which take longer
+    /// than a cart may be stale.
     func waitUntilIdle() async throws {
-        func counts() async throws -> [Substring] {
-            var lines: [Substring] = []
-            for shop in all {
-                let url: String = try Operator(of: shop, client: .shared).url.replacing(
-                    "/internal/settings", with: "/metrics")
-                let metrics: String = try await Customer.call(.shared, .GET, url).text
-                lines += metrics.split(separator: "\n").filter {
-                    $0.hasPrefix("rpc_server_call_duration_seconds_count")
-                        && ($0.contains("Changes") || $0.contains("Ask"))
-                }
-            }
-            try #require(!lines.isEmpty)
-            return lines
-        }
         try await eventually {
-            let before: [Substring] = try await counts()
-            try await Task.sleep(for: .seconds(6))
-            return try await counts() == before
+            let (fetches, checks) = (try await calls(of: "Changes", "Ask"), try await calls(of: "Site.user.State"))
+            try #require(fetches > 0)
+            try await eventually { try await calls(of: "Site.user.State") >= checks + 12 * all.count }
+            return try await calls(of: "Changes", "Ask") == fetches
         }
+    }
+
+    /// Returns the number of calls that all sites have served, of the methods whose names contain one of `words`.
+    private func calls(of words: String...) async throws -> Int {
+        var total: Int = 0
+        for shop in all {
+            let url: String = try Operator(of: shop, client: .shared).url
+            let metrics = try await Customer.call(.shared, .GET, url.replacing("/internal/settings", with: "/metrics"))
+            for line in metrics.text.split(separator: "\n")
+            where line.hasPrefix("rpc_server_call_duration_seconds_count") {
+                guard words.contains(where: { line.contains($0) }) else { continue }
+                total += try #require(line.split(separator: " ").last.flatMap { Int($0) })
+            }
+        }
+        return total
     }
 
     /// Stops them.
