@@ -550,6 +550,12 @@ house.program(
     on: ["Primitives", "KV", "SQL", "Coordination", "Messaging", "Config", "Etcd", "Postgres"], using: [.logging])
 house.preloaded("AttackClock")
 house.program(
+    "ParserFuzz", product: "parser-fuzz",
+    on: [
+        "Primitives", "Patterns", "CSV", "JSON", "HTTP", "RPC", "Redis", "Cassandra", "Messaging", "RabbitMQ",
+        "SiteHealth", "DNS", "PromQL",
+    ], using: [.logging, .nioCore, .nioEmbedded])
+house.program(
     "ParserWork", product: "parser-work",
     on: [
         "Patterns", "Authorization", "PromQL", "Text", "Observability", "HTTP", "Security", "Coordination", "RPC",
@@ -831,7 +837,7 @@ house.tests(
     ], support: ["TestSupport"], using: [.logging])
 
 house.enter("Tests/Repository")
-house.tests("ParserWork", on: ["parser-work"], support: ["TestSupport"])
+house.tests("ParserWork", on: ["parser-fuzz", "parser-work"], support: ["TestSupport"])
 house.tests("Sample", on: ["apus", "shop", "notes", "Participants", "Testing"], support: ["TestSupport"])
 house.tests("Tidy", on: [], support: ["TestSupport"])
 
