@@ -32,6 +32,7 @@ import Testing
         ("\(chunked)5\r\nhello\r\n1\r\n!", "[POST hellobodyTooLarge"),
         ("\(chunked)0\r\nGET / HTTP/1.0\r\n\r\n", "[POST malformedChunk"),
         ("PUT / HTTP/1.0\r\nContent-Length: 6\r\n\r\n", "bodyTooLarge"),
+        ("\(String(repeating: "M", count: 54)) /1234567 HTTP/1.0\r\n\r\n", "[other ]"),
         ("GET /12345678 HTTP/1.0\r\n\r\n", "targetTooLong"),
         ("GET / HTTP/1.0\r\nA: \(String(repeating: "b", count: 35))\r\n\r\n", "[GET ]"),
         ("GET / HTTP/1.0\r\nA: \(String(repeating: "b", count: 36))\r\n\r\n", "headTooLarge"),

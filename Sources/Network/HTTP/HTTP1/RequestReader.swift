@@ -91,7 +91,8 @@ package struct RequestReader {
         case .more: break
         }
         let seen = length ?? input.readableBytes
-        let line = scanner.firstLineEnd ?? seen
+        // The last byte of an unfinished line may be its CR.
+        let line = scanner.firstLineEnd ?? seen - 1
         guard line - Self.requestLineSlack <= maxTargetBytes else { throw .targetTooLong }
         // Four bytes are the end of the request line and the blank line.
         guard seen - line - 4 <= maxHeaderBytes else { throw .headTooLarge }
