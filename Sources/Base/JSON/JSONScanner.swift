@@ -36,8 +36,8 @@ public struct JSONScanner {
         let isObject: Bool
         let token: Int
         var memberCount = 0
-        /// Of an object with many members; the names of others are compared one by one.
-        var names: Set<[UInt8]> = []
+        /// Empty while the members are few and their names are plain ASCII. Those are compared one by one, as bytes.
+        var names: Set<String> = []
     }
 
     /// Up to so many names are compared one by one.
@@ -134,7 +134,7 @@ public struct JSONScanner {
         try checkMarks(from: start, isEscaped: isEscaped, limit: CombiningMarks.maxRun)
         guard !hasMember(name) else {
             position = start
-            throw refused("duplicate member name \"\(String(decoding: content(name).prefix(64), as: UTF8.self))\"")
+            throw refused("duplicate member name \"\(String(decoding: content(name).utf8.prefix(64), as: UTF8.self))\"")
         }
         tokens.append(name)
         skipSpace()
@@ -149,8 +149,10 @@ public struct JSONScanner {
         let last = open.count - 1
         let count = open[last].memberCount
         open[last].memberCount += 1
-        guard count >= Self.fewMembers else { return names(of: open[last].token, count).contains { isSame($0, name) } }
-        if count == Self.fewMembers {
+        if open[last].names.isEmpty {
+            if count < Self.fewMembers, isPlain(name) {
+                return names(of: open[last].token, count).contains { isSame($0, name) }
+            }
             open[last].names = Set(names(of: open[last].token, count).map(content))
         }
         return !open[last].names.insert(content(name)).inserted
@@ -167,14 +169,19 @@ public struct JSONScanner {
         }
     }
 
+    /// Other names can differ in their bytes and yet be one key of a `Dictionary`, which would drop a member.
+    private func isPlain(_ name: JSONToken) -> Bool {
+        !name.isEscaped && text[name.start..<name.end].allSatisfy { $0 < 0x80 }
+    }
+
     private func isSame(_ one: JSONToken, _ other: JSONToken) -> Bool {
-        if one.isEscaped || other.isEscaped { return content(one) == content(other) }
-        return one.end - one.start == other.end - other.start
+        one.end - one.start == other.end - other.start
             && text[one.start..<one.end].elementsEqual(text[other.start..<other.end])
     }
 
-    private func content(_ name: JSONToken) -> [UInt8] {
-        JSONString.content(UnsafeBufferPointer(rebasing: text[name.start + 1..<name.end - 1]))
+    private func content(_ name: JSONToken) -> String {
+        let bytes = UnsafeBufferPointer(rebasing: text[name.start + 1..<name.end - 1])
+        return String(decoding: JSONString.content(bytes), as: UTF8.self)
     }
 
     /// Rejects the string that ends at `position` if comparing or hashing it would take quadratic time.

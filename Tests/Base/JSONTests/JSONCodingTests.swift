@@ -17,6 +17,16 @@ import Testing
         try JSONCoding.decode(type, from: Array(text.utf8), strictly: strictly)
     }
 
+    @Test(arguments: [0, 30], [("\u{E9}", "e\u{301}"), ("K", #"\u212A"#), ("\u{212A}", "K")])
+    func `names that a dictionary would merge are duplicates`(others: Int, names: (String, String)) throws {
+        let start: String = "{" + (0..<others).map { "\"m\($0)\":0," }.joined() + "\"\(names.0)\":1,"
+        #expect(try decode(start + #""x":2}"#, as: [String: Int].self, strictly: true).count == others + 2)
+        let error = #expect(throws: JSONScanner.Malformed.self) {
+            try JSONScanner.check(Array((start + "\"\(names.1)\":2}").utf8))
+        }
+        #expect(error?.reason.hasPrefix("duplicate member name") == true)
+    }
+
     @Test(arguments: [true, false])
     func `a byte-order mark and a wide encoding are read`(strictly: Bool) throws {
         let text = #"{"quantity":2}"#
