@@ -93,7 +93,8 @@ extension FileSpool {
                     #else
                         let time: timespec = status.st_mtimespec
                     #endif
-                    try visit(name, Date(timeIntervalSince1970: Double(time.tv_sec) + Double(time.tv_nsec) / 1e9))
+                    // An incremental build can attribute the fields of `timespec` to a module that is not imported here.
+                    try visit(name, Date(timeIntervalSince1970: Duration(time) / Duration.seconds(1)))
                 }
             }
         } onCancel: {
