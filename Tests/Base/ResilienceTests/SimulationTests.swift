@@ -110,7 +110,8 @@ import Testing
         breakerOnly.passesDeadline = true
         // Of different lengths, so that it ends at any moment between two probes.
         let pairs = pairs(scenario(), on: breakerOnly) {
-            $0.faults = [.init(kind: .outage, start: .seconds(5), length: .milliseconds(10_000 + 650 * $0.seed))]
+            let steps: UInt64 = ($0.seed &- 1) % 10 + 1
+            $0.faults = [.init(kind: .outage, start: .seconds(5), length: .milliseconds(10_000 + 650 * steps))]
         }
         func refused(_ pair: Pair) -> Double {
             max((pair.on.lastRefusal - pair.scenario.faults[0].end).seconds, 0)

@@ -87,7 +87,8 @@ struct SeededGenerator {
     private var state: UInt64
 
     init(_ seed: UInt64) {
-        state = seed | 1
+        // A state of zero never changes.
+        state = max(seed, 1)
     }
 
     mutating func next(below bound: Int) -> Int {

@@ -3,6 +3,8 @@ import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(5))) struct LearnCommandTests {
+    static let seeds: [UInt64] = Search.seeds(3, of: 1...1_000)
+
     private func learn(_ words: String) async throws -> (status: Int32, output: String) {
         let program = try BuiltProgram.url("apus").path
         return try await ForeignProgram([program, "learn"] + words.split(separator: " ").map(String.init)).outcome()
@@ -41,12 +43,14 @@ import Testing
         #expect(status == 0 && output.replacing("\n", with: " ").contains(expected), "\(output)")
     }
 
-    @Test func `the Raft core agrees under chaos, and a seed gives the same run again`() async throws {
-        for seed in Search.seeds(3, of: 1...1_000) {
-            let output = try await learn("raft --chaos --commands 3 --seed \(seed)").output
-            #expect(output.contains("\nAgreed: the log is"), "seed \(seed)")
-            if seed == 1 { #expect(try await learn("raft --chaos --commands 3").output == output) }
-        }
+    @Test(arguments: seeds)
+    func `the Raft core agrees under chaos, and a seed gives the same run again`(seed: UInt64) async throws {
+        let output = try await learn("raft --chaos --commands 3 --seed \(seed)").output
+        #expect(output.contains("\nAgreed: the log is"))
+        guard seed == Self.seeds[0] else { return }
+        // The default is 1.
+        let flag: String = seed == 1 ? "" : "--seed \(seed)"
+        #expect(try await learn("raft --chaos --commands 3 \(flag)").output == output)
     }
 
     @Test func `the Mermaid diagram has only statements and comments`() async throws {

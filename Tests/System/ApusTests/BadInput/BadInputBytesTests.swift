@@ -27,7 +27,9 @@ import Testing
                 for (index, port) in [attacked.port, attacked.peerPort, attacked.metricsPort].enumerated() {
                     for worker in 0..<4 {
                         group.addTask {
-                            var random = SeededRandom(seed: seed &+ UInt64(index * 4 + worker))
+                            // Consecutive seeds must not share any of their twelve streams.
+                            let stream: UInt64 = UInt64(index * 4 + worker + 1)
+                            var random = SeededRandom(seed: (seed &- 1) &* 12 &+ stream)
                             for _ in 0..<110 {
                                 let start = Self.starts.randomElement(using: &random)!
                                 let connection = try await RawConnection.connect(port: port)
