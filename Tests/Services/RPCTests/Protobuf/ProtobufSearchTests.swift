@@ -19,7 +19,7 @@ import Testing
     }
 
     private static func sample(_ random: inout Random) -> ProtobufSample {
-        func number() -> Int32 { Int32(truncatingIfNeeded: random.next() >> random.next() % 64) }
+        func number() -> Int32 { Int32(truncatingIfNeeded: random.next() >> (random.next() % 64)) }
         func text() -> String {
             String((0..<random.next() % 6).map { _ in "aé🐚\u{0}/".randomElement(using: &random)! })
         }
