@@ -23,7 +23,7 @@ public final class Channel<Element: ~Copyable>: @unchecked Sendable {
     /// - Parameter capacity: how many elements wait in the channel at most, from 0; memory for them is taken at once.
     @inlinable
     public init(capacity: Int = 0) {
-        precondition(capacity >= 0, "a channel's capacity is 0 or more")
+        precondition(capacity >= 0, "a channel's capacity must not be negative")
         state = ChannelState(capacity: capacity)
     }
 

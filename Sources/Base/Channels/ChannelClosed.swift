@@ -12,6 +12,6 @@ public struct ChannelClosed: Error, Sendable {
 extension ChannelClosed: CustomStringConvertible {
     public var description: String {
         let reason = cause.map { " because of: \($0)" } ?? ""
-        return "the channel is closed\(reason); nothing was sent, and it accepts nothing more: stop sending"
+        return "the channel is closed\(reason); the element was not sent"
     }
 }

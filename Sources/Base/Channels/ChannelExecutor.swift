@@ -41,7 +41,7 @@ public final class ChannelExecutor: TaskExecutor, @unchecked Sendable {
     /// - Parameter threads: at least 1; the number of cores when nil.
     public init(threads: Int? = nil) {
         let count = threads ?? ExecutorThread.cores
-        precondition(count > 0, "an executor has at least one thread")
+        precondition(count > 0, "an executor needs at least one thread")
         roster = ExecutorRoster(threads: count)
         alive = count
         workers = (0..<count).map { ExecutorWorker(self, index: $0, of: count) }

@@ -37,7 +37,7 @@ enum ExecutorThread {
             var thread = pthread_t()
             let status = pthread_create(&thread, nil, { ExecutorThread.run($0!) }, context)
         #endif
-        precondition(status == 0, "the system gives no more threads (error \(status))")
+        precondition(status == 0, "cannot create a thread (error \(status))")
         #if canImport(Darwin)
             pthread_detach(thread!)
         #else

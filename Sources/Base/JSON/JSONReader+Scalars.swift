@@ -84,7 +84,7 @@ extension JSONReader.Document {
 
     private func date(_ token: Int) throws -> Date {
         guard let date = try? Date.ISO8601FormatStyle().parse(try checkedString(token)) else {
-            throw unusual("no date of ISO 8601.")
+            throw unusual("it must be an ISO 8601 date.")
         }
         return date
     }

@@ -29,7 +29,7 @@ package struct PeriodicTask: Sendable {
         while !Task.isCancelled {
             do {
                 try await work()
-                if failures > 0 { logger.notice("\(name) works again") }
+                if failures > 0 { logger.notice("\(name) recovered") }
                 failures = 0
             } catch {
                 if !Task.isCancelled, !isExpected(error) {

@@ -16,7 +16,7 @@ package struct CrossSiteGuard: Sendable {
         package var detail: String {
             switch self {
             case .foreignHost:
-                "This server is not known by the name in the Host header. To allow the name, add it to APUS_ALLOWED_HOSTS."
+                "The name in the Host header is not allowed. To allow the name, add it to APUS_ALLOWED_HOSTS."
             case .crossSite:
                 "Requests from pages of other origins are rejected. To allow an origin, add it to APUS_ALLOWED_ORIGINS."
             }

@@ -21,7 +21,7 @@ struct ChannelTests {
         }
         let refused = await #expect(throws: ChannelClosed.self) { try await channel.send(2) }
         #expect(refused?.cause is Reason)
-        #expect("\(refused!)".contains("stop sending"))
+        #expect("\(refused!)".contains("was not sent"))
     }
 
     @Test func theFirstCloseWins() async throws {

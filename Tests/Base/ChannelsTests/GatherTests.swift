@@ -63,7 +63,7 @@ import Testing
         #expect(found.unanswered == [3])
         let error = #expect(throws: NotEnoughAnswers.self) { try found.enough() }
         #expect(error?.description.contains("1 failed: Refused(node: 1)") == true)
-        #expect(error?.description.contains("no answer from 3") == true)
+        #expect(error?.description.contains("no response from 3") == true)
     }
 
     @Test func theDeadlineCancelsTheLateOnesAndKeepsTheAnswers() async throws {

@@ -31,6 +31,6 @@ import Testing
         task.cancel()
         await task.value
         #expect(counts.withLock { $0 } == [0, 1, 1, 2, 0])
-        #expect(lines.withLock { $0 } == ["copying failed; retrying error=unexpected", "copying works again"])
+        #expect(lines.withLock { $0 } == ["copying failed; retrying error=unexpected", "copying recovered"])
     }
 }

@@ -40,7 +40,7 @@ public final class Broadcast<Element: Sendable>: Sendable {
     public func subscribe(
         capacity: Int, whenSlow policy: BroadcastPolicy, startingWith first: Element? = nil
     ) -> BroadcastSubscription<Element> {
-        precondition(capacity > 0, "a subscriber needs room for an element")
+        precondition(capacity > 0, "a subscriber's capacity must be at least 1")
         let id = state.withLock { $0.subscribe(capacity: capacity, policy: policy, first: first) }
         return BroadcastSubscription(self, id)
     }

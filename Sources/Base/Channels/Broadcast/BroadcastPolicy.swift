@@ -25,6 +25,6 @@ public struct SubscriberTooSlow: Error, Hashable, Sendable, CustomStringConverti
     }
 
     public var description: String {
-        "a subscriber with room for \(capacity) elements was too slow and missed \(missed): subscribe again"
+        "a subscriber with a buffer of \(capacity) elements was too slow and missed \(missed): subscribe again"
     }
 }

@@ -188,7 +188,7 @@ struct BroadcastState<Element, Publisher, Receiver> {
     /// Precondition: `receive` gave nothing.
     @inlinable
     mutating func wait(_ id: SubscriberID, _ receiver: Receiver) -> Ticket {
-        guard let index = index(of: id) else { preconditionFailure("whoever is not subscribed does not wait") }
+        guard let index = index(of: id) else { preconditionFailure("only a subscriber can wait for an element") }
         return subscribers[index].line.join(receiver)
     }
 

@@ -63,8 +63,8 @@ public struct NotEnoughAnswers: Error, Sendable, CustomStringConvertible {
 
     public var description: String {
         let failed = failures.map { "\($0.source) failed: \($0.error)" }
-        let silent = unanswered.isEmpty ? [] : ["no answer from \(unanswered.joined(separator: ", "))"]
+        let silent = unanswered.isEmpty ? [] : ["no response from \(unanswered.joined(separator: ", "))"]
         let why = ending == .deadline ? "at the deadline" : "and no more can come"
-        return (["\(answered) answers, not enough, \(why)"] + failed + silent).joined(separator: "; ")
+        return (["\(answered) responses, not enough, \(why)"] + failed + silent).joined(separator: "; ")
     }
 }

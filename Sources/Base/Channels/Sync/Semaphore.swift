@@ -16,7 +16,7 @@ public final class Semaphore: Sendable {
 
     /// - Parameter permits: 1 or more.
     public init(permits: Int) {
-        precondition(permits > 0, "a semaphore needs a permit")
+        precondition(permits > 0, "a semaphore needs at least one permit")
         self.permits = permits
         state = Locked(SemaphoreState(permits: permits))
     }
@@ -32,7 +32,7 @@ public final class Semaphore: Sendable {
     ///
     /// - Throws: `CancellationError` when the task is cancelled while it waits; `SemaphoreTooSmall`.
     public func acquire(_ weight: Int = 1) async throws {
-        precondition(weight >= 0, "a semaphore has no \(weight) permits")
+        precondition(weight >= 0, "a semaphore's weight must not be negative, but is \(weight)")
         guard weight <= permits else { throw SemaphoreTooSmall(asked: weight, permits: permits) }
         if tryAcquire(weight) { return }
         try await state.park { state, parked in
@@ -45,7 +45,7 @@ public final class Semaphore: Sendable {
 
     /// Takes `weight` permits (0 or more) if they are free and nobody waits.
     public func tryAcquire(_ weight: Int = 1) -> Bool {
-        precondition(weight >= 0, "a semaphore has no \(weight) permits")
+        precondition(weight >= 0, "a semaphore's weight must not be negative, but is \(weight)")
         return state.withLock { $0.tryAcquire(weight) }
     }
 
@@ -53,9 +53,9 @@ public final class Semaphore: Sendable {
     ///
     /// Precondition: they were taken.
     public func release(_ weight: Int = 1) {
-        precondition(weight >= 0, "a semaphore has no \(weight) permits")
+        precondition(weight >= 0, "a semaphore's weight must not be negative, but is \(weight)")
         guard let granted = state.withLock({ $0.release(weight) }) else {
-            preconditionFailure("more permits were given back to a semaphore than were taken")
+            preconditionFailure("a semaphore released more permits than were acquired")
         }
         for parked in granted { parked.resume() }
     }
@@ -83,6 +83,6 @@ public struct SemaphoreTooSmall: Error, Hashable, Sendable, CustomStringConverti
     public let permits: Int
 
     public var description: String {
-        "\(asked) permits were asked of a semaphore that has \(permits); they can never be granted: ask for fewer"
+        "\(asked) permits were requested from a semaphore that has \(permits); they can never be granted"
     }
 }

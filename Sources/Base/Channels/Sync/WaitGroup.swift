@@ -20,7 +20,7 @@ public final class WaitGroup: Sendable {
 
     /// - Parameter count: how many things are to be done; not negative.
     public init(_ count: Int = 0) {
-        precondition(count >= 0, "a wait group cannot wait for \(count) things")
+        precondition(count >= 0, "a wait group's count must not be negative, but is \(count)")
         var start = WaitGroupState<Parked<Void>>()
         _ = start.add(count)
         state = Locked(start)
@@ -37,7 +37,7 @@ public final class WaitGroup: Sendable {
         case .counted(let waiters):
             for waiter in waiters { waiter.resume() }
         case .belowZero:
-            preconditionFailure("more was done in a wait group than was added to it")
+            preconditionFailure("a wait group's counter became negative")
         }
     }
 

@@ -21,7 +21,7 @@ public final class Ticker: AsyncSequence, Sendable {
 
     /// - Parameter interval: more than zero.
     public init(every interval: Duration, time: TimeSource = .continuous) {
-        precondition(interval.nanoseconds > 0, "a ticker's interval is more than zero")
+        precondition(interval.nanoseconds > 0, "a ticker's interval must be positive")
         self.time = time
         let ticker = TickerState(every: interval, from: time.now())
         state = Locked(State(ticker: ticker))
@@ -38,7 +38,7 @@ public final class Ticker: AsyncSequence, Sendable {
     ///
     /// - Parameter interval: more than zero.
     public func reset(every interval: Duration) {
-        precondition(interval.nanoseconds > 0, "a ticker's interval is more than zero")
+        precondition(interval.nanoseconds > 0, "a ticker's interval must be positive")
         let now = time.now()
         let (generation, cancelAlarm) = state.withLock { state in
             state.ticker.reset(every: interval, from: now)

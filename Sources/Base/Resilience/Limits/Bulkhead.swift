@@ -60,7 +60,7 @@ public final class Bulkhead: Sendable {
         hand(
             to: change { state in
                 guard lent.count < state.running else {
-                    assertionFailure("a bulkhead was left more often than entered")
+                    assertionFailure("a bulkhead released more permits than were acquired")
                     return nil
                 }
                 if lent.takeLull() { state.forgetPace() }
@@ -119,7 +119,7 @@ public final class Bulkhead: Sendable {
         let maxWait = configuration.maxWait
         let patience = Deadline.current.map { min($0.remaining(at: start), maxWait) } ?? maxWait
         guard patience > .zero else {
-            let why = maxWait > .zero ? "the deadline has passed" : "no free place"
+            let why = maxWait > .zero ? "the deadline has passed" : "no free slot"
             throw state.withLock { refusal($0, why) }
         }
         var number: UInt64 = 0
@@ -138,7 +138,7 @@ public final class Bulkhead: Sendable {
                         guard waiter.begin() else { return }
                         let why =
                             patience < maxWait
-                            ? "no free place before the deadline" : "no free place within \(patience)"
+                            ? "no free slot before the deadline" : "no free slot within \(patience)"
                         waiter.answer(.failure(state.withLock { refusal($0, why) }))
                     }
                 }

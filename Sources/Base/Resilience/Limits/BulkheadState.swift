@@ -68,7 +68,7 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
     /// - Parameter now: asked only when all places were taken.
     /// - Returns: whoever has its place now.
     mutating func release(at now: @autoclosure () -> MonotonicTime) -> Waiter? {
-        assert(running > 0, "a bulkhead was left more often than entered")
+        assert(running > 0, "a bulkhead released more permits than were acquired")
         measure(now())
         return passOn()
     }

@@ -14,7 +14,7 @@ extension QuotaShares {
         let why =
             switch standing(at: now) {
             case .stopped: "it is not running"
-            case .starting: "the store has not answered yet"
+            case .starting: "the store has not responded yet"
             case .granted, .cautious, .alone: "the other instances use all of it"
             }
         throw ResilienceError(

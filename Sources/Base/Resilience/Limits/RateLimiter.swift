@@ -104,13 +104,13 @@ extension ResilienceError {
         by name: String, _ limit: RateLimiter.Configuration, _ text: String, retryAfter: Duration?
     ) -> ResilienceError {
         var rule = "\(limit.permits) in \(limit.per)"
-        if let burst = limit.burst { rule += ", at most \(burst) at once" }
+        if let burst = limit.burst { rule += ", with a burst of \(burst)" }
         return ResilienceError(
             code: .rateLimited, message: "\(text); the limit is \(rule)", policy: name, retryAfter: retryAfter)
     }
 
     static func rateLimited(by name: String, tooMany permits: Int, _ limit: RateLimiter.Configuration) -> Self {
-        rateLimited(by: name, limit, "\(permits) permits requested at once", retryAfter: nil)
+        rateLimited(by: name, limit, "\(permits) permits requested in one call", retryAfter: nil)
     }
 }
 

@@ -89,7 +89,8 @@ extension RetryPolicy {
         case .retryAfterTooLong(let wait):
             return ResilienceError(
                 code: .retriesExhausted,
-                message: "gave up after \(attempts): told to retry after \(wait), the policy waits at most \(maxDelay)",
+                message:
+                    "gave up after \(attempts): asked to retry after \(wait), the policy waits at most \(maxDelay)",
                 policy: policy, retryAfter: wait, cause: cause)
         case .budgetExhausted(let shortage):
             return shortage.error(after: "gave up after \(attempts): ", policy: policy, cause: cause)

@@ -16,7 +16,7 @@ public final class HTTP1ClientHandler: ChannelInboundHandler {
     }
 
     private struct ResponseError: Error, CustomStringConvertible {
-        let description: String = "the answer is not HTTP/1.1"
+        let description: String = "the response is not HTTP/1.1"
     }
 
     private static let maxBytes: Int = 4 << 20

@@ -66,7 +66,7 @@ final class MutualTLSCheck: ChannelDuplexHandler, RemovableChannelHandler {
             return context.fireErrorCaught(error)
         }
         fail(
-            "\(cause). Both ends need a current certificate of the same authority and a right clock: see `apus mesh check`",
+            "\(cause). Both ends need a current certificate from the same authority and a correct clock: see `apus mesh check`",
             context)
     }
 
@@ -83,7 +83,7 @@ final class MutualTLSCheck: ChannelDuplexHandler, RemovableChannelHandler {
         switch role {
         case .client(let expected, let verified):
             guard identity == expected else {
-                return fail("the registry names \(expected), but \(identity) answers there", context)
+                return fail("the registry names \(expected), but the peer is \(identity)", context)
             }
             state = .open
             for (data, promise) in held { context.write(data, promise: promise) }

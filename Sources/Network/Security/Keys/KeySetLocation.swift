@@ -70,9 +70,9 @@ public enum KeySetLocation: Hashable, Sendable {
     private static func get<Document: Decodable>(_ url: String) async throws -> Document {
         let response = try await HTTPClient.shared.execute(HTTPClientRequest(url: url), timeout: timeout)
         let body = try await response.body.collect(upTo: maxBytes)
-        guard response.status == .ok else { throw SecurityError("\(url) answered \(response.status.code)") }
+        guard response.status == .ok else { throw SecurityError("\(url) responded with \(response.status.code)") }
         guard let document = try? JSONDecoder().decode(Document.self, from: Data(body.readableBytesView)) else {
-            throw SecurityError("\(url) did not answer with the expected JSON document")
+            throw SecurityError("\(url) did not respond with the expected JSON document")
         }
         return document
     }

@@ -103,7 +103,7 @@ import Testing
         time.advance(by: .seconds(5))
         let error = try await #require(throws: ResilienceError.self) { try await tasks[0].value }
         #expect(error.code == .bulkheadFull)
-        #expect(error.message.hasPrefix("no free place within 5.0 seconds: 1 calls are running"))
+        #expect(error.message.hasPrefix("no free slot within 5.0 seconds: 1 calls are running"))
         #expect(bulkhead.waiting == 0)
         bulkhead.release()
         #expect(bulkhead.running == 0)
@@ -119,7 +119,7 @@ import Testing
         try await time.waitForSleepers()
         time.advance(by: .seconds(2))
         let error = try await #require(throws: ResilienceError.self) { try await task.value }
-        #expect(error.message.hasPrefix("no free place before the deadline"))
+        #expect(error.message.hasPrefix("no free slot before the deadline"))
         let late = try await #require(throws: ResilienceError.self) {
             try await Deadline.$current.withValue(deadline) { try await bulkhead.acquire() }
         }
@@ -131,7 +131,7 @@ import Testing
         let bulkhead = bulkhead(1, waiting: 5, wait: .zero)
         try await bulkhead.acquire()
         let error = try await #require(throws: ResilienceError.self) { try await bulkhead.acquire() }
-        #expect(error.message.hasPrefix("no free place"))
+        #expect(error.message.hasPrefix("no free slot"))
     }
 
     @Test func aCancelledWaitGivesItsPlaceInTheLineBack() async throws {

@@ -112,7 +112,7 @@ import Testing
         let error = try #require(throws: ResilienceError.self) { try limiter.acquire(4, at: start) }
         #expect(error.code == .rateLimited)
         #expect(error.retryAfter == nil)
-        #expect(error.message.hasPrefix("4 permits requested at once; the limit is 3 in 1.0 seconds"))
+        #expect(error.message.hasPrefix("4 permits requested in one call; the limit is 3 in 1.0 seconds"))
         #expect(try limiter.acquire(2, at: start) == .zero, "nothing was taken")
     }
 

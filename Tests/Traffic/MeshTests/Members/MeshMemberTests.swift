@@ -118,7 +118,8 @@ struct MeshMemberTests {
                 #expect(try await ask(forger, by: wire).hasPrefix("50"), "\(wire)")
             }
             #expect(
-                mesh.hasLogged("the registry names \(JoinedHosts.id("mint")), but \(JoinedHosts.id("bank")) answers"))
+                mesh.hasLogged(
+                    "the registry names \(JoinedHosts.id("mint")), but the peer is \(JoinedHosts.id("bank"))"))
         }
     }
 
