@@ -61,7 +61,8 @@ struct KubernetesAPI: Sendable {
         do {
             return try decoder.decode(Object.self, from: body)
         } catch {
-            throw DeploymentError(.failed, "the answer of \(access.server) to \(path) is not Kubernetes': \(error)")
+            throw DeploymentError(
+                .failed, "the response of \(access.server) to \(path) is not a Kubernetes object: \(error)")
         }
     }
 
@@ -127,7 +128,8 @@ struct KubernetesAPI: Sendable {
             }
         let message = (try? JSONDecoder().decode(Status.self, from: body))?.message
         return DeploymentError(
-            code, "Kubernetes answers \(status): \(message ?? String(decoding: body.prefix(200), as: UTF8.self))")
+            code, "Kubernetes responded with \(status): \(message ?? String(decoding: body.prefix(200), as: UTF8.self))"
+        )
     }
 }
 

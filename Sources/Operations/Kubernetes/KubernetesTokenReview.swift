@@ -36,7 +36,7 @@ public struct KubernetesTokenReview: Sendable {
         let review = JSONValue.object(["apiVersion": "authentication.k8s.io/v1", "kind": "TokenReview", "spec": spec])
         let body = try await api.send(.POST, Self.path, review)
         guard let status = try? JSONDecoder().decode(Answer.self, from: body).status else {
-            throw DeploymentError(.failed, "the answer of \(api.access.server) is not a TokenReview")
+            throw DeploymentError(.failed, "the response of \(api.access.server) is not a TokenReview")
         }
         // An authenticator that knows nothing of audiences accepts a token and names none.
         guard status.authenticated == true, status.audiences?.contains(audience) == true,

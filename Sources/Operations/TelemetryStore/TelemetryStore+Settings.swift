@@ -27,10 +27,10 @@ extension TelemetryStore {
                 throw TelemetryStoreError(.cannotOpen, "the retention must be between a minute and 30 days")
             }
             guard maximumBytes >= 1 << 20 else {
-                throw TelemetryStoreError(.cannotOpen, "the bound on the files must be at least 1 MiB")
+                throw TelemetryStoreError(.cannotOpen, "the storage limit must be at least 1 MiB")
             }
             guard (1...1 << 30).contains(maximumSeries) else {
-                throw TelemetryStoreError(.cannotOpen, "the bound on series must be between 1 and 2^30")
+                throw TelemetryStoreError(.cannotOpen, "the series limit must be between 1 and 2^30")
             }
         }
     }

@@ -66,7 +66,7 @@ public final class TelemetryStore: Service {
             if rows % 200_000 == 0 { table.expire(now: $0.time, horizon: $0.time - retention / 1_000_000) }
         }
         let damaged = opened.damagedBytes
-        if damaged > 0 { logger.warning("left out torn or damaged telemetry", metadata: ["bytes": "\(damaged)"]) }
+        if damaged > 0 { logger.warning("skipped torn or damaged telemetry", metadata: ["bytes": "\(damaged)"]) }
         metrics = Locked(MetricKeeper(table: table, now: clock() / 1_000_000))
         files = Locked(opened)
         contents.withLock { $0.statistics.damagedBytes = damaged }

@@ -45,7 +45,7 @@ struct ChaosFaultTests {
             let (patient, wasAsked) = try await stack.client.withFault(fault, on: ["web-1"], for: long) {
                 if fault == .pause { try await eventually { try stack.instance().state == .unready } }
                 let patient = Task { await Probe.http("http://\(address)/patient").failure(within: .seconds(45)) }
-                #expect(try await stack.failure("/", within: short) == "no answer within 400ms")
+                #expect(try await stack.failure("/", within: short) == "no response within 400ms")
                 #expect(try await stack.failure("/", of: "web-2") == nil)
                 if fault == .cut(.outbound) { try await eventually { stack.log().contains("/patient") } }
                 return (patient, stack.log().contains("/patient"))

@@ -52,7 +52,7 @@ struct CommandTests {
         #expect(try await apus("ps web --json").ranges(of: #""revision" : "2""#).count == 4)
         #expect(try await apus("stop web --wait 1m").contains("stopped"))
         #expect(try await apus("start web --wait 1m").contains("3/3"))
-        #expect(try await apus("up stack.yaml", status: 1).contains("another supervisor is using the folder"))
+        #expect(try await apus("up stack.yaml", status: 1).contains("another supervisor is using the directory"))
         #expect(try await up.end() == 0)
         #expect(try await apus("ps", status: 1).contains("no supervisor is running in apus-data"))
     }
@@ -77,7 +77,7 @@ struct CommandTests {
         #expect(folder.read("report.json").contains(#""verdict" : "broke""#))
         try folder.write("", to: "web-1.unready")
         try experiment("kill", asking: "/readyz")
-        #expect(try await apus("chaos trial.yaml", status: 3).contains("nothing is done"))
+        #expect(try await apus("chaos trial.yaml", status: 3).contains("no fault is injected"))
         #expect(try await apus("chaos missing.yaml", status: 4).contains("missing.yaml: cannot be read"))
         try await up.end()
     }

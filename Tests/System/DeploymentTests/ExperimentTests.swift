@@ -30,7 +30,8 @@ struct ExperimentTests {
             #expect(broke.verdict == .broke && broke.failedRounds == 3)
             let failure = "failed: http://${web-1.address}/write: status 500"
             let story = [
-                "steady", "full disk: web-1", failure, failure, failure, "the steady state broke; the fault is ended",
+                "steady", "full disk: web-1", failure, failure, failure,
+                "the steady state was violated; the fault is removed",
                 "steady",
             ]
             #expect(broke.events.map(\.text) == story)
@@ -110,7 +111,7 @@ struct ExperimentTests {
 
     @Test func `a command that hangs fails its probe`() async {
         let probe = Probe.command(ProcessCommand("sleep", ["600"], environment: [:]))
-        #expect(await probe.failure(within: .milliseconds(50)) == "no answer within 50ms")
+        #expect(await probe.failure(within: .milliseconds(50)) == "no response within 50ms")
     }
 
     @Test func `every fault can be written`() throws {
@@ -134,8 +135,8 @@ struct ExperimentTests {
             ("2: fault: expected kill, pause", { try experiment(fault: "delay") }),
             ("2: fault: expected one fault", { try experiment(fault: "{delay: 1s, loss: 1%}") }),
             ("2: fault.loss: expected a percentage", { try experiment(fault: "{loss: 0.3}") }),
-            ("2: fault.delay: a delay is above 0 and at most 1m", { try experiment(fault: "{delay: 61s}") }),
-            ("2: fault.memory: a load of memory", { try experiment(fault: "{memory: 5GiB}") }),
+            ("2: fault.delay: a delay must be above 0 and at most 1m", { try experiment(fault: "{delay: 61s}") }),
+            ("2: fault.memory: a memory load", { try experiment(fault: "{memory: 5GiB}") }),
             ("3: radius.share: cannot be combined", { try experiment(radius: "{service: web, count: 1, share: 5%}") }),
             ("4: end: 'after' is missing", { try experiment(end: "{}") }),
             ("4: end.after: expected 10ms to 1h", { try experiment(end: "{after: 2h}") }),

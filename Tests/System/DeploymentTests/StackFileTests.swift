@@ -87,7 +87,7 @@ struct StackFileTests {
         ("web: {command: a, after: web}", "services.web: 'after' has a cycle among web"),
         ("web: {command: a, restart: {first: 0s}}", "services.web.restart.first: expected 10ms to 1h"),
         ("web: {command: a, grace: 5}", "services.web.grace: expected a duration"),
-        ("web: {command: a, directory: nowhere}", "services.web.directory: there is no folder"),
+        ("web: {command: a, directory: nowhere}", "services.web.directory: there is no directory"),
         ("../web: {command: a}", "services.../web: a name has"),
         ("db-1: {command: a}", "services.db-1: this is the name of an instance of db"),
         ("db: {command: a}", "services.db: duplicate key"),

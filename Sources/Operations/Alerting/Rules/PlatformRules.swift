@@ -50,7 +50,7 @@ enum PlatformRules {
             labels: {severity: critical}
             annotations:
               summary: >-
-                The gateway answers {{ $value | humanizePercentage }} of the requests for {{ $labels.service }} with 5xx.
+                {{ $value | humanizePercentage }} of the gateway's responses for {{ $labels.service }} are 5xx.
           - alert: SlowRequests
             expr: >-
               histogram_quantile(0.99,
@@ -98,7 +98,7 @@ enum PlatformRules {
             for: 1m
             labels: {severity: critical}
             annotations:
-              summary: "Sagas of {{ $labels.job }} whose undoing or confirmation keeps failing: {{ $value }}."
+              summary: "Sagas of {{ $labels.job }} whose compensation or confirmation keeps failing: {{ $value }}."
           - alert: WorkflowStuck
             expr: max by (job) (apus_workflow_stuck) > 0
             for: 1m
@@ -116,7 +116,7 @@ enum PlatformRules {
             expr: max by (topic, group) (apus_messages_dead_letters) > 0
             labels: {severity: warning}
             annotations:
-              summary: "Messages of {{ $labels.topic }} that {{ $labels.group }} gave up: {{ $value }}."
+              summary: "Dead letters of {{ $labels.group }} in {{ $labels.topic }}: {{ $value }}."
           - alert: QueueLag
             expr: max by (topic, group) (apus_messages_lag > 100 and deriv(apus_messages_lag[5m]) >= 0)
             for: 5m
@@ -149,14 +149,14 @@ enum PlatformRules {
             for: 5m
             labels: {severity: warning}
             annotations:
-              summary: "Workflows of {{ $labels.job }} are due, and no worker takes them."
+              summary: "Workflows of {{ $labels.job }} are due, and no worker claims them."
           - alert: WorkflowSignalsDropped
             expr: >-
               max by (job) ((apus_workflow_dropped_signals_total unless apus_workflow_dropped_signals_total offset 10m)
               or increase(apus_workflow_dropped_signals_total[10m])) > 0
             labels: {severity: warning}
             annotations:
-              summary: "A workflow of {{ $labels.job }} ended without taking all its signals."
+              summary: "A workflow of {{ $labels.job }} ended without consuming all its signals."
           - alert: MessagesExpired
             expr: max by (job) (delta(apus_messages_expired[10m])) > 0
             labels: {severity: warning}
@@ -183,7 +183,7 @@ enum PlatformRules {
             for: 1m
             labels: {severity: critical}
             annotations:
-              summary: "{{ $labels.instance }} has no leader: it can write no registration and no setting."
+              summary: "{{ $labels.instance }} has no leader: registrations and settings cannot be written."
           - alert: FrequentLeaderChanges
             expr: max by (job) (increase(etcd_server_leader_changes_seen_total[15m])) > 4
             labels: {severity: warning}

@@ -78,7 +78,7 @@ struct ServiceLevel {
                     .joined(separator: " and ")
             }
             let summary =
-                "{{ $value | humanizePercentage }} of the events of \(name) are bad; \(String(format: "%.6g", budget * 100))% may be."
+                "{{ $value | humanizePercentage }} of the events of \(name) are bad; \(String(format: "%.6g", budget * 100))% are allowed."
             group.rules.append(
                 RuleGroup.Rule(
                     origin: fields.node.origin, name: alert.name, isAlerting: true,

@@ -72,7 +72,7 @@ package final class ChangeDesk: Sendable {
                 return
             }
             guard let gray = aborted.withLock({ $0 }), gray.path == path else {
-                throw Problem.notFound("The gray release of \(path) is no longer known.")
+                throw Problem.notFound("The canary release of \(path) is no longer known.")
             }
             try await access.publish(
                 gray.text, to: path, gray: gray.rule, ConfigWrite(note: reason, expecting: version + 1))

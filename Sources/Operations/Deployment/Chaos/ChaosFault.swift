@@ -56,14 +56,14 @@ public enum ChaosFault: Hashable, Codable, Sendable, CustomStringConvertible {
         switch self {
         case .kill, .pause, .cut, .diskFull: nil
         case .delay(let time), .diskSlow(let time):
-            time > .zero && time <= Self.maxDelay ? nil : "a delay is above 0 and at most \(Self.maxDelay.text)"
-        case .loss(let share): share > 0 && share <= 1 ? nil : "a loss is above 0 and at most 100 %"
+            time > .zero && time <= Self.maxDelay ? nil : "a delay must be above 0 and at most \(Self.maxDelay.text)"
+        case .loss(let share): share > 0 && share <= 1 ? nil : "a loss must be above 0 and at most 100 %"
         case .clock(let offset):
             offset != .zero && (.zero - Self.maxOffset...Self.maxOffset).contains(offset)
-                ? nil : "a clock is off by more than 0 and at most ten years"
-        case .memory(let bytes): (1 << 20...Self.maxBytes).contains(bytes) ? nil : "a load of memory is 1MiB to 4GiB"
+                ? nil : "a clock offset must be non-zero and at most ten years"
+        case .memory(let bytes): (1 << 20...Self.maxBytes).contains(bytes) ? nil : "a memory load must be 1MiB to 4GiB"
         case .cpu(let threads):
-            (1...Self.maxThreads).contains(threads) ? nil : "a load has 1 to \(Self.maxThreads) threads"
+            (1...Self.maxThreads).contains(threads) ? nil : "a CPU load must have 1 to \(Self.maxThreads) threads"
         }
     }
 

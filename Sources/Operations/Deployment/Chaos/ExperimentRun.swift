@@ -33,7 +33,7 @@ private final class ExperimentRun {
 
     func run() async throws -> ExperimentReport {
         if let failure = try await failure(withTargets: true) {
-            note("not steady, so nothing is done: \(failure)")
+            note("not steady, so no fault is injected: \(failure)")
             return report
         }
         note("steady")
@@ -43,7 +43,7 @@ private final class ExperimentRun {
             note("\(report.fault): \(report.targets.joined(separator: ", "))")
             return try await watch()
         }
-        note(held ? "the fault is over" : "the steady state broke; the fault is ended")
+        note(held ? "the fault is over" : "the steady state was violated; the fault is removed")
         report.verdict = try await recovers() ? held ? .held : .broke : .notRecovered
         return report
     }

@@ -66,7 +66,7 @@ final class FaultBoard: Sendable {
         }
         if let flaw = fault.flaw { throw DeploymentError(.invalid, flaw) }
         guard duration > .zero, duration <= ChaosFault.maxDuration else {
-            throw DeploymentError(.invalid, "a fault lasts for more than 0 and at most \(ChaosFault.maxDuration.text)")
+            throw DeploymentError(.invalid, "a fault must last more than 0 and at most \(ChaosFault.maxDuration.text)")
         }
         let children = try targets.map { try Self.child($0.child, of: $0.name, for: fault) }
         return try state.withLock { state in

@@ -33,7 +33,7 @@ struct ControlServer: Sendable {
         } catch {
             lock.unlock()
             throw DeploymentError(
-                .failed, "cannot use the folder \(supervisor.folder): \(describe(connectionError: error))")
+                .failed, "cannot use the directory \(supervisor.folder): \(describe(connectionError: error))")
         }
         (self.supervisor, self.lock, self.connections) = (supervisor, lock, connections)
     }
@@ -46,10 +46,10 @@ struct ControlServer: Sendable {
             let file = try DiskFile(folder + "/supervisor.lock", .readWrite)
             if try file.lock() { return file }
         } catch {
-            throw DeploymentError(.failed, "cannot use the folder \(folder): \(error.reason)")
+            throw DeploymentError(.failed, "cannot use the directory \(folder): \(error.reason)")
         }
         throw DeploymentError(
-            .failed, "another supervisor is using the folder \(folder); stop it, or choose another folder")
+            .failed, "another supervisor is using the directory \(folder); stop it, or choose another directory")
     }
 
     private static func bind(in folder: String) async throws -> Int32 {
@@ -93,7 +93,8 @@ struct ControlServer: Sendable {
             guard let request = try? JSONDecoder().decode(ControlRequest.self, from: line),
                 request.version == ControlRequest.currentVersion
             else {
-                throw DeploymentError(.invalid, "the supervisor does not know this request; is it of another version?")
+                throw DeploymentError(
+                    .invalid, "the supervisor does not know this request; check that the versions match")
             }
             switch request.call {
             case .services: answer.services = supervisor.services()

@@ -91,7 +91,7 @@ public struct SupervisorClient: Deployment {
         let line = await connection.receive(within: timeout)
         try Task.checkCancellation()
         guard let line, let answer = try? JSONDecoder().decode(ControlAnswer.self, from: line) else {
-            throw DeploymentError(.unavailable, "the supervisor in \(folder) did not answer")
+            throw DeploymentError(.unavailable, "the supervisor in \(folder) did not respond")
         }
         if let error = answer.error { throw error }
         return answer

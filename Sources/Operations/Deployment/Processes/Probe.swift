@@ -36,7 +36,7 @@ public enum Probe: Hashable, Sendable {
             guard status.map({ $0 == answer.status }) ?? (200..<400).contains(answer.status) else {
                 return "status \(answer.status)"
             }
-            return text.flatMap { String(buffer: answer.body).contains($0) ? nil : "the answer lacks '\($0)'" }
+            return text.flatMap { String(buffer: answer.body).contains($0) ? nil : "the response lacks '\($0)'" }
         case .tcp(let host, let port):
             try await ClientBootstrap(group: .singletonMultiThreadedEventLoopGroup).connectTimeout(TimeAmount(limit))
                 .connect(host: host, port: port).get().close()

@@ -5,7 +5,7 @@ enum QueryAnswer {
     static func values(in body: Data, status: Int) throws(DeploymentError) -> [Double] {
         let answer = (try? JSONSerialization.jsonObject(with: body)) as? [String: Any]
         guard let data = answer?["data"] as? [String: Any], answer?["status"] as? String == "success" else {
-            let reason = answer?["error"] as? String ?? "status \(status), and not an answer of /api/v1/query"
+            let reason = answer?["error"] as? String ?? "status \(status), and not a response of /api/v1/query"
             throw DeploymentError(.failed, "the query failed: \(reason)")
         }
         let (kind, result) = (data["resultType"] as? String ?? "nothing", data["result"] as? [Any] ?? [])

@@ -9,7 +9,7 @@ package func withTimeLimit<Value: Sendable>(_ limit: Duration, _ body: @escaping
         group.addTask { try await body() }
         group.addTask {
             try await Task.sleep(for: limit)
-            throw DeploymentError(.timedOut, "no answer within \(limit.text)")
+            throw DeploymentError(.timedOut, "no response within \(limit.text)")
         }
         defer { group.cancelAll() }
         guard let value = try await group.next() else { throw CancellationError() }

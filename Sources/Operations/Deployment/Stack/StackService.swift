@@ -66,7 +66,7 @@ struct StackService: Sendable {
         let path = text.hasPrefix("/") ? text : "\(command.folder)/\(text)"
         // The supervisor has yet to create its own.
         guard path == data || FileManager.default.fileExists(atPath: path + "/.") else {
-            throw directory.error("there is no folder \(path)")
+            throw directory.error("there is no directory \(path)")
         }
         return path
     }

@@ -158,7 +158,7 @@ final class QueryEvaluator {
         guard visits > engine.limits.maxVisits else { return }
         throw QueryError(
             .limit,
-            "the query looks at more than \(engine.limits.maxVisits) samples; use shorter ranges or longer steps")
+            "the query reads more than \(engine.limits.maxVisits) samples; use shorter ranges or longer steps")
     }
 
     func mistyped(_ node: QueryNode) -> QueryError {

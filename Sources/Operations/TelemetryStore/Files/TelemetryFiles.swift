@@ -34,7 +34,7 @@ struct TelemetryFiles {
         } catch DiskFolder.Failure.inUse(let owner) {
             throw TelemetryStoreError(.cannotOpen, "\(path) is in use by another console (process \(owner))")
         } catch DiskFolder.Failure.cannotBeMade {
-            throw TelemetryStoreError(.cannotOpen, "cannot make the folder \(path)")
+            throw TelemetryStoreError(.cannotOpen, "cannot create the directory \(path)")
         } catch {
             throw TelemetryStoreError(.cannotOpen, "cannot \(error)")
         }

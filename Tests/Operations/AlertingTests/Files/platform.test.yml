@@ -105,7 +105,7 @@ tests:
     alertname: HighGatewayErrorRate
     exp_alerts:
     - exp_labels: {service: order, severity: critical}
-      exp_annotations: {summary: "The gateway answers 50% of the requests for order with 5xx."}
+      exp_annotations: {summary: "50% of the gateway's responses for order are 5xx."}
   - {eval_time: 7m, alertname: HighGatewayErrorRate}
 - name: slow routes and methods
   interval: 1m
@@ -168,7 +168,7 @@ tests:
     alertname: SagaOverdue
     exp_alerts:
     - exp_labels: {job: order, severity: critical}
-      exp_annotations: {summary: "Sagas of order whose undoing or confirmation keeps failing: 1."}
+      exp_annotations: {summary: "Sagas of order whose compensation or confirmation keeps failing: 1."}
   - {eval_time: 3m, alertname: SagaOverdue}
   - eval_time: 2m
     alertname: WorkflowStuck
@@ -199,7 +199,7 @@ tests:
     alertname: DeadLetters
     exp_alerts:
     - exp_labels: {topic: orders, group: mail, severity: warning}
-      exp_annotations: {summary: "Messages of orders that mail gave up: 4."}
+      exp_annotations: {summary: "Dead letters of mail in orders: 4."}
 - name: elections
   interval: 1m
   input_series:
@@ -211,7 +211,7 @@ tests:
     alertname: NoRaftLeader
     exp_alerts:
     - exp_labels: {job: apus, instance: a, severity: critical}
-      exp_annotations: {summary: "a has no leader: it can write no registration and no setting."}
+      exp_annotations: {summary: "a has no leader: registrations and settings cannot be written."}
   - {eval_time: 19m, alertname: FrequentLeaderChanges}
   - eval_time: 20m
     alertname: FrequentLeaderChanges
@@ -253,13 +253,13 @@ tests:
     alertname: WorkflowOverdue
     exp_alerts:
     - exp_labels: {job: a, severity: warning}
-      exp_annotations: {summary: "Workflows of a are due, and no worker takes them."}
+      exp_annotations: {summary: "Workflows of a are due, and no worker claims them."}
   - {eval_time: 1m, alertname: WorkflowSignalsDropped}
   - eval_time: 8m
     alertname: WorkflowSignalsDropped
     exp_alerts:
     - exp_labels: {job: a, severity: warning}
-      exp_annotations: {summary: "A workflow of a ended without taking all its signals."}
+      exp_annotations: {summary: "A workflow of a ended without consuming all its signals."}
   - {eval_time: 1m, alertname: MessagesExpired}
   - eval_time: 8m
     alertname: MessagesExpired
