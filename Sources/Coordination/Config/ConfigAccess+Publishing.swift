@@ -37,7 +37,7 @@ extension ConfigAccess {
                 throw ConfigRefusal.invalid("single items are set in .properties files; publish \(path) as a whole")
             }
             guard edit.release.gray == nil else {
-                throw ConfigRefusal(.conflict, "\(path) has a gray release: promote or abort it first")
+                throw ConfigRefusal(.conflict, "\(path) has a canary release: promote or abort it first")
             }
             let text = try PropertiesFile(edit.published()?.text.withoutByteOrderMark ?? "").setting(key, to: value)
             return try edit.publish(edit.document(text, secret: secret))
@@ -79,7 +79,7 @@ extension ConfigAccess {
     }
 
     private func grayDocument(of release: ConfigRelease) throws -> ConfigDocument {
-        guard let gray = release.gray else { throw ConfigRefusal(.notFound, "\(release.path) has no gray release") }
+        guard let gray = release.gray else { throw ConfigRefusal(.notFound, "\(release.path) has no canary release") }
         return gray.document
     }
 }

@@ -100,7 +100,7 @@ public struct ConfigImport: Sendable {
         var (pending, found, count) = ([""], [String](), 0)
         while let prefix = pending.popLast() {
             guard let names = try? FileManager.default.contentsOfDirectory(atPath: "\(folder)/\(prefix)") else {
-                throw ConfigRefusal.invalid("\(folder)/\(prefix) is not a readable folder")
+                throw ConfigRefusal.invalid("\(folder)/\(prefix) is not a readable directory")
             }
             count += names.count
             guard count <= Self.maximumEntries else {

@@ -132,10 +132,10 @@ struct FileEdit {
 
     private static func check(_ rule: GrayRule) throws(ConfigRefusal) {
         guard rule != GrayRule(), (0...100).contains(rule.percent) else {
-            throw .invalid("a gray release needs tags, instances, or a share from 1 to 100 percent")
+            throw .invalid("a canary release needs tags, instances, or a share from 1 to 100 percent")
         }
         guard rule.tags.count + rule.instances.count <= maximumGrayNames else {
-            throw .invalid("a gray release names at most \(maximumGrayNames) tags and instances")
+            throw .invalid("a canary release names at most \(maximumGrayNames) tags and instances")
         }
         for name in rule.tags.union(rule.instances) { try ConfigAccess.check(name, as: "tag or instance") }
     }

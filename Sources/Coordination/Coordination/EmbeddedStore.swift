@@ -55,7 +55,7 @@ public final class EmbeddedStore: CoordinationStore, Service {
             committer = try DurableCommitter(
                 folder: LogFolder(path: directory, disk: disk), limits: limits, time: time, logger: logger, disk: disk)
         } catch let error as DiskError {
-            throw CoordinationError(.failed, "cannot use the folder \(directory)", cause: error)
+            throw CoordinationError(.failed, "cannot use the directory \(directory)", cause: error)
         }
         visible = committer.visible
         self.committer = committer

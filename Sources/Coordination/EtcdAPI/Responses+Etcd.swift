@@ -144,7 +144,7 @@ extension OperationResponse {
         case .responsePut(let response): self = .put(PutResponse(response))
         case .responseDeleteRange(let response): self = .delete(DeleteRangeResponse(response))
         case .responseTxn(let response): self = .txn(try TxnResponse(response))
-        case nil: throw EtcdError(.internalError, "an operation without an answer")
+        case nil: throw EtcdError(.internalError, "an operation without a response")
         }
     }
 }

@@ -70,7 +70,7 @@ public struct SnapshotDecoder: Sendable {
         guard !hasEnded else { throw KVError.malformed("a chunk after the last one") }
         var reader = ByteReader(content)
         let tag = try reader.readCase(SnapshotFormat.Tag.self)
-        guard (tag == .header) == (store == nil) else { throw KVError.malformed("\(tag) out of place") }
+        guard (tag == .header) == (store == nil) else { throw KVError.malformed("unexpected \(tag)") }
         switch tag {
         case .header: store = try Self.readHeader(from: &reader)
         case .leases: while reader.remaining > 0 { try readLease(from: &reader) }

@@ -35,7 +35,8 @@ extension PostgresDatabase: PreparingDatabase {
             } catch let error as SQLError {
                 // Run again, it might wait for its own locks.
                 if session.isBroken {
-                    throw SQLError(.outcomeUnknown, "the server went away while it prepared \(name)", cause: error)
+                    throw SQLError(
+                        .outcomeUnknown, "the connection was lost while the server prepared \(name)", cause: error)
                 }
                 switch (error.cause as? PostgresError)?.sqlState {
                 case "55000": throw turnedOff

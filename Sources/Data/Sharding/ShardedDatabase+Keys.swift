@@ -148,6 +148,6 @@ extension ShardedDatabase {
     }
 
     static func unheard(of slot: Int) -> SQLError {
-        SQLError(.unavailable, "slot \(slot) is on a shard that has not answered yet")
+        SQLError(.unavailable, "slot \(slot) is on a shard that has not responded yet")
     }
 }

@@ -19,7 +19,7 @@ extension ShardedDatabase: Service {
                         self.logger.error(
                             "a shard cannot be used", metadata: ["shard": "\(name)", "error": "\(error)"])
                     } else if failing.remove(name) != nil {
-                        self.logger.notice("a shard is back", metadata: ["shard": "\(name)"])
+                        self.logger.notice("a shard has recovered", metadata: ["shard": "\(name)"])
                     }
                 }
                 try? await Task.sleep(for: self.settings.pulseInterval)

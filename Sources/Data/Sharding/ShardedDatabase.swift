@@ -175,7 +175,7 @@ public final class ShardedDatabase: Sendable {
         do {
             return try await Deadline.within(limit, body)
         } catch let error as ResilienceError where error.code == .deadlineExceeded {
-            throw SQLError(.unavailable, "shard \(shard) did not answer in time", cause: error)
+            throw SQLError(.unavailable, "shard \(shard) did not respond in time", cause: error)
         }
     }
 }

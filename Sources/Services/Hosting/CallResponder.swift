@@ -70,7 +70,7 @@ final class CallResponder: MethodMiddleware {
         }
         let problem = problem(of: error)
         logger.debug(
-            "refused",
+            "rejected",
             metadata: [
                 "method": "\(method.name)", "wire": "\(wire)", "status": .stringConvertible(problem.status),
                 "detail": "\(problem.detail ?? "")",

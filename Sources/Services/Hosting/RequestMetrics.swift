@@ -34,7 +34,7 @@ struct RequestMetrics: Sendable {
             label: "http_server_requests_in_flight", dimensions: [("service", service)], factory: registry)
         registry.describe(Self.duration, as: .timer, "Time from the request headers to the response, by route.")
         registry.describe("http_server_requests_in_flight", as: .gauge, "Requests in flight.")
-        registry.describe(Self.callDuration, as: .timer, "Time that a call of the port for RPC took, by method.")
+        registry.describe(Self.callDuration, as: .timer, "Duration of calls on the RPC port, by method.")
     }
 
     /// - Parameter route: the pattern of the route and never the path itself, so that strangers cannot make up series.

@@ -104,7 +104,7 @@ package final class ConfiguredGateway: Service {
             } catch {
                 try Task.checkCancellation()
                 if complaint != "\(error)" {
-                    logger.error("the policy is refused, and the running one stays: \(error)")
+                    logger.error("the policy was rejected, keeping the previous one: \(error)")
                 }
                 complaint = "\(error)"
             }

@@ -20,7 +20,7 @@ extension JoinToken {
         else {
             throw IdentityError(
                 .invalid,
-                "the join token is damaged or cut short: give the whole line that `apus mesh token` prints (apus1.…)")
+                "the join token is damaged or truncated: give the whole line that `apus mesh token` prints (apus1.…)")
         }
         self.init(secret: parts[1], pins: Array(parts.dropFirst(2)))
     }

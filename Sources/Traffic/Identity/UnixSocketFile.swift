@@ -19,7 +19,7 @@ enum UnixSocketFile {
                 at: URL(filePath: path).deletingLastPathComponent(), withIntermediateDirectories: true,
                 attributes: [.posixPermissions: 0o755])
         } catch {
-            throw IdentityError(.invalid, "cannot create the folder of '\(path)'", cause: error)
+            throw IdentityError(.invalid, "cannot create the directory of '\(path)'", cause: error)
         }
     }
 

@@ -222,7 +222,7 @@ public final class PolicyGuard: Service {
     private func receive(_ news: PolicyNews) {
         let meanwhile =
             state.withLock { $0.documents == nil }
-            ? "every request is refused until the policies are loaded" : "the last good policies stay in force"
+            ? "every request is rejected until the policies are loaded" : "the last good policies stay in force"
         switch news {
         case .policies(let all):
             let documents = all.filter { $0.policy.selects(workload) }
@@ -240,7 +240,7 @@ public final class PolicyGuard: Service {
         case .refused(let problem):
             isRefused.record(1)
             ledger.note(problem: problem)
-            logger.error("a mesh policy is wrong, and \(meanwhile): \(problem)")
+            logger.error("a mesh policy is invalid, and \(meanwhile): \(problem)")
         case .trouble(let trouble):
             logger.warning("\(trouble); \(meanwhile)")
         }

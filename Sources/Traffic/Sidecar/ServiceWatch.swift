@@ -33,7 +33,7 @@ struct ServiceWatch {
                 try await registry.deregister(instance)
                 isRegistered = false
                 await changed(failure)
-                logger.warning("the service does not answer: deregistered", metadata: ["reason": "\(failure)"])
+                logger.warning("the service does not respond: deregistered", metadata: ["reason": "\(failure)"])
             }
             try await Task.sleep(for: isRegistered ? Self.interval : Self.intervalWhileDown)
         }

@@ -99,7 +99,7 @@ package final class Sidecar: Service {
         }
         if !settings.command.isEmpty { stages.append(Stage { try await self.runCommand() }) }
         if let inbound, let port = settings.port {
-            note("service", "it has not answered yet")
+            note("service", "it has not responded yet")
             stages += [inbound, Stage { try await self.announce(port) }]
         }
         let services = stages.map {

@@ -95,7 +95,7 @@ package struct SidecarSettings: Sendable {
         if user != nil, command.isEmpty { throw SidecarError("--run-as needs a command after --") }
         if isTransparent, !command.isEmpty, try user.map(ServiceUser.init)?.isSidecars != false {
             throw SidecarError(
-                "--transparent tells the service from the sidecar by its user: give --run-as another one")
+                "--transparent distinguishes the service from the sidecar by its user: give --run-as another one")
         }
     }
 

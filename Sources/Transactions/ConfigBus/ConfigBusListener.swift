@@ -65,7 +65,7 @@ public final class ConfigBusListener: Service {
             } else {
                 center.noteAway(
                     CoordinationError(
-                        .unavailable, "no answer on the config bus: no broker, no relay, or no grant for config-bus"))
+                        .unavailable, "no response on the config bus: no broker, no relay, or no grant for config-bus"))
             }
             // The answer to another instance will do.
             if answers.withLock({ $0 }) == counted { try? await refresh() }

@@ -138,7 +138,7 @@ struct HTTPCall {
             (try? JSONCoding.decode(Problem.self, from: body))?.detail
             ?? String(decoding: body.prefix(maxReasonBytes), as: UTF8.self).trimmingCharacters(
                 in: .whitespacesAndNewlines)
-        let reason = "\(subject) answered \(status)" + (detail.isEmpty ? "" : ": \(detail)")
+        let reason = "\(subject) responded with \(status)" + (detail.isEmpty ? "" : ": \(detail)")
         let pause = retryAfter.flatMap { Problem(status: status, headers: ["Retry-After": $0]).retryAfter }
         switch status {
         case 202, 425: throw SagaWait(stillRunning: reason, pause: pause)

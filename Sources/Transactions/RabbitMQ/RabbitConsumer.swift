@@ -128,7 +128,8 @@ struct RabbitConsumer: MessageConsumer {
     /// Whatever the cause, joining again may help; only a missing permission is final.
     @discardableResult
     func fail(_ error: any Error) -> any Error {
-        var failure = error as? MessagingError ?? MessagingError(.unavailable, "a verdict was cut off", cause: error)
+        var failure =
+            error as? MessagingError ?? MessagingError(.unavailable, "an acknowledgement was interrupted", cause: error)
         if failure.code != .permissionDenied { failure.code = .unavailable }
         change { $0.failure = $0.failure ?? failure }
         return error is CancellationError ? error : failure

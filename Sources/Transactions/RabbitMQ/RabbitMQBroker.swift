@@ -95,7 +95,7 @@ public struct RabbitMQBroker: MessageBroker, Service {
         _ = try await lookUp { try $0.group(group.name, of: group.topic) }
         guard Topic.holdsDeadLetters(group.topic) else {
             throw MessagingError(
-                .unsupported, "RabbitMQ counts a look as a delivery, so only dead letters can be peeked at")
+                .unsupported, "RabbitMQ counts a peek as a delivery, so only dead letters can be peeked at")
         }
         return try await control.dialer.withConnection { connection in
             let queue = try await connection.withChannel { try await $0.declare(queue: group.queue(0), .existing) }

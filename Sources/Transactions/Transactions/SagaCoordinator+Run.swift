@@ -191,7 +191,7 @@ extension SagaCoordinator {
                 let batch = max(settings.purgeBatch, 1)
                 while try await store.purge(endedBefore: limit, limit: batch) == batch {}
             } catch {
-                if !Task.isCancelled { logger.warning("saga housekeeping failed", metadata: ["error": "\(error)"]) }
+                if !Task.isCancelled { logger.warning("saga maintenance failed", metadata: ["error": "\(error)"]) }
             }
             try? await time.sleep(for: settings.pollInterval * 10)
         }

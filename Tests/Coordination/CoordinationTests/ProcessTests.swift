@@ -66,7 +66,7 @@ import Testing
                 try EmbeddedStore(directory: path, logger: .quiet)
             }
             #expect(error?.code == .locked)
-            #expect(error?.message == "the folder \(path) is in use by process \(owner)")
+            #expect(error?.message == "the directory \(path) is in use by process \(owner)")
         }
         try await store.put("still", "mine")
         await store.close()

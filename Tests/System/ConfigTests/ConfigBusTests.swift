@@ -103,7 +103,7 @@ import Testing
             broker, old.manager, new.manager, center, ConfigBusListener(center, broker: broker, logger: new.logger),
         ]) {
             try await running([ConfigBusRelay(new.manager, broker: broker, logger: new.logger)]) {
-                try await eventually { new.log.contains("no answer on the config bus") }
+                try await eventually { new.log.contains("no response on the config bus") }
                 #expect(center.value(for: "limit") == 1)
                 try await new.admin.grant([.read], in: "default", to: "config-bus")
                 try await eventually { center.entries.map(\.value) == [[], 4, "n4", 0.5] }

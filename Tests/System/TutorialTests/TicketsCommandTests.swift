@@ -36,7 +36,7 @@ struct TicketsCommandTests {
             try await system.command("backup", "--to", backup).run()
             try await ada.book(2, "A2")
         }
-        try await expectError(system.command("restore", "--from", backup), 1, "restore to an empty place")
+        try await expectError(system.command("restore", "--from", backup), 1, "restore to an empty location")
         let seats = system.directory.file("data/seats.db")
         try FileManager.default.removeItem(atPath: seats)
         try await expectError(system.command("run"), 1, "seats.db")

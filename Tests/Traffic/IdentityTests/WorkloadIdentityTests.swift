@@ -84,7 +84,8 @@ struct WorkloadIdentityTests {
             let first = try await workload.certificate
             await authority.running.stop()
             try await bench.pass(minutes: 40, step: 10, services: 1)
-            #expect(bench.hasLogged("traffic goes on for 20 minutes") && bench.hasLogged("start `apus mesh authority`"))
+            #expect(
+                bench.hasLogged("traffic continues for 20 minutes") && bench.hasLogged("start `apus mesh authority`"))
             try await bench.pass(minutes: 30, step: 10, services: 1)
             #expect(bench.hasLogged("expired 10 minutes ago") && workload.part.certificate == first)
             _ = try await bench.authority(port: port)
@@ -224,7 +225,7 @@ struct WorkloadIdentityTests {
         let cases: [(IdentitySettings, String)] = [
             (.init(authority: "nowhere", proof: .joinToken(token)), "neither host:port"),
             (.init(authority: "https://a:1", proof: .joinToken(token)), "neither host:port"),
-            (.init(proof: .joinToken(String(token.dropLast(4)))), "cut short"), (.init(proof: .unixUser), "unix:path"),
+            (.init(proof: .joinToken(String(token.dropLast(4)))), "truncated"), (.init(proof: .unixUser), "unix:path"),
             (.init(proof: .serviceAccount(tokenFile: files.file("token"))), "bundle file"),
             (.init(proof: .joinToken(token), bundleFile: files.file("identity.json")), "no certificates"),
             (.init(proof: .joinToken(token), bundleFile: files.path), "not a file"),

@@ -63,7 +63,9 @@ struct MeshSurveyTests {
                 .map { $0.components(separatedBy: ", the last")[0] }
         }
         #expect(
-            try leftOut("istio-system") == ["10.0.0.7 (the address of legacy) calls foo/httpbin:80 in clear: 2 calls"])
+            try leftOut("istio-system") == [
+                "10.0.0.7 (the address of legacy) calls foo/httpbin:80 in plaintext: 2 calls"
+            ])
         #expect(try leftOut("foo") == leftOut("istio-system") && leftOut("bar") == [])
         #expect(try survey.stored.setting(strict: true, in: "foo").document.policy.name == "default-mode")
         #expect(survey.stored.exceptions(toStrict: true, in: "istio-system") == ["PeerAuthentication foo/default"])

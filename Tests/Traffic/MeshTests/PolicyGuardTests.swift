@@ -112,7 +112,7 @@ struct PolicyGuardTests {
         try await store.put(Bytes(key), Bytes(onlySleep.replacing("rules", with: "rule")))
         try await old.waitForLine("stay in force: \(key):4: spec.rule")
         let (new, elsewhere) = (RunningGuard(.store(store)), RunningGuard(.store(store), workload: .init(name: "a")))
-        try await new.waitForLine("every request is refused")
+        try await new.waitForLine("every request is rejected")
         try await elsewhere.policy.waitUntilLoaded()
         #expect(await [old.status(.get()), old.status(stranger), new.status(.get())] == [200, 403, 403])
         #expect(try await stored.list().problems.first?.contains("apus ctl del \(key)") == true)

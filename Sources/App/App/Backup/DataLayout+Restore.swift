@@ -3,7 +3,7 @@ import ApusStorage
 import Foundation
 
 extension DataLayout {
-    private static let occupiedAdvice: String = "restore to an empty place"
+    private static let occupiedAdvice: String = "restore to an empty location"
 
     /// Restores a backup of this or an earlier version, and never overwrites data. Call it again after an interruption.
     ///

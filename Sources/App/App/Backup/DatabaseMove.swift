@@ -108,6 +108,6 @@ struct DatabaseMove {
     }
 
     private static func occupied(_ target: StoredDatabase) -> AppError {
-        target.occupiedError(advice: "choose an empty place with --to")
+        target.occupiedError(advice: "choose an empty location with --to")
     }
 }

@@ -36,7 +36,7 @@ struct DataStartup {
                 try await record.advance(all + (partitions.map { [$0.control] } ?? []))
             } catch let error as SQLError where error.code == .readOnly || error.code == .full {
                 // The components serve reads, and become ready when writes succeed again.
-                logger.warning("a database takes no writes", metadata: ["error": "\(error)"])
+                logger.warning("a database rejects writes", metadata: ["error": "\(error)"])
             }
             for database in all { try await database.verifyIfSmall() }
             return all

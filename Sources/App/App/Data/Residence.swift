@@ -97,7 +97,8 @@ extension StoredDatabase {
                 stored = next
                 previous = pointer
             }
-            throw AppError("\(self) leads over more than \(Self.maxMoves) moves; name the current place of the data")
+            throw AppError(
+                "\(self) redirects through more than \(Self.maxMoves) moves; name the current location of the data")
         } catch {
             if stored !== self { stored.close() }
             throw error

@@ -26,7 +26,7 @@ public struct Fault: Hashable, Sendable, CustomStringConvertible {
     /// The response arrives after `ExplorationOptions.delay`.
     public static let delayedResponse: Fault = Fault(code: "J", description: "the response is delayed")
     /// The transaction commits, but throws `SQLError.Code.outcomeUnknown`.
-    public static let unconfirmedCommit: Fault = Fault(code: "K", description: "it is told that the outcome is unknown")
+    public static let unconfirmedCommit: Fault = Fault(code: "K", description: "the outcome is reported as unknown")
     /// The transaction rolls back, and throws `SQLError.Code.outcomeUnknown`.
     public static let lostCommit: Fault = Fault(code: "L", description: "it rolls back with an unknown outcome")
     /// The transaction rolls back and its body runs again after 200 ms, as after a serialization conflict. Others overtake it.

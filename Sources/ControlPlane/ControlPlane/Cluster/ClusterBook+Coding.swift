@@ -37,7 +37,7 @@ extension ClusterBook {
 
     init(from reader: inout ByteReader) throws {
         guard try reader.read(UInt8.self) == Self.formatVersion else {
-            throw ByteReader.Malformed(offset: reader.offset - 1, expected: "a book of members of a known version")
+            throw ByteReader.Malformed(offset: reader.offset - 1, expected: "a membership list of a known version")
         }
         var members: [Member] = []
         for _ in 0..<(try reader.readCount()) { members.append(try reader.readMember()) }

@@ -229,7 +229,7 @@ extension ClusterPlan {
         }
         guard !own.hasStarted else {
             throw ControlPlaneError(
-                .cannotJoin, "member \(own.id.hex) has already been bootstrapped, with another data folder")
+                .cannotJoin, "member \(own.id.hex) has already been bootstrapped, with another data directory")
         }
         return try ClusterPlan(
             ClusterIdentity(clusterID: cluster.clusterID, memberID: own.id), founders: cluster.founders,

@@ -138,7 +138,7 @@ extension ControlPlaneSettings {
     /// - Throws: `ControlPlaneError` `.badSettings`.
     func check() throws(ControlPlaneError) {
         guard !name.isEmpty else { throw .badSettings("the member's name is empty") }
-        guard !dataFolder.isEmpty else { throw .badSettings("the data folder is not set") }
+        guard !dataFolder.isEmpty else { throw .badSettings("the data directory is not set") }
         guard heartbeatInterval >= .milliseconds(1) else {
             throw .badSettings("--heartbeat-interval must be >0 (set to \(heartbeatInterval.milliseconds)ms)")
         }

@@ -18,7 +18,7 @@ extension DataFolder {
                     "\(file) \(Self.owner(of: file).map { "belongs to \($0)" } ?? "is not accessible"), but this process runs as \(user): "
                         + "run `chown -R \(user): \(path)`")
             case ENOTDIR:
-                throw ControlPlaneError(.badData, "the data folder \(path) is below a file that is not a folder")
+                throw ControlPlaneError(.badData, "the data directory \(path) is below a file that is not a directory")
             default: throw ControlPlaneError(.badData, "cannot write \(file): \(String(cString: strerror(errno)))")
             }
         }

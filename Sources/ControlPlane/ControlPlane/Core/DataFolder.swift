@@ -115,7 +115,7 @@ package struct DataFolder {
         for near in inner + [above.isEmpty ? "." : above] where DataFolder(path: near).hasMember {
             throw ControlPlaneError(
                 .badData,
-                "\(path) has no data, but \(near) has: use that as --data-dir, or another folder to create an empty store"
+                "\(path) has no data, but \(near) has: use that as --data-dir, or another directory to create an empty store"
             )
         }
     }
@@ -154,7 +154,7 @@ package struct DataFolder {
         do {
             return try DiskFolder(path: folder).names()
         } catch {
-            throw ControlPlaneError(.badData, "cannot read the data folder", cause: error)
+            throw ControlPlaneError(.badData, "cannot read the data directory", cause: error)
         }
     }
 
@@ -181,7 +181,7 @@ extension ControlPlaneError {
             return ControlPlaneError(
                 .badData,
                 "\(found) has part of the data of etcd, but the database, \(database), is missing: is a disk not mounted? "
-                    + "To create an empty store, use another folder or remove those files")
+                    + "To create an empty store, use another directory or remove those files")
         }
         // What is mounted cannot be moved away.
         let stays = !isSetAside && folder.isMountPoint

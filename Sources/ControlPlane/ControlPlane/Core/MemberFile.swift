@@ -39,7 +39,7 @@ enum MemberFile {
         } catch {
             // The folder above may be somebody else's.
             throw ControlPlaneError(
-                .badData, "--data-dir: cannot create or write the data folder \(folder)", cause: error)
+                .badData, "--data-dir: cannot create or write the data directory \(folder)", cause: error)
         }
     }
 }

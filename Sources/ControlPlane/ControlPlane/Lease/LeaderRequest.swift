@@ -62,7 +62,7 @@ enum LeaderReply: Hashable, Sendable {
         case 3:
             let code = GRPCCode(rawValue: UInt32(truncatingIfNeeded: try reader.readVariable(UInt64.self)))
             self = .failed(EtcdError(code, try reader.readString()))
-        default: throw ByteReader.Malformed(offset: 0, expected: "an answer about a lease")
+        default: throw ByteReader.Malformed(offset: 0, expected: "a lease response")
         }
     }
 }

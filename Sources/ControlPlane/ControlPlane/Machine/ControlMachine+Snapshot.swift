@@ -29,7 +29,7 @@ extension ControlMachine {
         auth = try AuthState(from: &books, tokens: auth.tokens)
         cluster = try ClusterBook(from: &books)
         alarms = try AlarmBook(from: &books)
-        guard books.remaining == 0 else { throw NodeError(.corrupt, "bytes follow the books of a snapshot") }
+        guard books.remaining == 0 else { throw NodeError(.corrupt, "trailing bytes in snapshot") }
         var decoder = SnapshotDecoder()
         while true {
             let count = try snapshot.readNumber()

@@ -57,7 +57,8 @@ final class HealthMonitor: Service {
         preserved.record(after)
         if before == 0 && after > 0 {
             context.logger.warning(
-                "self-preservation: keeping instances that fell silent together", metadata: ["instances": "\(after)"])
+                "self-preservation: keeping instances that missed their heartbeats together",
+                metadata: ["instances": "\(after)"])
         } else if before > 0 && after == 0 {
             context.logger.info("self-preservation has ended")
         }

@@ -21,7 +21,7 @@ extension HealthProbe {
     func run() async -> Outcome {
         do {
             return try await within(limit) { try await call() }
-                ?? Outcome(status: .critical, output: "No answer within \(limit)", isSilence: true)
+                ?? Outcome(status: .critical, output: "No response within \(limit)", isSilence: true)
         } catch {
             return Outcome(
                 status: .critical, output: HealthCheck.shortened("\(error)"), isSilence: Self.isSilence(error))

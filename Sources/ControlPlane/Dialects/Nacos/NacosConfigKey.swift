@@ -60,7 +60,7 @@ struct NacosConfigKey: Hashable, Sendable {
     /// The deadline of a request is made for long polls, and is minutes away.
     private static func inTime(_ write: @Sendable () async throws -> Void) async throws {
         guard try await within(TimeLimitedStore.timeout, write) != nil else {
-            throw Problem.unavailable("The store did not answer in time. The change may have been made.")
+            throw Problem.unavailable("The store did not respond in time. The change may have been made.")
         }
     }
 

@@ -64,7 +64,7 @@ struct RegistryEndpoint: Sendable {
                 )
             }
         } catch {
-            throw CoordinationError(.unavailable, "no answer from \(base)", cause: error)
+            throw CoordinationError(.unavailable, "no response from \(base)", cause: error)
         }
     }
 }

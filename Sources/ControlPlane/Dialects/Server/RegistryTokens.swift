@@ -76,6 +76,6 @@ extension Request {
 
     /// Any web page can make an operator's browser send a request to a port of the loopback.
     func refuseWebPages() throws {
-        guard headers[.origin] == nil else { throw Problem.forbidden("Requests from web pages are refused.") }
+        guard headers[.origin] == nil else { throw Problem.forbidden("Requests from web pages are rejected.") }
     }
 }

@@ -36,7 +36,7 @@ struct TimeLimitedStore: CoordinationStore {
 
     private func limited<Value: Sendable>(_ body: @Sendable () async throws -> Value) async throws -> Value {
         guard let value = try await within(Self.timeout, body) else {
-            throw CoordinationError(.timeout, "the store did not answer in time", mayHaveHappened: true)
+            throw CoordinationError(.timeout, "the store did not respond in time", mayHaveHappened: true)
         }
         return value
     }

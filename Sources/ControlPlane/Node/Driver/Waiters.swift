@@ -23,7 +23,7 @@ class ProposalWaiter: @unchecked Sendable {
     }
 
     func fail(_ error: NodeError) {
-        preconditionFailure("a waiter waits for an answer of some type")
+        preconditionFailure("only a waiter with a response type can fail")
     }
 }
 

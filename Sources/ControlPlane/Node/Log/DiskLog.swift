@@ -51,7 +51,7 @@ public final class DiskLog: Sendable {
         } catch let error as DiskError {
             throw RaftLogError(error, in: folder)
         } catch {
-            throw RaftLogError(.failed, "cannot use the folder \(folder)", cause: error)
+            throw RaftLogError(.failed, "cannot use the directory \(folder)", cause: error)
         }
     }
 

@@ -45,9 +45,9 @@ struct SegmentFolder: Sendable {
         } catch let error as InstallationError {
             throw RaftLogError(.corrupt, error.description)
         } catch DiskFolder.Failure.inUse(let owner) {
-            throw RaftLogError(.locked, "the folder \(folder.path) is in use by process \(owner)")
+            throw RaftLogError(.locked, "the directory \(folder.path) is in use by process \(owner)")
         } catch DiskFolder.Failure.cannotBeMade(let cause) {
-            throw RaftLogError(.failed, "cannot create the folder \(folder.path)", cause: cause)
+            throw RaftLogError(.failed, "cannot create the directory \(folder.path)", cause: cause)
         }
     }
 }

@@ -60,7 +60,7 @@ public struct SnapshotInput {
             isEnded = true
             return false
         }
-        guard count <= SnapshotOutput.pieceBytes else { throw damaged("a piece of \(count) bytes") }
+        guard count <= SnapshotOutput.pieceBytes else { throw damaged("a chunk of \(count) bytes") }
         let checksum: UInt32 = try next(4) { try $0.read() }
         let content = try next(Int(count)) { try Array($0.read(raw: Int(count))) }
         guard CRC32C.checksum(content) == checksum else { throw damaged("checksum mismatch") }

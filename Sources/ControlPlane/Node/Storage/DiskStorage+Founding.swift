@@ -10,7 +10,7 @@ extension DiskStorage {
     /// - Throws: `NodeError` `.invalidRequest` when the folder has something already; what the disk refuses.
     public func found(_ machine: some StateMachine, members: [Member]) throws {
         guard recovered.snapshot == nil, recovered.entries.isEmpty else {
-            throw NodeError(.invalidRequest, "the folder already has the data of a node")
+            throw NodeError(.invalidRequest, "the directory already has the data of a node")
         }
         var writer = try beginSnapshot(
             SnapshotMetadata(

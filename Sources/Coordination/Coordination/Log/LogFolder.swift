@@ -40,9 +40,9 @@ struct LogFolder: Sendable {
         } catch let error as InstallationError {
             throw CoordinationError(.corrupt, error.description)
         } catch DiskFolder.Failure.inUse(let owner) {
-            throw CoordinationError(.locked, "the folder \(path) is in use by process \(owner)")
+            throw CoordinationError(.locked, "the directory \(path) is in use by process \(owner)")
         } catch DiskFolder.Failure.cannotBeMade(let cause) {
-            throw CoordinationError(.invalidRequest, "cannot create the folder \(path)", cause: cause)
+            throw CoordinationError(.invalidRequest, "cannot create the directory \(path)", cause: cause)
         }
     }
 

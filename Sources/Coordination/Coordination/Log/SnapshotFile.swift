@@ -94,6 +94,6 @@ extension CoordinationError {
     static func corrupt(_ path: String, at offset: Int, _ why: String) -> CoordinationError {
         CoordinationError(
             .corrupt,
-            "\(path) is damaged at byte \(offset): \(why). Nothing was changed; restore the folder from a backup")
+            "\(path) is damaged at byte \(offset): \(why). Nothing was changed; restore the directory from a backup")
     }
 }

@@ -16,7 +16,7 @@ extension GRPCError {
         case ChannelError.connectTimeout:
             return "no response in time: the member is unreachable, or has not joined its cluster yet"
         case ChannelError.eof, ChannelError.ioOnClosedChannel, ChannelError.alreadyClosed:
-            return "the connection was closed at once: does one side speak TLS, and the other not?"
+            return "the connection was closed immediately: does one side speak TLS, and the other not?"
         default: break
         }
         let text = "\(first)"

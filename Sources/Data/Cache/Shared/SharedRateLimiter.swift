@@ -54,7 +54,7 @@ public final class SharedRateLimiter: Sendable {
         -> Duration
     {
         guard permits > 0 else { return .zero }
-        guard permits <= configuration.effectiveBurst else { throw refusal("\(permits) permits requested at once") }
+        guard permits <= configuration.effectiveBurst else { throw refusal("\(permits) permits requested in one call") }
         let patience = max(
             .zero, min(configuration.maxWait, deadline?.remaining(at: time.now()) ?? configuration.maxWait))
         if key.utf8.count <= Self.maxKeyBytes,
@@ -87,7 +87,7 @@ public final class SharedRateLimiter: Sendable {
     }
 
     private func refusal(_ text: String, after wait: Duration? = nil) -> ResilienceError {
-        let rule = "\(configuration.permits) in \(configuration.per), at most \(configuration.effectiveBurst) at once"
+        let rule = "\(configuration.permits) in \(configuration.per), with a burst of \(configuration.effectiveBurst)"
         return ResilienceError(
             code: .rateLimited, message: "\(text); the limit for all instances is \(rule)", policy: name,
             retryAfter: wait)

@@ -30,7 +30,7 @@ struct StoreGuard: Sendable {
             try Task.checkCancellation()
             warn(of: error)
             throw error as? CacheError
-                ?? CacheError(.unavailable, "the store does not answer", retry: .after(.seconds(1)), cause: error)
+                ?? CacheError(.unavailable, "the store does not respond", retry: .after(.seconds(1)), cause: error)
         }
     }
 
@@ -47,6 +47,6 @@ struct StoreGuard: Sendable {
             last = now
             return true
         }
-        if isDue { logger.warning("going on without the cache store", metadata: ["error": "\(error)"]) }
+        if isDue { logger.warning("continuing without the cache store", metadata: ["error": "\(error)"]) }
     }
 }

@@ -26,7 +26,7 @@ final class CQLFrameHandler: ChannelInboundHandler {
             case .fine: break
             case .asking: connection.flush()
             case .probing: probe()
-            case .silent: connection.fail(.unreachable("\(connection.endpoint) does not answer"))
+            case .silent: connection.fail(.unreachable("\(connection.endpoint) does not respond"))
             case .clogged: connection.fail(.unreachable("\(connection.endpoint) leaves requests unanswered"))
             }
         }

@@ -50,7 +50,7 @@ final class CassandraDialer: Sendable {
                 try await Deadline.within(settings.timeout, body)
             }
         } catch is ResilienceError {
-            throw CassandraError.unreachable("a node did not answer within \(settings.timeout)")
+            throw CassandraError.unreachable("a node did not respond within \(settings.timeout)")
         }
     }
 

@@ -7,7 +7,9 @@ extension TokenRing {
     init(asking connection: CassandraConnection, dataCenter: String?) async throws {
         guard let own = try await connection.rows("SELECT * FROM system.local WHERE key = 'local'").first,
             let home = try? own.value("data_center", as: String.self)
-        else { throw CassandraError.unreachable("\(connection.endpoint) does not know its own place yet") }
+        else {
+            throw CassandraError.unreachable("\(connection.endpoint) does not know its position in the token ring yet")
+        }
         let hasTokens = (try? own.value("partitioner", as: String.self))?.hasSuffix("Murmur3Partitioner") == true
         // The node itself is where it was reached, which also holds behind a forwarded port.
         let found = [(row: own, endpoint: connection.endpoint)] + (try await connection.peers())

@@ -16,7 +16,7 @@ func reaching<Value: Sendable>(
 ) async throws -> Value {
     func away(_ cause: any Error, mayHaveHappened: Bool) -> ConsistencyError {
         ConsistencyError(
-            .unavailable, "\(engine) does not answer", retry: .after(.seconds(1)),
+            .unavailable, "\(engine) does not respond", retry: .after(.seconds(1)),
             mayHaveHappened: writing && mayHaveHappened, cause: cause)
     }
     do {

@@ -95,7 +95,7 @@ public final class SQLKeys: ConsistentStore {
         }
         if let error = failure as? ConsistencyError, error.code == .unavailable, sawStale {
             throw ConsistencyError(
-                .tooStale, "the primary does not answer, and no replica is known to be fresh enough",
+                .tooStale, "the primary does not respond, and no replica is known to be fresh enough",
                 retry: error.retry,
                 cause: error.cause)
         }

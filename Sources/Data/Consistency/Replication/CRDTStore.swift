@@ -196,7 +196,7 @@ public final class CRDTStore<Value: CRDT>: Sendable {
         let seen = try tables.seen()
         guard session.positions.allSatisfy({ seen[Int64($0.key, radix: 36) ?? 0, default: 0] >= $0.value }) else {
             throw ConsistencyError(
-                .tooStale, "writes of the session have not reached this place", retry: .after(settings.interval))
+                .tooStale, "writes of the session have not reached this replica", retry: .after(settings.interval))
         }
     }
 }

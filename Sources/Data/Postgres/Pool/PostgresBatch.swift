@@ -112,7 +112,7 @@ final class PostgresBatch {
             case .rolledBack: throw error
             case .unknown:
                 throw SQLError(
-                    .outcomeUnknown, "the server went away during the commit; repeat it only if it is idempotent",
+                    .outcomeUnknown, "the connection was lost during the commit; repeat it only if it is idempotent",
                     cause: error)
             }
         }

@@ -128,7 +128,7 @@ final class PostgresSession {
         // A pooler drops the cancel request of a client that has disconnected.
         cancelsAtEnd = !isCommitting && isPooled
         if !isCommitting, !isPooled { cancelCommand(thenClosing: false) }
-        throw lose(SQLError(.unavailable, "the server did not answer in time"))
+        throw lose(SQLError(.unavailable, "the server did not respond in time"))
     }
 
     /// The request needs a new connection, which may hang; and it may arrive late, so this session takes no further command.

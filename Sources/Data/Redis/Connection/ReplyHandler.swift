@@ -23,7 +23,7 @@ final class ReplyHandler: ChannelInboundHandler {
             let (deadline, isRetired) = connection.queue.withLock { ($0.deadline, $0.isRetired) }
             if isRetired, deadline == nil { return connection.close() }
             guard let deadline, TimeSource.continuous.now() >= deadline else { return }
-            connection.fail(RedisError(.timeout, "\(connection.endpoint) does not answer", retry: .after(.zero)))
+            connection.fail(RedisError(.timeout, "\(connection.endpoint) does not respond", retry: .after(.zero)))
         }
     }
 

@@ -37,7 +37,9 @@ struct Listening: Sendable {
                 if wasListening { try await handler(.interrupted) }
                 let cause = interruption.cause
                 guard cause.retry != .never else { throw cause }
-                if failures == 0 { client.logger.warning("not listening to Redis", metadata: ["error": "\(cause)"]) }
+                if failures == 0 {
+                    client.logger.warning("the subscription to Redis failed", metadata: ["error": "\(cause)"])
+                }
                 topology.suspect()
             }
             failures += 1

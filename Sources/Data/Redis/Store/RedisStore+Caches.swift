@@ -76,7 +76,7 @@ extension RedisStore {
                 let pause: Duration = isTracking && isRefusal ? .zero : .seconds(10)
                 client.logger.warning(
                     pause == .zero
-                        ? "Redis refuses tracking: trying with messages alone" : "cannot watch a cache in Redis",
+                        ? "Redis rejected client tracking; falling back to pub/sub" : "cannot watch a cache in Redis",
                     metadata: ["cache": "\(cache)", "error": "\(error)"])
                 isTracking = pause > .zero
                 try await TimeSource.continuous.sleep(for: pause)

@@ -79,7 +79,7 @@ public struct RedisStore: CacheStore {
                 || ["closed", "MOVED", "ASK", "MISCONF", "NOREPLICAS"].contains(error.code.rawValue)
             throw isAway
                 ? CacheError(.unavailable, "Redis cannot serve now", retry: .after(.milliseconds(100)), cause: error)
-                : CacheError(.rejected, "Redis refuses", cause: error)
+                : CacheError(.rejected, "Redis rejected a command", cause: error)
         }
     }
 

@@ -59,7 +59,8 @@ struct SlotMover: Sendable {
                     progress.repeatedSwitches += move.thaws
                     return
                 case .fenced: throw SQLError(.fenced, "another mover has taken over slot \(slot)")
-                case .stuck: throw SQLError(.unavailable, "a shard that slot \(slot) needs is away or not believed")
+                case .stuck:
+                    throw SQLError(.unavailable, "a shard that slot \(slot) needs is unavailable or not trusted")
                 }
             } catch let refusal as Refusal {
                 move.refused(at: refusal.shard, found: refusal.found)

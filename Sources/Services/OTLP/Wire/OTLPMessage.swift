@@ -146,7 +146,7 @@ enum OTLPMessage {
             // that in a debug build, where a console would fall behind.
             let end = bytes.endIndex
             var position = bytes.startIndex
-            var malformed: OTLPError { OTLPError("the body is not protobuf, or it is cut off") }
+            var malformed: OTLPError { OTLPError("the body is not protobuf, or it is truncated") }
             func variable() throws -> UInt64 {
                 var (value, shift): (UInt64, UInt64) = (0, 0)
                 while position < end {

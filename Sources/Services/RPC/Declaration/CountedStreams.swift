@@ -27,6 +27,6 @@ struct CountedStreams: Sendable {
 
     func checkAnswers() throws {
         guard streaming == .input, counts.withLock({ $0.sent }) != 1 else { return }
-        throw Problem(status: 500, detail: "The method must send one answer.")
+        throw Problem(status: 500, detail: "The method must send one response.")
     }
 }

@@ -73,7 +73,7 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        server.logger.debug("a connection with frames failed", metadata: ["reason": "\(error)"])
+        server.logger.debug("a frame protocol connection failed", metadata: ["reason": "\(error)"])
         context.close(promise: nil)
     }
 
@@ -227,7 +227,7 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     private func takePosts() {
         for frame in inbox.takeAll() {
             if output.readableBytes > server.settings.maxHeldBytes {
-                abort(frame.call, .unavailable("The caller does not read its answers.", policy: "held-bytes"))
+                abort(frame.call, .unavailable("The caller does not read its responses.", policy: "held-bytes"))
             }
             if frame.kind == .result || frame.kind == .failure {
                 guard let ended = running.removeValue(forKey: frame.call) else { continue }

@@ -117,7 +117,7 @@ private struct GobPlanBuilder {
         case .structure(let structure): return try add(structure)
         case .reference(let name):
             guard let structure = around.last(where: { $0.name == name }) else {
-                throw TypeSchema.Unknown(place: name, reason: "it is not around this place")
+                throw TypeSchema.Unknown(place: name, reason: "it does not refer to an enclosing type")
             }
             return structure.node
         }

@@ -60,7 +60,7 @@ public final class NetRPCClient: Sendable {
             return try payload.decode(Output.self)
         } catch let problem as Problem {
             let reason = problem.detail ?? problem.title
-            throw Problem.badGateway("The answer to \(method.signature.name) does not fit: \(reason)")
+            throw Problem.badGateway("The response to \(method.signature.name) cannot be decoded: \(reason)")
         }
     }
 

@@ -147,7 +147,7 @@ final class NetRPCClientHandler: ChannelInboundHandler, @unchecked Sendable {
         wakes = .distantFuture
         let now = TimeSource.continuous.now()
         for call in calls.values where call.deadline?.hasPassed(at: now) == true {
-            call.finish(.failure(Problem.timeout("No answer to \(call.method) came in time.")))
+            call.finish(.failure(Problem.timeout("No response to \(call.method) arrived in time.")))
         }
         calls = calls.filter { !$0.value.isOver }
         if let next = calls.values.compactMap(\.deadline?.expires).min() { wake(at: next) }
@@ -161,7 +161,7 @@ final class NetRPCClientHandler: ChannelInboundHandler, @unchecked Sendable {
                 calls.removeValue(forKey: sequence)?.finish(result.mapError(\.problem))
             }
         } catch {
-            end(error as? Problem ?? .badGateway("The server's answer is not net/rpc: \(error)."))
+            end(error as? Problem ?? .badGateway("The server's response is not net/rpc: \(error)."))
             context.close(promise: nil)
         }
         flush()

@@ -38,12 +38,14 @@ enum NetRPCConnect {
     /// - Throws: `Problem` (502) when the server does not speak net/rpc here.
     static func accepted(_ bytes: ByteBuffer) throws(Problem) -> ByteBuffer? {
         guard let (head, rest) = split(bytes) else {
-            guard bytes.readableBytes < maxHeadBytes else { throw .badGateway("The answer to CONNECT has no end.") }
+            guard bytes.readableBytes < maxHeadBytes else {
+                throw .badGateway("The response to CONNECT is not terminated.")
+            }
             return nil
         }
         let line = head.prefix { !$0.isNewline }
         guard line.hasPrefix("HTTP/1."), line.dropFirst(9) == connected else {
-            throw .badGateway("Unexpected answer to CONNECT: \(line.prefix(200)).")
+            throw .badGateway("Unexpected response to CONNECT: \(line.prefix(200)).")
         }
         return rest
     }

@@ -62,7 +62,7 @@ struct NetRPCJSON {
     static func outcome(_ text: [UInt8]) throws -> NetRPCClientState.Outcome {
         let members = Dictionary(try members(text).map { ($0.name, $0.value) }) { first, _ in first }
         guard let id = members["id"].flatMap({ UInt64($0.source) }) else {
-            throw Problem.badRequest("An answer must have the number of its call.")
+            throw Problem.badRequest("A response must have the ID of its call.")
         }
         if let error = members["error"], !error.isNull {
             // Other servers than Go's may have more to say than a text.

@@ -173,7 +173,7 @@ final class NetRPCServerHandler: ChannelDuplexHandler, @unchecked Sendable {
             let patience = TimeAmount.nanoseconds(state.settings.stalledOutputTimeout.nanoseconds)
             let (channel, logger) = (context.channel, logger)
             stall = context.eventLoop.scheduleTask(in: patience) {
-                logger.info("net/rpc client does not read its answers")
+                logger.info("net/rpc client does not read its responses")
                 channel.close(promise: nil)
             }
         }

@@ -82,7 +82,7 @@ struct NetRPCServerState {
         callsUnderWay -= 1
         var result = result
         if heldBytes > settings.maxHeldBytes {
-            result = .failure(NetRPCError("rpc: \(heldBytes) bytes of answers wait for this client to read them"))
+            result = .failure(NetRPCError("rpc: \(heldBytes) bytes of responses wait for this client to read them"))
         }
         switch ticket {
         case .json(let id): output.writeImmutableBuffer(NetRPCJSON.response(id: id, result))

@@ -59,7 +59,7 @@ final class WireConnections: Sendable {
     ) async throws -> Result {
         guard let port = wire.port(of: instance) else {
             throw WireFailure.notSent(
-                "\(instance.id) does not speak \(wire.rawValue): its host has no port for RPC.", policy: "discovery")
+                "\(instance.id) does not speak \(wire.rawValue): its host has no RPC port.", policy: "discovery")
         }
         let mesh = MutualTLS.Dialing(mutualTLS, to: instance.service, metadata: instance.metadata)
         let key = Key(wire: wire, host: instance.host, port: port, identity: mesh?.identity)

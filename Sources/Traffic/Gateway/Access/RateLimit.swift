@@ -57,7 +57,7 @@ public struct RateLimit: Hashable, Sendable {
             case .header(let name): " for each \(name)"
             case nil: ""
             }
-        return "\(requests) requests in \(per)\(whose)" + (burst == requests ? "" : ", \(burst) at once")
+        return "\(requests) requests in \(per)\(whose)" + (burst == requests ? "" : ", burst \(burst)")
             + (isShared ? ", across all gateways" : "")
     }
 }

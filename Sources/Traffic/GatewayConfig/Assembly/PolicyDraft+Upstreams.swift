@@ -48,7 +48,8 @@ extension PolicyDraft {
             if peers.assumed == nil, endpoints.contains(where: { $0.labels[MutualTLS.metadataKey] == nil }) {
                 warn(
                     node,
-                    "ISTIO_MUTUAL cannot tell the identity of \(cluster.name); give it as the only subjectAltNames")
+                    "ISTIO_MUTUAL cannot determine the identity of \(cluster.name); give it as the only subjectAltNames"
+                )
             }
         }
         cluster.meshPeers = peers

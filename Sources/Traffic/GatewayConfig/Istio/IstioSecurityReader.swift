@@ -107,7 +107,7 @@ struct IstioSecurityReader {
             return []
         }
         // Applying a policy in doubt only denies more, unless it allows.
-        let doubt = "cannot tell whether \(policy.title) selects this gateway; set 'namespace' and 'labels'"
+        let doubt = "cannot determine whether \(policy.title) selects this gateway; set 'namespace' and 'labels'"
         if case .authorization(.allow, _, _) = policy.spec { throw spec.node.error(doubt) }
         draft.warn(spec.node, "\(doubt). Until then it applies to all listeners")
         return all

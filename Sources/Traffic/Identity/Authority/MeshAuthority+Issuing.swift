@@ -28,7 +28,7 @@ extension MeshAuthority {
             return try await grant(request, to: caller)
         } catch let error as IdentityError where error.code == .refused {
             outcome = "refused"
-            logger.warning("a certificate is refused", metadata: ["reason": "\(error)"])
+            logger.warning("rejected a certificate request", metadata: ["reason": "\(error)"])
             throw error
         } catch {
             // Whatever else is wrong here is not the workload's fault, which is to try again.
@@ -100,7 +100,7 @@ extension MeshAuthority {
                 throw IdentityError(
                     .refused,
                     "the join token for \(token.id) was used at \(Date(seconds: use.at).ISO8601Format()), and works once: "
-                        + "\(Self.newToken), and give the workload a folder so that it needs none after a restart. "
+                        + "\(Self.newToken), and give the workload a directory so that it needs none after a restart. "
                         + "If that use was not yours, first run `apus mesh revoke \(token.id.namespace)/\(token.id.account)`"
                 )
             }

@@ -174,7 +174,7 @@ public final class MeshAuthority: Service {
             do {
                 try await refresh()
                 try await advance()
-                if isFailing { logger.notice("the authority reads its trust domain again") }
+                if isFailing { logger.notice("the authority can read its trust domain again") }
                 isFailing = false
             } catch {
                 try Task.checkCancellation()
@@ -205,7 +205,7 @@ public final class MeshAuthority: Service {
                 return trust.phase
             }
         }
-        logger.notice("the rollover of the root has moved on", metadata: ["phase": "\(phase.rawValue)"])
+        logger.notice("the root rollover advanced to its next phase", metadata: ["phase": "\(phase.rawValue)"])
         try await refresh()
     }
 }

@@ -19,7 +19,8 @@ struct AuthorityKey: Sendable {
         guard try file.read() != nil || creating else {
             throw IdentityError(
                 .invalid,
-                "there is no '\(file.path)': run `apus mesh init`, or copy that file from the folder where it was run")
+                "there is no '\(file.path)': run `apus mesh init`, or copy that file from the directory where it was run"
+            )
         }
         let text = try creating ? file.text(creating: Secrets.newToken()) : file.text()
         guard let secret = Base64URL.decode(text.utf8), secret.count == 32 else {

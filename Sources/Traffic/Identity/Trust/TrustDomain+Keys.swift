@@ -31,7 +31,7 @@ extension TrustDomain {
         guard record.trust.domain == settings.name, (try? AuthorityKey(folder: folder).check(record)) != nil else {
             throw IdentityError(
                 .conflict,
-                "the store has the trust domain \(record.trust.domain) already, made with another name or folder: "
+                "the store has the trust domain \(record.trust.domain) already, made with another name or directory: "
                     + "copy its authority.key to '\(folder)', or remove it with `apus mesh destroy`")
         }
         return false

@@ -110,14 +110,14 @@ struct AuthorityClient: Sendable {
         if let error = error as? GRPCError, error.reach == .answered {
             return error.code == .permissionDenied
                 ? IdentityError(.refused, error.message)
-                : IdentityError(.unavailable, "the authority at \(endpoint) answers: \(error.message)")
+                : IdentityError(.unavailable, "the authority at \(endpoint) responded: \(error.message)")
         }
         // What an unverified server says is good for a hint, and for nothing else.
         guard (error as? GRPCError)?.reach == .notSent, let bundle = try? await unverifiedBundle(at: endpoint),
             (0...Int64(UInt32.max)).contains(bundle.now)
         else {
             return IdentityError(
-                .unavailable, "the authority at \(endpoint) does not answer: start `apus mesh authority` there",
+                .unavailable, "the authority at \(endpoint) does not respond: start `apus mesh authority` there",
                 cause: error)
         }
         let hint =

@@ -47,7 +47,8 @@ public final class WorkloadIdentity: Service {
         let client = try AuthorityClient(settings)
         let saved = try Self.read(settings.folder, origin: client.origin, logger: logger)
         guard saved != nil || settings.proof != .savedCertificate else {
-            let place = settings.folder.map { "'\($0)' has no certificate" } ?? "there is no folder with a certificate"
+            let place =
+                settings.folder.map { "'\($0)' has no certificate" } ?? "there is no directory with a certificate"
             throw IdentityError(.invalid, "\(place), and no proof is given: make a join token with `apus mesh token`")
         }
         self.init(
@@ -173,10 +174,10 @@ public final class WorkloadIdentity: Service {
             return logger.warning("the workload waits for its first certificate", metadata: fields)
         }
         if left > .zero {
-            logger.warning("the certificate is not renewed; traffic goes on for \(left.roughly)", metadata: fields)
+            logger.warning("the certificate is not renewed; traffic continues for \(left.roughly)", metadata: fields)
         } else {
             logger.error(
-                "the certificate expired \(left.roughly) ago; peers refuse it until it is renewed", metadata: fields)
+                "the certificate expired \(left.roughly) ago; peers reject it until it is renewed", metadata: fields)
         }
     }
 

@@ -41,7 +41,7 @@ struct StoredPolicyFollower: Sendable {
         switch update {
         case .away(let error):
             defer { copy.isAway = true }
-            return copy.isAway ? [] : [.trouble("the control plane does not answer (\(error))")]
+            return copy.isAway ? [] : [.trouble("the control plane does not respond (\(error))")]
         case .listed(let list, let revision, let lostHistory):
             let marker = list.first { $0.key == MeshKeys.marker }?.value
             let hasLostData = lostHistory || (copy.marker != nil && marker != copy.marker)

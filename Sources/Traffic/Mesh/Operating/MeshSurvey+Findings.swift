@@ -27,7 +27,7 @@ extension MeshSurvey {
             misregistered + stored.problems + stored.missingProviders
                 + Set(
                     running.filter { !$0.followsStore }.compactMap { report in
-                        report.problem.map { "\(report.title) refuses its files and keeps the last good ones: \($0)" }
+                        report.problem.map { "\(report.title) rejected its files and keeps the last valid ones: \($0)" }
                     }
                 ).sorted()
         }
@@ -44,7 +44,7 @@ extension MeshSurvey {
         Dictionary(grouping: instances.filter { !$0.isInMesh }, by: \.service).sorted { $0.key < $1.key }.map {
             let addresses = $0.value.map { "\($0.host):\($0.port)" }.abridged
             return
-                "\($0.key) is registered without an identity at \(addresses) and is called in clear; give it a sidecar"
+                "\($0.key) is registered without an identity at \(addresses) and is called in plaintext; give it a sidecar"
         }
     }
 

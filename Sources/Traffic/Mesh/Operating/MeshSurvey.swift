@@ -79,7 +79,7 @@ package struct MeshSurvey: Sendable {
             }
         }
         return calls.sorted { $0.key < $1.key }.map { key, caller in
-            "\(key) in clear\(caller.wasRefused ? " and is refused" : ""): \(caller.calls) call\(caller.calls == 1 ? "" : "s"), "
+            "\(key) in plaintext\(caller.wasRefused ? " and is rejected" : ""): \(caller.calls) call\(caller.calls == 1 ? "" : "s"), "
                 + "the last \(caller.secondsAgo) s ago"
         }
     }

@@ -104,7 +104,7 @@ package struct StoredPolicies: Sendable {
     private static func check(count: Int) throws {
         guard count > maxChanges else { return }
         throw PolicyError(problems: [
-            "\(count) policies would change, and at most \(maxChanges) can at once; go one namespace at a time"
+            "\(count) policies would change, and at most \(maxChanges) can in one transaction; apply one namespace at a time"
         ])
     }
 }

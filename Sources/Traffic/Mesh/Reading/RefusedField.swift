@@ -21,7 +21,7 @@ enum RefusedField: String, CaseIterable {
         case .rootSelector: "Istio ignores such a policy without a word; put it into the namespace of the workloads"
         case .sharedSecret:
             "every workload can read the policies, so a key in them is no secret; use RSA, EC or Ed25519 keys"
-        case .emailIssuer: "the place of the keys is not guessed from a mail domain; add jwksUri"
+        case .emailIssuer: "the location of the keys is not derived from a mail domain; add jwksUri"
         }
     }
 

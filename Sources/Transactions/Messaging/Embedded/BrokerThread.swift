@@ -131,9 +131,9 @@ extension MessagingError {
         case let error as DiskError: self.init(error.isFull ? .full : .failed, error.description, cause: error)
         case let error as SegmentedLog.Damage: self.init(.corrupt, error.description)
         case let error as InstallationError: self.init(.corrupt, error.description)
-        case DiskFolder.Failure.inUse(let owner): self.init(.locked, "process \(owner) has the broker's folder open")
+        case DiskFolder.Failure.inUse(let owner): self.init(.locked, "process \(owner) has the broker's directory open")
         case DiskFolder.Failure.cannotBeMade(let cause):
-            self.init(.failed, "cannot create the broker's folder: \(cause.localizedDescription)", cause: cause)
+            self.init(.failed, "cannot create the broker's directory: \(cause.localizedDescription)", cause: cause)
         default: self.init(.failed, "\(error)", cause: error)
         }
     }

@@ -76,7 +76,7 @@ final class AMQPChannelState {
             (incomingTag, incoming.exchange) = (nil, try payload.text())
         case .ack, .nack:
             let full = MessagingError(
-                .full, "RabbitMQ refused the message: a group has the topic's maxBytes, or its queue is down",
+                .full, "RabbitMQ rejected the message: a group has the topic's maxBytes, or its queue is down",
                 mayHaveHappened: true)
             try confirm(
                 payload.number(UInt64.self), andEarlier: payload.number(UInt8.self) & 1 != 0,

@@ -134,7 +134,7 @@ final class AMQPHandler: ChannelInboundHandler, @unchecked Sendable {
             logger.warning("\(name) blocks publishers: \(reason)")
             status.withLock { $0.alarm = reason }
         case .unblocked:
-            logger.notice("\(name) takes messages again")
+            logger.notice("\(name) unblocked publishers")
             status.withLock { $0.alarm = nil }
         default: break
         }

@@ -109,8 +109,8 @@ extension TwoPhaseCoordinator {
         guard !isWritten else { return }
         giveUp(run)
         logger.warning(
-            "the run was struck out: it was too slow, or its owner runs twice", metadata: ["owner": "\(owner)"])
-        throw SQLError(.conflict, "the run of \(owner) was struck out before it could commit")
+            "the run was evicted: it was too slow, or its owner runs twice", metadata: ["owner": "\(owner)"])
+        throw SQLError(.conflict, "the run of \(owner) was evicted before it could commit")
     }
 
     /// The first attempt may have been written, or may yet be, so this can only end in a commit or in doubt.
@@ -130,7 +130,8 @@ extension TwoPhaseCoordinator {
         guard isWritten != true else { return }
         giveUp(run)
         throw SQLError(
-            .outcomeUnknown, "the log went away while it wrote the decision; all databases will commit, or none",
+            .outcomeUnknown,
+            "the log became unavailable while it wrote the decision; all databases will commit, or none",
             cause: error)
     }
 

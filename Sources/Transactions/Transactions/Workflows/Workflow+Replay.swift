@@ -21,7 +21,7 @@ extension Workflow {
             case .completed: status.phase == .failed ? "the run failed, but the code returns" : nil
             case .failed(let error):
                 status.phase == .completed ? "the run completed, but the code throws \"\(error)\"" : nil
-            case .parked, .yields, .startsOver: isOpen ? nil : "the run \(status.phase) there, but the code goes on"
+            case .parked, .yields, .startsOver: isOpen ? nil : "the run \(status.phase) there, but the code continues"
             }
         if let flaw { throw WorkflowError(.cannotReplay, "\(name) cannot replay the run \(status.id): \(flaw)") }
     }

@@ -102,7 +102,7 @@ struct WorkflowExecution: Sendable {
             logger.notice("the workflow was taken over by another worker, or cancelled")
             return "taken over by another worker, or cancelled"
         } catch {
-            if !Task.isCancelled { logger.warning("cannot go on with the workflow", metadata: ["error": "\(error)"]) }
+            if !Task.isCancelled { logger.warning("cannot continue the workflow", metadata: ["error": "\(error)"]) }
             let damage = (error as? WorkflowError).map { SagaState.message($0.message) }
             let pause =
                 damage != nil

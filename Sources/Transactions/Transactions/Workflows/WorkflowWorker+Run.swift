@@ -97,7 +97,7 @@ extension WorkflowWorker {
                 let limit = now - settings.retention.milliseconds
                 while try await store.purge(before: limit, limit: Self.purgeBatch) == Self.purgeBatch {}
             } catch {
-                if !Task.isCancelled { logger.warning("workflow housekeeping failed", metadata: ["error": "\(error)"]) }
+                if !Task.isCancelled { logger.warning("workflow maintenance failed", metadata: ["error": "\(error)"]) }
             }
             try? await time.sleep(for: settings.pollInterval * 10)
         }

@@ -130,7 +130,7 @@ public final class WorkflowWorker: Service {
         guard case .ended(let count) = turn, count > 0 else { return }
         Counter(label: "apus_workflow_dropped_signals_total", dimensions: [("workflow", workflow)]).increment(by: count)
         logger.warning(
-            "the workflow ended without taking all its signals",
+            "the workflow ended without consuming all its signals",
             metadata: ["workflow": "\(workflow)", "workflow_id": "\(id)", "signals": "\(count)"])
     }
 }

@@ -143,7 +143,7 @@ import Testing
                 try await client.call(Arith.multiply, Factors(a: 6, b: 7), of: "arith", by: .grpc)
             }
             #expect(problem.status == 503)
-            #expect(problem.detail?.contains("has no port for RPC") == true)
+            #expect(problem.detail?.contains("has no RPC port") == true)
         }
     }
 }

@@ -239,7 +239,7 @@ import Testing
             ([policy(custom)], "in 'extensionProviders' is named sso"),
             ([policy(custom), Self.provider.replacing("REQ(:PATH)", with: "UPSTREAM_HOST")], "only %REQ(name)%"),
             ([policy(custom), Self.provider + "\n    clearRouteCache: true"], "not routed again"),
-            ([policy("selector: {matchLabels: {app: ingress}}\nrules: [{}]")], "cannot tell whether"),
+            ([policy("selector: {matchLabels: {app: ingress}}\nrules: [{}]")], "cannot determine whether"),
             ([policy("targetRef: {kind: Service, name: a}")], "expected Gateway"),
             ([native(", setHeaders: {a: \"b\\r\\nc: d\"}")], "cannot be added"),
             ([native(", timeout: 0s")], "more than zero"),

@@ -47,7 +47,7 @@ extension World {
                 if work.due ?? 0 < never {
                     all.append(work)
                 } else if !work.mayWait {
-                    RunLog.fail("The application does not settle: \(work.name), and does not go on by itself.")
+                    RunLog.fail("The application does not settle: \(work.name), and does not continue by itself.")
                 }
             }
         }

@@ -123,7 +123,7 @@ final class TCPHub {
     /// Why `hello` is not let in; nil when it is.
     func refusal(of hello: Hello) -> NodeError? {
         if hello.lane == .inquiry {
-            return about == nil ? NodeError(.wrongPeer, "this node does not answer inquiries") : nil
+            return about == nil ? NodeError(.wrongPeer, "this node does not respond to inquiries") : nil
         }
         let reason: String
         if hello.cluster != cluster {
