@@ -33,10 +33,11 @@ import Testing
         ("3pc --chaos --no-partitions --seed 5", "the faults end"),
         ("paxos --crash p1@after:accept:2", "p2 gives up v2"), ("paxos --duel", "The proposers duel"),
         ("paxos --decrees 2 --duel", "The proposers duel"), ("paxos --loss 100", "No message arrives."),
-        ("paxos --nodes 5 --crash a1 --crash a2 --crash a3", "A majority is away: a decision needs 3"),
+        ("paxos --nodes 5 --crash a1 --crash a2 --crash a3", "A majority is unavailable: a decision needs 3"),
         ("paxos --decrees 3 --crash n1@after:accept:3", "Agreed: the log is v1, v2, v3."),
         ("raft --crash n1@after:append:5", "Agreed: the log is no-op, v1"), ("raft --duel", "vote for themselves"),
-        ("raft --partition n1/n2", "A majority is away"), ("raft --partition n1/n2 --heal 90 --pre-vote", "Agreed"),
+        ("raft --partition n1/n2", "A majority is unavailable"),
+        ("raft --partition n1/n2 --heal 90 --pre-vote", "Agreed"),
     ])
     func `a run ends with what came of it`(words: String, expected: String) async throws {
         let (status, output) = try await learn(words)

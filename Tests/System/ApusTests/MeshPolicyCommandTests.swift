@@ -45,7 +45,8 @@ struct MeshPolicyCommandTests {
             try await eventually { try await mesh("check").status == 1 }
             let refused = try await mesh("strict")
             #expect(
-                refused.status == 1 && refused.output.contains("10.0.0.7 calls default/cart:80 in clear"), "\(refused)")
+                refused.status == 1 && refused.output.contains("10.0.0.7 calls default/cart:80 in plaintext"),
+                "\(refused)")
             #expect(try await mesh("get") == (0, ""))
             #expect(try await mesh("strict", "--force").status == 0)
             try await eventually { !policy.acceptsClear(port: 80) }

@@ -102,7 +102,7 @@ import Testing
         #expect(templated.listenMetricsURLs.count == 1)
         #expect(templated.initialCluster.count == 1)
         #expect(flaw("gateway", "start").hasPrefix("'gateway' is not supported; use etcd's own program for it"))
-        #expect(flaw("--proxy=on").contains("would answer from an empty store"))
+        #expect(flaw("--proxy=on").contains("would respond from an empty store"))
     }
 
     /// Files of variables for containers keep quotes, and so do lists of arguments in manifests.

@@ -176,6 +176,7 @@ import Testing
         let words = [program, "server", "--data-dir", "x", "--listen-client-urls", any, "--listen-peer-urls", any]
         let (status, output) = try await ForeignProgram(words, in: URL(filePath: "/proc")).outcome()
         #expect(
-            status == 1 && output.contains("--data-dir: cannot create or write the data folder x: create"), "\(output)")
+            status == 1 && output.contains("--data-dir: cannot create or write the data directory x: create"),
+            "\(output)")
     }
 }

@@ -23,14 +23,14 @@ struct AuditCommand: AsyncParsableCommand {
             With --with it checks the sites of a shop, each and against each other: no unit is sold twice, no \
             Idempotency-Key has two confirmed orders, and every copy of an order has its order.
 
-            Exit status: 0 if the data is consistent; 1 if it is not; 2 if it cannot be read (no such folder, a shop is \
+            Exit status: 0 if the data is consistent; 1 if it is not; 2 if it cannot be read (no such directory, a shop is \
             running on it, or a file is too damaged); 64 for an invalid flag.
             """)
 
     @OptionGroup var source: DataOptions
 
     @Option(
-        help: ArgumentHelp("The data of another site; repeat it for each.", valueName: "folder|url"))
+        help: ArgumentHelp("The data of another site; repeat it for each.", valueName: "directory|url"))
     var with: [String] = []
 
     @Option(help: ArgumentHelp("A site whose data no longer exists; with --with.", valueName: "name"))

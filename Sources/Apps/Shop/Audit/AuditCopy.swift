@@ -18,7 +18,7 @@ final class AuditCopy: Sendable {
         let path = data.path(percentEncoded: false)
         var isFolder: ObjCBool = false
         guard FileManager.default.fileExists(atPath: path, isDirectory: &isFolder), isFolder.boolValue else {
-            throw AppError("there is no folder \(path)")
+            throw AppError("there is no directory \(path)")
         }
         // Held until everything is copied: a shop that began to write in between would leave a copy of two moments.
         let lock = try await Self.lock(data)
@@ -29,7 +29,7 @@ final class AuditCopy: Sendable {
         }
         guard missing.isEmpty else {
             let names = missing.map { $0.schema.fileName() }.joined(separator: ", ")
-            throw AppError("\(path) is not the data folder of a complete shop: it has no \(names)")
+            throw AppError("\(path) is not the data directory of a complete shop: it has no \(names)")
         }
         folder = FileManager.default.temporaryDirectory.appending(
             path: "shop-audit-\(UUID().uuidString)", directoryHint: .isDirectory)

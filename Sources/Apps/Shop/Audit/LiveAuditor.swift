@@ -155,14 +155,15 @@ final class LiveAuditor: Sendable {
     }
 
     private func report(_ breaches: [Discrepancy], after earlier: [Discrepancy]) {
-        ApusObservability.current?.describe("shop_audit_breaches", as: .gauge, "Breaches that the last audit found.")
+        ApusObservability.current?.describe(
+            "shop_audit_breaches", as: .gauge, "Inconsistencies found by the last audit.")
         ApusObservability.current?.describe("shop_audit_rounds_total", as: .counter, "Rounds of the live auditor.")
         breachGauge.set(Double(breaches.count))
         Counter(label: "shop_audit_rounds_total").increment()
         let known = Set(earlier.map(\.subject))
         for breach in breaches where !known.contains(breach.subject) {
             logger.error(
-                "the books do not agree", metadata: ["subject": "\(breach.subject)", "finding": "\(breach.text)"])
+                "reconciliation failed", metadata: ["subject": "\(breach.subject)", "finding": "\(breach.text)"])
         }
     }
 }

@@ -9,7 +9,7 @@ struct BenchPlan: ParsableArguments, Sendable {
         case boutique
     }
 
-    @Argument(help: "What the buyers do.")
+    @Argument(help: "The scenario to run.")
     var scenario = Scenario.orders
 
     @Option(
@@ -19,23 +19,24 @@ struct BenchPlan: ParsableArguments, Sendable {
 
     @Option(
         help: .init(
-            "The open model: so many visits begin each second, however slow the shop is.",
+            "Use an open model: start this many visits per second, regardless of latency.",
             discussion:
                 "A visit that finds no free buyer waits, and that counts as latency. Default: the closed model.",
             valueName: "number"))
     var rate: Double?
 
-    @Option(help: .init("How long to measure, after the ramp; a flash sale takes until its end.", valueName: "number"))
+    @Option(help: .init("How long to measure, after the ramp; a flash sale runs to its end.", valueName: "number"))
     var seconds = 10.0
 
     @Option(
-        help: .init("Before that, the rate or the number of buyers rises from 0 for so long.", valueName: "seconds"))
+        help: .init("The ramp-up time, in which the rate or the number of buyers rises from 0.", valueName: "seconds"))
     var ramp = 2.0
 
     @Option(
         name: .customLong("product"),
         help: .init(
-            "What to order, in turn. Default: sky-notebook; first-light-print in a flash sale.", valueName: "id,…"))
+            "The products to order, in rotation. Default: sky-notebook; first-light-print in a flash sale.",
+            valueName: "id,…"))
     var givenProducts: String?
 
     @Option(help: .init("The stock that a flash sale begins with, where the bench can set it.", valueName: "number"))
@@ -44,7 +45,7 @@ struct BenchPlan: ParsableArguments, Sendable {
     @Option(help: .init("The share of a flash sale's buyers whose card is declined, 0 to 1.", valueName: "share"))
     var declined = 0.1
 
-    @Option(help: .init("The most connections, 1 to 4,000.", valueName: "number"))
+    @Option(help: .init("The maximum number of connections, 1 to 4,000.", valueName: "number"))
     var connections = 1_000
 
     @Flag(help: "Omit the visitor who lists the products 20 times a second during orders and flash-sale.")

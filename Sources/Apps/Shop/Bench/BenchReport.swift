@@ -77,9 +77,9 @@ struct BenchReport: Codable, Sendable {
         sale = Sale(
             pieces: pieces, sold: sold, left: left,
             overtaken: paying.drop(while: \.isConfirmed).count(where: \.isConfirmed))
-        if sold != due { faults.append("\(sold) pieces were sold, and \(due) should have been") }
+        if sold != due { faults.append("\(sold) units were sold, and \(due) should have been") }
         if left != pieces - Int64(sold) {
-            faults.append("\(left) of \(pieces) pieces are left after \(sold) were sold")
+            faults.append("\(left) of \(pieces) units are left after \(sold) were sold")
         }
     }
 
@@ -99,16 +99,16 @@ struct BenchReport: Codable, Sendable {
         let lines = [
             "\(scenario.rawValue): \(buyers) buyers, \(model), \(seconds) s\n",
             TextTable.text([["", "count", "a second", "p50 ms", "p90 ms", "p99 ms", "max ms"]] + rows),
-            "\(totals.requests) requests: \(totals.refused) refused with 503, \(totals.unanswered) without an answer, "
+            "\(totals.requests) requests: \(totals.refused) rejected with 503, \(totals.unanswered) without a response, "
                 + "\(totals.rejected) orders rejected.",
             totals.missed > 0
                 ? "\(totals.missed) visits found no free buyer before the end, and have no latency." : nil,
             estimates.map { "Queued orders took \($0[1]) times the estimate (eight in ten: \($0[0]) to \($0[2]))." },
             sale.map {
-                "\($0.sold) of \($0.pieces) pieces were sold; no order was overtaken by more than \($0.overtaken)."
+                "\($0.sold) of \($0.pieces) units were sold; no order was overtaken by more than \($0.overtaken)."
             },
             audit.map { "The live auditor checked \($0.orders) orders, and reports \($0.breaches.count) breaches." },
-            booksAgree.map { $0 ? "The books agree." : "The books do not agree." },
+            booksAgree.map { $0 ? "Reconciliation passed." : "Reconciliation failed." },
         ]
         return (lines.compactMap(\.self) + faults.map { "FAULT: \($0)" }).joined(separator: "\n") + "\n"
     }

@@ -150,7 +150,7 @@ struct BenchRun: Sendable {
             StandardStream.error.print(
                 "\(second) s: \(now.requests - last.requests) requests, \(now.accepted - last.accepted) orders accepted, "
                     + "\(now.confirmed - last.confirmed) confirmed, \(now.cancelled - last.cancelled) cancelled, "
-                    + "\(now.refused - last.refused) refused; \(now.accepted - now.confirmed - now.cancelled) open")
+                    + "\(now.refused - last.refused) rejected; \(now.accepted - now.confirmed - now.cancelled) open")
             last = now
         }
     }

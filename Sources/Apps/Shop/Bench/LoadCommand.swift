@@ -13,15 +13,15 @@ struct LoadCommand: AsyncParsableCommand {
         discussion: """
             Scenarios:
               orders      each buyer fills a cart, orders, waits for the end, and begins again
-              flash-sale  all buyers want one piece of one product, at the same moment
+              flash-sale  all buyers want one unit of one product, at the same moment
               boutique    the mix of Online Boutique's load generator: mostly browsing
 
-            Without --url it starts a shop of its own in a temporary folder, and audits its books at the end. With --url it \
+            Without --url it starts a shop of its own in a temporary directory, and audits its data at the end. With --url it \
             signs up buyers there and places real orders.
 
             Progress goes to standard error; a table, and a line of JSON, to standard output.
 
-            Exit status: 0; 1 if a promise of the shop was broken, or it cannot be reached; 64 for an invalid flag.
+            Exit status: 0; 1 if an invariant of the shop was violated, or it cannot be reached; 64 for an invalid flag.
             """)
 
     @OptionGroup var plan: BenchPlan

@@ -16,23 +16,23 @@ struct CartOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "How carts are kept: rows, or crdt, which merges them with those of other places.",
+            "How carts are stored: rows, or crdt, which merges them with other replicas.",
             discussion: "A change keeps the carts. Environment: SHOP_CARTS. Default: rows.", valueName: "kind"))
     var carts: String?
 
     @Option(
         help: ArgumentHelp(
-            "Where other places fetch the changes of carts.",
+            "The address at which other replicas fetch cart changes.",
             discussion: """
-                cart-2 uses the next port, and so on. Without --mesh, whoever reaches it can read all carts. \
-                Environment: SHOP_CART_LISTEN. Default: nowhere.
+                cart-2 uses the next port, and so on. Without --mesh, anyone who reaches it can read all carts. \
+                Environment: SHOP_CART_LISTEN. Default: none.
                 """, valueName: "host:port"))
     var cartListen: String?
 
     @Option(
         help: ArgumentHelp(
-            "The --cart-listen of every other place.",
-            discussion: "Join the instances of one place with +. Environment: SHOP_CART_PEERS. Default: none.",
+            "The --cart-listen of every other replica.",
+            discussion: "Join the instances of one replica with +. Environment: SHOP_CART_PEERS. Default: none.",
             valueName: "host:port,…"))
     var cartPeers: String?
 
@@ -76,7 +76,7 @@ struct CartReplication: Sendable, Equatable {
         }
         guard kind?.text.lowercased() == "crdt" else {
             guard let name = (listen ?? peers)?.name else { return nil }
-            throw ValidationError("\(name): only CRDTs are shared between places; set --carts crdt")
+            throw ValidationError("\(name): only CRDTs are shared between replicas; set --carts crdt")
         }
         self.listen = try listen.map { try Self.address($0.text[...], from: $0.name) }
         guard let (text, name) = peers else { return }
@@ -88,7 +88,7 @@ struct CartReplication: Sendable, Equatable {
         }
         let all = self.peers.flatMap(\.addresses)
         guard self.peers.count <= Self.maxPeers, Set(all).count == all.count else {
-            throw ValidationError("\(name): name at most \(Self.maxPeers) places, and each address once")
+            throw ValidationError("\(name): name at most \(Self.maxPeers) replicas, and each address once")
         }
     }
 

@@ -11,7 +11,7 @@ struct ClusterCommand: AsyncParsableCommand {
             on this machine. A process that ends is restarted. Any one of them can be killed (`kill -9`): the others \
             complete the open orders. While a gateway is down, use the other one.
 
-            All state is in the data folder: the databases, which the two instances of a service share; the logs of the \
+            All state is in the data directory: the databases, which the two instances of a service share; the logs of the \
             processes in logs/; the data of the nodes in control-plane/. Check it with `shop audit` after the cluster has \
             stopped. Ctrl-C (SIGINT) or SIGTERM stops all processes; they also end if this one is killed.
 
@@ -46,13 +46,13 @@ struct ClusterCommand: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "The data folder; created if missing.",
-            discussion: "Environment: SHOP_DATA. Default: ./shop-cluster-data.", valueName: "folder"))
+            "The data directory; created if missing.",
+            discussion: "Environment: SHOP_DATA. Default: ./shop-cluster-data.", valueName: "directory"))
     var data: String?
 
     @Option(
         help: ArgumentHelp(
-            "The executable of the nodes.", discussion: "Default: `apus` in the folder of this executable.",
+            "The executable of the nodes.", discussion: "Default: `apus` in the directory of this executable.",
             valueName: "path"))
     var apus: String?
 

@@ -105,10 +105,10 @@ enum ClusterProcess {
             return try await FileLock(data.appending(path: "cluster.lock").path(percentEncoded: false))
         } catch let held as FileLock.HeldError {
             throw AppError(
-                "another cluster is using the data folder \(path) (process \(held.owner)); stop it, or "
-                    + "choose another folder with --data")
+                "another cluster is using the data directory \(path) (process \(held.owner)); stop it, or "
+                    + "choose another directory with --data")
         } catch {
-            throw AppError("cannot use the data folder \(path): \(error)")
+            throw AppError("cannot use the data directory \(path): \(error)")
         }
     }
 }

@@ -6,8 +6,8 @@ struct BackupCommand: AsyncParsableCommand {
         commandName: "backup",
         abstract: "Copy all data of a shop as of one moment, also while it runs.",
         discussion: """
-            Writes a new folder with the rows of all services and partitions, the keys, and the settings of the data folder's registry. \
-            It appears complete or not at all, and can be restored to files or to PostgreSQL. Keep it secret.
+            Writes a new directory with the rows of all services and partitions, the keys, and the settings of the data \
+            directory's registry. It appears complete or not at all, and can be restored to files or to PostgreSQL. Keep it secret.
 
             Mails and messages that have left the outbox are not included. For a control plane, use \
             `apus ctl snapshot save`.
@@ -15,7 +15,7 @@ struct BackupCommand: AsyncParsableCommand {
             Exit status: 0 if the backup is complete; 1 if there is none (one line says why); 64 for an invalid flag.
             """)
 
-    @Option(help: ArgumentHelp("The folder of the backup; it must be new or empty.", valueName: "folder"))
+    @Option(help: ArgumentHelp("The directory of the backup; it must be new or empty.", valueName: "directory"))
     var to: String
 
     @OptionGroup var source: DataOptions

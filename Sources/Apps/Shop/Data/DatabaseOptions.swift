@@ -18,7 +18,7 @@ struct DatabaseOptions: ParsableArguments {
             "The PostgreSQL database: postgres://user:password@host:5432/name.",
             discussion: """
                 Prefer the environment, which other users cannot see: SHOP_DATABASE. A bare postgres:// stands for \
-                DATABASE_URL or the PG… variables. Default: SQLite files in the data folder.
+                DATABASE_URL or the PG… variables. Default: SQLite files in the data directory.
                 """, valueName: "url"))
     var database: String?
 
@@ -30,14 +30,15 @@ struct DatabaseOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "The folder of payment.key and order.key.", discussion: "Environment: SHOP_KEYS. Default: the data folder.",
-            valueName: "folder"))
+            "The directory of payment.key and order.key.",
+            discussion: "Environment: SHOP_KEYS. Default: the data directory.",
+            valueName: "directory"))
     var keys: String?
 
     @Option(
         help: ArgumentHelp(
-            "Keep the orders on so many databases, 1 to 16; the data remembers it, and it cannot be changed again.",
-            discussion: "Environment: SHOP_ORDER_SHARDS. Default: as the data says, and 1 for a new shop.",
+            "The number of order shards, 1 to 16. It is stored with the data, and cannot be changed again.",
+            discussion: "Environment: SHOP_ORDER_SHARDS. Default: the stored number, and 1 for a new shop.",
             valueName: "count"))
     var orderShards: String?
 
@@ -54,7 +55,7 @@ struct DatabaseOptions: ParsableArguments {
         help: ArgumentHelp(
             "Partition carts, stock, payments and orders by buyer, so that `shop reshard` can add servers.",
             discussion: """
-                Stop all processes of an existing shop first. The data remembers it, and earlier releases cannot use it \
+                Stop all processes of an existing shop first. This is permanent, and earlier releases cannot use it \
                 afterwards. Environment: SHOP_PARTITIONED=1.
                 """))
     var partitioned: Bool = false
@@ -70,7 +71,7 @@ struct DatabaseOptions: ParsableArguments {
 struct DataOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "The data folder.", discussion: "Environment: SHOP_DATA. Default: ./shop-data.", valueName: "folder"))
+            "The data directory.", discussion: "Environment: SHOP_DATA. Default: ./shop-data.", valueName: "directory"))
     var data: String?
 
     @OptionGroup var database: DatabaseOptions
@@ -78,13 +79,14 @@ struct DataOptions: ParsableArguments {
     func settings() throws -> RunSettings {
         guard database.orderShards == nil else {
             throw ValidationError(
-                "--order-shards: only `shop run` and `shop cluster` set it; the data says how many it has")
+                "--order-shards: only `shop run` and `shop cluster` set it; the number is stored with the data")
         }
         guard !database.upgradeData else {
             throw ValidationError("--upgrade-data: only `shop run` and `shop cluster` upgrade the data")
         }
         guard !database.partitioned else {
-            throw ValidationError("--partitioned: only `shop run` and `shop cluster` set it; the data remembers it")
+            throw ValidationError(
+                "--partitioned: only `shop run` and `shop cluster` set it; it is stored with the data")
         }
         return try RunSettings(
             flags: .init(data: data, database: database.given),

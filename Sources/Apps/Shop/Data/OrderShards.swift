@@ -120,7 +120,7 @@ struct OrderShards: Sendable {
     func place(of user: String) throws -> (index: Int, slot: Int) {
         let key = user <= plan.lastBuyer ? "" : user
         guard let name = try set.shardName(for: key), let index = Self.names(plan.count).firstIndex(of: name) else {
-            throw SQLError(.unavailable, "the shard of this buyer has not answered yet, or is not believed")
+            throw SQLError(.unavailable, "the shard of this buyer has not responded yet, or is not trusted")
         }
         return (index, try set.layout.slot(of: key))
     }

@@ -4,9 +4,9 @@ import ArgumentParser
 struct RestoreCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "restore",
-        abstract: "Restore a backup to an empty data folder or PostgreSQL database.",
+        abstract: "Restore a backup to an empty data directory or PostgreSQL database.",
         discussion: """
-            Never overwrites the data of a shop. The keys and settings go to the data folder. Orders that were open in \
+            Never overwrites the data of a shop. The keys and settings go to the data directory. Orders that were open in \
             the backup continue at the next start, and all sessions end. If a restore is interrupted, run it again.
 
             All partitions are restored to the same location, unless --partition names another.
@@ -14,7 +14,7 @@ struct RestoreCommand: AsyncParsableCommand {
             Exit status: 0 if all is restored; 1 if not (one line says why); 64 for an invalid flag.
             """)
 
-    @Option(help: ArgumentHelp("The folder that `shop backup` wrote.", valueName: "folder"))
+    @Option(help: ArgumentHelp("The directory that `shop backup` wrote.", valueName: "directory"))
     var from: String
 
     @OptionGroup var target: DataOptions

@@ -66,7 +66,7 @@ extension RunSettings {
         upgradesData = try Self.isOn(
             flags.upgradeData, "--upgrade-data", environment, "SHOP_UPGRADE_DATA", meaning: "upgrade the data")
         if let (text, name) = Self.pick(flags.keys, "--keys", environment, "SHOP_KEYS", exactly: true) {
-            guard !text.isEmpty else { throw ValidationError("\(name): the path of a folder is missing") }
+            guard !text.isEmpty else { throw ValidationError("\(name): the path of a directory is missing") }
             keys = URL(filePath: text, directoryHint: .isDirectory)
         }
     }

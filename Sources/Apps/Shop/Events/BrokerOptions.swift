@@ -8,7 +8,7 @@ struct BrokerOptions: ParsableArguments {
             "The broker for the events of orders: amqp://user:password@host:5672/vhost.",
             discussion: """
                 Prefer the environment, which other users cannot see: SHOP_BROKER. Default: a log of each mail \
-                instance in the data folder.
+                instance in the data directory.
                 """, valueName: "url"))
     var broker: String?
 }

@@ -17,11 +17,11 @@ struct CommonOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Serve the console on this port of the loopback: traces, logs, metrics, alerts and settings.",
+            "Serve the console on this loopback port: traces, logs, metrics, alerts and settings.",
             discussion: """
                 auto takes \(ConsoleSettings.usualPort) if it is free, otherwise any. Every request is traced unless \
-                OTEL_TRACES_SAMPLER_ARG names a share. SHOP_RULES names further files of alert rules, with commas, \
-                and SHOP_RECEIVERS the file of who is told. Environment: SHOP_CONSOLE. Default: no console.
+                OTEL_TRACES_SAMPLER_ARG sets a ratio. SHOP_RULES names further files of alert rules, with commas, \
+                and SHOP_RECEIVERS the file of alert receivers. Environment: SHOP_CONSOLE. Default: no console.
                 """, valueName: "port"))
     var console: String?
 

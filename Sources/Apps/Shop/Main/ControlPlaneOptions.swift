@@ -6,7 +6,7 @@ struct ControlPlaneOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "The members of the control plane: `apus server` or etcd.",
-            discussion: "Separated by commas. Environment: SHOP_ENDPOINTS. Default: a registry in the data folder.",
+            discussion: "Separated by commas. Environment: SHOP_ENDPOINTS. Default: a registry in the data directory.",
             valueName: "url,…"))
     var endpoints: String?
 

@@ -11,14 +11,14 @@ struct RunCommand: AsyncParsableCommand {
             prints the URL, and an order to copy and paste. Ctrl-C (SIGINT) or SIGTERM stops it gracefully: requests in \
             flight are completed, and open orders continue at the next start.
 
-            All state is in the data folder: the databases, the mails and the registry. After a crash, start the \
-            shop on the same folder, and it resumes. With --database, the rows are on PostgreSQL instead.
+            All state is in the data directory: the databases, the mails and the registry. After a crash, start the \
+            shop on the same directory, and it resumes. With --database, the rows are on PostgreSQL instead.
 
-            Exit status: 0 after a signal; 1 if it cannot start (the port or the folder is in use, the folder is not \
+            Exit status: 0 after a signal; 1 if it cannot start (the port or the directory is in use, the directory is not \
             writable, or a file is damaged; one line says which); 64 for an invalid flag.
 
             With --endpoints, the registry, the settings and the revoked sessions are on a control plane (`apus server` \
-            or etcd). Then the shop can run as multiple processes on one data folder, each with its own instances; \
+            or etcd). Then the shop can run as multiple processes on one data directory, each with its own instances; \
             `shop cluster` starts all of them.
 
             With SHOP_FAULTS=1 in the environment, an operator can inject delays and failures into services \
@@ -49,8 +49,8 @@ struct RunCommand: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "The data folder; created if missing.", discussion: "Environment: SHOP_DATA. Default: ./shop-data.",
-            valueName: "folder"))
+            "The data directory; created if missing.", discussion: "Environment: SHOP_DATA. Default: ./shop-data.",
+            valueName: "directory"))
     var data: String?
 
     @Option(
@@ -94,7 +94,7 @@ struct RunCommand: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "The HTTP port of a single service; its RPC uses the next one, and the log of mail the third.",
+            "The HTTP port of a single service. RPC uses this port + 1, and the mail service's log this port + 2.",
             discussion: "Environment: SHOP_INTERNAL_PORT. Default: 0, which picks free ones.", valueName: "number"))
     var internalPort: String?
 

@@ -121,7 +121,7 @@ struct RunSettings: Sendable, Equatable {
         try readHealing(flags, environment)
         isInMesh = try Self.isOn(flags.mesh, "--mesh", environment, "SHOP_MESH", meaning: "in the mesh")
         if let (text, name) = Self.pick(flags.data, "--data", environment, "SHOP_DATA", exactly: true) {
-            guard !text.isEmpty else { throw ValidationError("\(name): the path of a folder is missing") }
+            guard !text.isEmpty else { throw ValidationError("\(name): the path of a directory is missing") }
             data = URL(filePath: text, directoryHint: .isDirectory)
         }
         try read(flags.database, environment)

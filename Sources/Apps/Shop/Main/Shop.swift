@@ -11,7 +11,7 @@ struct Shop: AsyncParsableCommand {
         abstract: "An order platform on Apus: seven services, a gateway and a dashboard.",
         discussion: """
             `shop` alone starts all of it in one process and prints how to place an order; `shop cluster` starts it as \
-            many processes. `shop audit` checks the books, `shop bench` the speed. `shop help run` and so on tell more.
+            many processes. `shop audit` checks the data, and `shop bench` measures the speed. See `shop help <subcommand>`.
             """,
         version: ApusVersion.text,
         subcommands: [

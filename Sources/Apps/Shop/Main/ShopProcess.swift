@@ -56,7 +56,7 @@ enum ShopProcess {
             return try settings.openConsole(
                 port: port, store: shop.runtime.store, additions: shop.consoleAdditions, logger: logger)
         } catch  where wish == .auto && settings.healing == nil {
-            logger.warning("going on without a console", metadata: ["error": "\(error)"])
+            logger.warning("continuing without a console", metadata: ["error": "\(error)"])
             return nil
         }
     }

@@ -27,7 +27,7 @@ struct BuyerLimits: Sendable, Equatable {
             } else {
                 flaw =
                     flaw
-                    ?? "'\(entry.trimmed.prefix(100))' is not product=pieces, with 1 or more pieces and each product once"
+                    ?? "'\(entry.trimmed.prefix(100))' is not product=units, with 1 or more units and each product once"
             }
         }
         return (limits, flaw)

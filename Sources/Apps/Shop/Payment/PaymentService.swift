@@ -69,7 +69,7 @@ final class PaymentService: Sendable {
             let verdict = try await verdict(on: card)
             if case let took = time.now() - start, took > Self.slowBank {
                 logger.warning(
-                    "the bank was slow to answer", metadata: ["milliseconds": "\(Int(took / .milliseconds(1)))"])
+                    "the bank was slow to respond", metadata: ["milliseconds": "\(Int(took / .milliseconds(1)))"])
             }
             let settlement = PaymentStore.Settlement(
                 request: order, verdict: verdict, ledgerID: Identifiers.next(at: clock), now: clock.milliseconds)

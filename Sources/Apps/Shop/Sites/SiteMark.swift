@@ -45,7 +45,7 @@ struct SiteMark: Sendable, Equatable {
             else { return }
             throw AppError(
                 "\(site) has the data of a shop that is no site yet; list \(choice.name) first in \(choice.file), "
-                    + "or start it on an empty folder")
+                    + "or start it on an empty directory")
         }
     }
 

@@ -18,7 +18,7 @@ struct BenchCommand: AsyncParsableCommand {
               watch   write a key that --watchers watch; the latency is from the put to each event
               lease   renew a lease, one for each client
 
-            Clients share --conns connections. Prints the requests a second, and the median, 99th percentile and maximum of \
+            Clients share --conns connections. Prints the requests per second, and the median, 99th percentile and maximum of \
             the latency.
             """)
 
@@ -28,7 +28,7 @@ struct BenchCommand: AsyncParsableCommand {
 
     @Argument(help: "Operation: put, range, srange, txn, watch or lease.") var operation: Operation
     @Option(help: "Number of concurrent clients.") var clients = 64
-    @Option(help: "Number of connections; 0 for one a client, up to 16.") var conns = 0
+    @Option(help: "Number of connections; 0 for one per client, up to 16.") var conns = 0
     @Option(name: [.long, .customShort("d")], help: "Duration of each run.") var duration = "8s"
     @Option(help: "Warm-up before each run, not measured.") var warm = "1s"
     @Option(help: "Number of runs; the median run is printed at the end.") var runs = 3

@@ -8,7 +8,7 @@ struct LogsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "logs", abstract: "Print or follow the logs of all services.",
         discussion: """
-            Times are printed in UTC. In the text format, stack traces and further lines of a message follow it behind \
+            Times are printed in UTC. In the text format, stack traces and further lines of a message follow it after \
             a bar; JSON and CSV have one line for each record. --follow survives a restart of the console.
 
             Exit status: 1 if the console does not respond at startup; 64 for an invalid flag.

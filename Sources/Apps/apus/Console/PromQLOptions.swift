@@ -6,7 +6,7 @@ struct PromQLOptions: ParsableArguments {
     @Option(
         name: .customLong("promql-version"),
         help: ArgumentHelp(
-            "The version of Prometheus whose results queries and rules give.",
+            "The Prometheus version whose semantics queries and rules follow.",
             discussion: "In 3, a range excludes a sample at its start. The syntax of both is always accepted.",
             valueName: "2|3"))
     var number: String = PromQLVersion.v2.rawValue

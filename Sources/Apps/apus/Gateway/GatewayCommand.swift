@@ -31,7 +31,7 @@ struct GatewayCommand: AsyncParsableCommand {
 
     struct Run: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Serve the policy, and follow its changes.",
+            abstract: "Run the gateway, and reload its configuration when it changes.",
             discussion: "SIGHUP reloads it immediately. SIGTERM and SIGINT stop the gateway gracefully.")
 
         @Argument(help: PolicyOptions.filesHelp) var files: [String] = []
@@ -40,7 +40,7 @@ struct GatewayCommand: AsyncParsableCommand {
 
         func run() async throws {
             guard !(files + options.file).contains("-") else {
-                throw ValidationError("the standard input cannot be followed; give a file")
+                throw ValidationError("the standard input cannot be reloaded; give a file")
             }
             ApusObservability.bootstrap(service: "apus", instance: "gateway", logLevel: logLevel)
             let logger = Logger(label: "apus.gateway")
@@ -113,13 +113,13 @@ struct GatewayCommand: AsyncParsableCommand {
 
     struct Explain: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Say where a request would go, and why, without sending it.")
+            abstract: "Show where a request would be routed, and why, without sending it.")
 
-        @Argument(help: ArgumentHelp("Files and folders, if any, and then the URL.", valueName: "url")) var words:
+        @Argument(help: ArgumentHelp("Files and directories, if any, and then the URL.", valueName: "url")) var words:
             [String]
         @Option(name: [.customShort("X", allowingJoined: true), .long], help: "The method.") var request = "GET"
         @Option(name: [.customShort("H"), .long], help: "A header, like 'name: value'.") var header: [String] = []
-        @Option(help: "The name of the listener, if the URL's port does not tell.") var listener: String?
+        @Option(help: "The name of the listener, if the URL's port is ambiguous.") var listener: String?
         @OptionGroup var options: PolicyOptions
 
         func run() async throws {

@@ -12,19 +12,19 @@ import ServiceLifecycle
 
 /// Where `apus gateway` finds its policy and its services.
 struct PolicyOptions: ParsableArguments {
-    static let filesHelp: ArgumentHelp = "Policy files, and folders of them (gateway.yaml)."
+    static let filesHelp: ArgumentHelp = "Policy files, and directories of them (gateway.yaml)."
     static let silent = Logger(label: "apus.gateway") { _ in SwiftLogNoOpLogHandler() }
     /// For a check or an explanation. A running gateway waits for the store.
     private static let patience = Duration.seconds(5)
 
-    @Option(name: .shortAndLong, help: "A policy file or folder; can be repeated.") var file: [String] = []
+    @Option(name: .shortAndLong, help: "A policy file or directory; can be repeated.") var file: [String] = []
     @Option(
         help:
             "A file of the config center: application/file, or namespace/application/environment/file; can be repeated."
     )
     var published: [String] = []
-    @OptionGroup(title: "The mesh, which the gateway joins if it has a proof of identity") var mesh: MeshProofOptions
-    @OptionGroup(title: "The store, which is used only with --endpoints, APUS_ENDPOINTS, --published or in the mesh")
+    @OptionGroup(title: "Service mesh (only with a proof of identity)") var mesh: MeshProofOptions
+    @OptionGroup(title: "Control plane (only with --endpoints, APUS_ENDPOINTS, --published or in the mesh)")
     var connection: GlobalOptions
 
     func read(_ files: [String]) async throws -> (GatewayConfiguration, ServiceDirectory?) {
@@ -37,7 +37,7 @@ struct PolicyOptions: ParsableArguments {
                 if directory != nil {
                     group.addTask {
                         try await Task.sleep(for: Self.patience)
-                        throw ServerFlaw("the store did not answer within \(Self.patience); check --endpoints")
+                        throw ServerFlaw("the store did not respond within \(Self.patience); check --endpoints")
                     }
                 }
                 defer { group.cancelAll() }

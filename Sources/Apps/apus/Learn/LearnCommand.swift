@@ -6,12 +6,12 @@ struct LearnCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "learn",
         abstract: "Simulate and draw two-phase commit, three-phase commit, Paxos or Raft under faults.",
-        discussion: "Nothing is sent or stored. The help of each protocol has runs to begin with.",
+        discussion: "Nothing is sent or stored. The help of each protocol has examples.",
         subcommands: [TwoPhase.self, ThreePhase.self, Paxos.self, Consensus.self])
 
     struct TwoPhase: LessonCommand {
         static let configuration = CommandConfiguration(
-            commandName: "2pc", abstract: "Two-phase commit: never wrong, but it blocks when the coordinator dies.",
+            commandName: "2pc", abstract: "Two-phase commit: always safe, but blocks if the coordinator fails.",
             discussion: """
                 The nodes are the coordinator c and the participants p1, p2, …. The messages are \
                 \(Lesson.twoPhaseKinds.joined(separator: ", ")).
@@ -34,7 +34,7 @@ struct LearnCommand: ParsableCommand {
     struct ThreePhase: LessonCommand {
         static let configuration = CommandConfiguration(
             commandName: "3pc",
-            abstract: "Three-phase commit: goes on without the coordinator, but a partition can split it.",
+            abstract: "Three-phase commit: survives a coordinator failure, but is unsafe in a partition.",
             discussion: """
                 The nodes are the coordinator c and the participants p1, p2, …. The messages are \
                 \(Lesson.threePhaseKinds.joined(separator: ", ")).
@@ -64,7 +64,7 @@ struct LearnCommand: ParsableCommand {
     struct Paxos: LessonCommand {
         static let configuration = CommandConfiguration(
             commandName: "paxos",
-            abstract: "Paxos: never decides twice, but stands still in a duel or without a majority.",
+            abstract: "Paxos: always safe, but stalls with dueling proposers or without a majority.",
             discussion: """
                 The nodes are the proposers p1, p2, … and the acceptors a1, a2, …; with --decrees, the replicas n1, n2, …. \
                 The messages are \(Lesson.paxosKinds.joined(separator: ", ")); with --decrees also \
@@ -75,7 +75,7 @@ struct LearnCommand: ParsableCommand {
                   apus learn paxos --crash a2 --crash a3
                   apus learn paxos --decrees 3 --crash n1@after:accept:3
                 """)
-        @Option(help: "How many want their own value chosen: 1 to 5. (default: 2)") var proposers: Int?
+        @Option(help: "The number of proposers: 1 to 5. (default: 2)") var proposers: Int?
         @Option(help: "Multi-decree Paxos: agree on a log of this many commands, 1 to 20.") var decrees: Int?
         @Flag(help: "Proposers do not back off, and accept is slower than prepare.") var duel = false
         @OptionGroup var options: LearnOptions
@@ -84,7 +84,8 @@ struct LearnCommand: ParsableCommand {
             try require(proposers, in: 1...5, "--proposers")
             try require(decrees, in: 1...20, "--decrees")
             if proposers != nil, decrees != nil {
-                throw ValidationError("--proposers does not go with --decrees, where each of the --nodes proposes")
+                throw ValidationError(
+                    "--proposers cannot be combined with --decrees, where each of the --nodes proposes")
             }
             if duel, decrees == nil ? proposers == 1 : options.nodes == 1 {
                 throw ValidationError("--duel needs at least two proposers")
@@ -116,8 +117,8 @@ struct LearnCommand: ParsableCommand {
                   apus learn raft --partition n1@5 --heal 60
                   apus learn raft --duel
                 """)
-        @Option(help: "How many commands the log should get: 1 to 20.") var commands = 1
-        @Flag(help: "Ask before campaigning, as `apus server` does.") var preVote = false
+        @Option(help: "The number of commands to replicate: 1 to 20.") var commands = 1
+        @Flag(help: "Run a pre-vote before an election, as `apus server` does.") var preVote = false
         @Flag(help: "All nodes draw the same election timeouts.") var duel = false
         @OptionGroup var options: LearnOptions
 

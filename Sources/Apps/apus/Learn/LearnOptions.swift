@@ -5,7 +5,7 @@ import ArgumentParser
 struct LearnOptions: ParsableArguments {
     static let maxTick = 10_000
 
-    @Option(help: "How many participants, acceptors or replicas: 1 to 9.") var nodes = 3
+    @Option(help: "The number of participants, acceptors or replicas: 1 to 9.") var nodes = 3
     @Option(
         help: ArgumentHelp(
             "Crash a node; it keeps its disk.",
@@ -19,21 +19,22 @@ struct LearnOptions: ParsableArguments {
         help: ArgumentHelp(
             "Split the network.",
             discussion:
-                "c,p1 cuts these two off from the rest; c/p1 makes three groups. <when> counts anybody's messages.",
+                "c,p1 partitions these two from the rest; c/p1 makes three groups. <when> counts the messages of all nodes.",
             valueName: "groups@when"))
     var partition: [String] = []
     @Option(help: ArgumentHelp("End the partition.", valueName: "tick")) var heal: [Int] = []
     @Option(
         help: ArgumentHelp("Lose the first message of a kind, or the first to a node.", valueName: "message[:node]"))
     var lose: [String] = []
-    @Option(help: ArgumentHelp("Lose messages by chance.", valueName: "percent")) var loss: Int?
-    @Option(help: ArgumentHelp("Deliver messages twice by chance.", valueName: "percent")) var duplicate: Int?
+    @Option(help: ArgumentHelp("Lose messages with this probability.", valueName: "percent")) var loss: Int?
+    @Option(help: ArgumentHelp("Deliver messages twice with this probability.", valueName: "percent")) var duplicate:
+        Int?
     @Option(help: ArgumentHelp("Messages take up to this long, and overtake each other: 1 to 100.", valueName: "ticks"))
     var delay: Int?
     @Flag(help: "Draw a mix of all faults from the seed, and end them after a while.") var chaos = false
     @Flag(help: "Keep partitions, and losses and delays that look like one, out of --chaos.") var noPartitions = false
     @Option(help: "The same seed gives the same run.") var seed: UInt64 = 1
-    @Option(help: "Stop at this tick. By default a run goes on until it is over or stands still.") var ticks: Int?
+    @Option(help: "Stop at this tick. By default a run continues until it finishes or stalls.") var ticks: Int?
     @Flag(help: "Also draw the messages that repeat an earlier one.") var all = false
     @Flag(help: "Print a Mermaid sequence diagram.") var mermaid = false
 

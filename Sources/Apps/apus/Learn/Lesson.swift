@@ -125,7 +125,7 @@ struct Lesson {
         case .paxos where most * 2 <= voters.count, .multiPaxos where most * 2 <= voters.count,
             .raft where most * 2 <= voters.count:
             return """
-                A majority is away: a decision needs \(voters.count / 2 + 1) of \(voters.listed), and those that wait reach \
+                A majority is unavailable: a decision needs \(voters.count / 2 + 1) of \(voters.listed), and those that wait reach \
                 \(most) at most. A minority must not decide, because the others may be deciding something else.
                 """
         case .raft where isDuel:
@@ -135,8 +135,8 @@ struct Lesson {
                 """
         case .paxos where isDuel, .multiPaxos where isDuel:
             return """
-                The proposers duel: each one's prepare makes the acceptors reject the other's accept, and the loser answers \
-                with a higher ballot at once. Nothing wrong is decided, but nothing is decided. A random pause after a defeat \
+                The proposers duel: each one's prepare makes the acceptors reject the other's accept, and the loser retries \
+                with a higher ballot immediately. Nothing wrong is decided, but nothing is decided. A random backoff after a defeat \
                 ends it.
                 """
         default:

@@ -14,16 +14,17 @@ import ServiceLifecycle
 extension MeshCommand {
     struct Authority: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Sign the certificates of workloads.",
+            abstract: "Run a certificate authority for workloads.",
             discussion:
                 "All state is in the store, so any number of these can run. SIGTERM and SIGINT stop it gracefully.")
 
-        @Option(help: "The folder with authority.key.") var dir = KeyFiles.defaultFolder
+        @Option(help: "The directory with authority.key.") var dir = KeyFiles.defaultFolder
         @Option(help: "host:port to serve on, over TLS.") var listen = IdentitySettings.defaultAuthority
-        @Option(help: ArgumentHelp("A Unix socket, on which a process is known by its user.", valueName: "path"))
+        @Option(help: ArgumentHelp("A Unix socket, on which a process is identified by its user.", valueName: "path"))
         var socket: String?
-        @Option(help: "How long after its end a certificate can still be renewed.") var renewalGrace = "24h"
-        @Flag(help: "Take tokens of service accounts; the cluster is found as kubectl finds it.") var kubernetes = false
+        @Option(help: "How long after its expiry a certificate can still be renewed.") var renewalGrace = "24h"
+        @Flag(help: "Accept Kubernetes service account tokens; the cluster is found as kubectl finds it.")
+        var kubernetes = false
         @Option(help: ArgumentHelp("The same, with the cluster of this file.", valueName: "file")) var kubeconfig:
             String?
         @Option(help: "The audience that such a token must have.") var audience = "apus-mesh"

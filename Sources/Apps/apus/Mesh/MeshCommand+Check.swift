@@ -11,12 +11,12 @@ extension MeshCommand {
     struct Check: MeshPolicyCommand {
         static let configuration = CommandConfiguration(
             commandName: "check",
-            abstract: "Finds who speaks in clear, what is about to expire, and which rule never matches.",
+            abstract: "Find plaintext callers, upcoming expirations, and rules that never match.",
             discussion:
-                "The exit status is 0 if it finds nothing, 1 if it does, and 2 if the control plane does not answer.")
+                "The exit status is 0 if it finds nothing, 1 if it does, and 2 if the control plane does not respond.")
 
         @OptionGroup var window: ClearCallWindow
-        @Option(help: "Do not look for this; can be repeated.") var ignore: [MeshSurvey.Topic] = []
+        @Option(help: "Skip this check; can be repeated.") var ignore: [MeshSurvey.Topic] = []
         @OptionGroup(title: "The control plane") var connection: GlobalOptions
 
         func run(_ store: any CoordinationStore) async throws {

@@ -8,8 +8,9 @@ extension MeshCommand {
             abstract: "Create the trust domain: a root, an intermediate and the key of the authorities.",
             discussion: "Repeating it changes nothing. `apus mesh destroy` undoes it.")
 
-        @Option(help: "The first part of every id.") var trustDomain = SPIFFEID.defaultTrustDomain
-        @Option(help: "How long the certificate of a workload lives.") var certificateLife = "1h"
+        @Option(help: "The trust domain, which is the first part of every SPIFFE ID.") var trustDomain = SPIFFEID
+            .defaultTrustDomain
+        @Option(help: "The lifetime of a workload certificate.") var certificateLife = "1h"
         @OptionGroup var keys: KeyFiles
         @OptionGroup(title: "The store") var connection: GlobalOptions
 
@@ -17,7 +18,7 @@ extension MeshCommand {
             let life = try TopicOptions.duration(certificateLife, of: "--certificate-life")
             let settings = TrustSettings(name: trustDomain, certificateLife: life)
             guard try await domain.create(settings, folder: keys.dir, rootKey: keys.rootKey) else {
-                return "The trust domain \(trustDomain) is there already, and stays as it is."
+                return "The trust domain \(trustDomain) already exists, and is unchanged."
             }
             return """
                 Created the trust domain \(trustDomain).
@@ -32,9 +33,10 @@ extension MeshCommand {
         static let configuration = CommandConfiguration(
             abstract: "Undo `init`: remove the trust domain from the store, and its keys from the disk.",
             discussion:
-                "No certificate is renewed after it. It needs the authorities' key, so that it hits no other cluster.")
+                "No certificate is renewed after it. It needs the authorities' key, so that it cannot affect another cluster."
+        )
 
-        @Flag(help: "The keys are lost: change the store only.") var withoutKeys = false
+        @Flag(help: "Change only the store, for when the keys are lost.") var withoutKeys = false
         @OptionGroup var keys: KeyFiles
         @OptionGroup(title: "The store") var connection: GlobalOptions
 
@@ -48,8 +50,8 @@ extension MeshCommand {
         enum Part: String, CaseIterable, ExpressibleByArgument { case intermediate, root }
 
         static let configuration = CommandConfiguration(
-            abstract: "Replace the intermediate or the root, while traffic goes on.",
-            discussion: "The authorities finish the rollover of a root; `apus mesh roots` shows how far they are.")
+            abstract: "Replace the intermediate or the root without interrupting traffic.",
+            discussion: "The authorities finish the rollover of a root; `apus mesh roots` shows the progress.")
 
         @Argument(help: "What to replace.") var part: Part
         @OptionGroup var keys: KeyFiles

@@ -6,7 +6,7 @@ import ArgumentParser
 
 /// How far back calls in clear text count.
 struct ClearCallWindow: ParsableArguments {
-    @Option(help: "Calls in clear text count if they are this recent; up to 1h.") var within = "5m"
+    @Option(help: "Consider plaintext calls within this period; up to 1h.") var within = "5m"
 
     var duration: Duration { GoDuration.parse(within) ?? .zero }
 
@@ -39,23 +39,25 @@ extension MeshPolicyCommand {
                 + "(\(document.policy.title)); `\(undo)` undoes it")
         let exceptions = listing.exceptions(toStrict: strict, in: namespace)
         if !exceptions.isEmpty {
-            print("narrower policies still \(strict ? "accept" : "refuse") clear text:\n\(exceptions.listed)")
+            print("narrower policies still \(strict ? "accept" : "reject") plaintext:\n\(exceptions.listed)")
         }
-        for line in listing.problems { tell("warning: a stored policy is wrong, and holds up its namespace: \(line)") }
+        for line in listing.problems {
+            tell("warning: a stored policy is invalid, and blocks updates of its namespace: \(line)")
+        }
     }
 }
 
 extension MeshCommand {
     struct Strict: MeshPolicyCommand {
         static let configuration = CommandConfiguration(
-            commandName: "strict", abstract: "Requires mutual TLS, if that leaves nobody out.",
+            commandName: "strict", abstract: "Require mutual TLS, unless that would lock out a caller.",
             discussion:
-                "Asks the workloads who calls them in clear. If anybody does, it lists them and changes nothing.")
+                "Asks the workloads for their plaintext callers. If there are any, it lists them and changes nothing.")
 
         @Option(name: .shortAndLong, help: "Only this namespace, not the whole mesh.") var namespace: MeshNamespace?
         @OptionGroup var window: ClearCallWindow
-        @Flag(help: "Even if callers are left out.") var force = false
-        @Flag(help: "Only report who would be left out.") var dryRun = false
+        @Flag(help: "Proceed even if callers are locked out.") var force = false
+        @Flag(help: "Only report who would be locked out.") var dryRun = false
         @OptionGroup(title: "The control plane") var connection: GlobalOptions
 
         func run(_ store: any CoordinationStore) async throws {
@@ -64,16 +66,18 @@ extension MeshCommand {
             let policies = try survey.stored.setting(strict: true, in: namespace).all
             let leftOut = survey.leftOut(by: policies, within: window.duration)
             if leftOut.isEmpty {
-                print("nobody is left out, by the last \(window.within) of \(survey.runningCount) running instances")
+                print(
+                    "no caller is locked out, based on the last \(window.within) of \(survey.runningCount) running instances"
+                )
             } else {
-                print("\(force && !dryRun ? "left out" : "would be left out"):\n\(leftOut.listed)")
+                print("\(force && !dryRun ? "left out" : "would be locked out"):\n\(leftOut.listed)")
             }
             let unaffected = survey.followersOfFiles(in: namespace)
             if !unaffected.isEmpty { print("not affected, as their policies come from files:\n\(unaffected.listed)") }
             guard leftOut.isEmpty || force else {
                 throw ServerFlaw(
                     "nothing was changed. Give these callers a sidecar and try again after \(window.within), or with a "
-                        + "shorter --within; --force leaves them out")
+                        + "shorter --within; --force locks them out")
             }
             if !dryRun { try await set(strict: true, in: namespace, survey.stored, store: store) }
         }
@@ -81,7 +85,7 @@ extension MeshCommand {
 
     struct Permissive: MeshPolicyCommand {
         static let configuration = CommandConfiguration(
-            commandName: "permissive", abstract: "Accepts clear text beside mutual TLS again.")
+            commandName: "permissive", abstract: "Accept plaintext as well as mutual TLS again.")
 
         @Option(name: .shortAndLong, help: "Only this namespace, not the whole mesh.") var namespace: MeshNamespace?
         @OptionGroup(title: "The control plane") var connection: GlobalOptions

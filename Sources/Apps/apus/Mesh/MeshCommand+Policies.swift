@@ -82,11 +82,13 @@ extension MeshCommand {
     struct Apply: MeshPolicyCommand {
         static let configuration = CommandConfiguration(
             commandName: "apply",
-            abstract: "Stores Istio's security policies and extensionProviders: all, or none.")
+            abstract: "Store Istio security policies and extensionProviders atomically.")
 
-        @Argument(help: "YAML or JSON files, folders of them, or - for the standard input.") var files: [String] = []
+        @Argument(help: "YAML or JSON files, directories of them, or - for the standard input.") var files: [String] =
+            []
         @Option(name: .shortAndLong, help: "The same, as kubectl takes it; can be repeated.") var file: [String] = []
-        @Option(name: .shortAndLong, help: "For policies that name none (default).") var namespace: MeshNamespace?
+        @Option(name: .shortAndLong, help: "The namespace of policies that name none (default).") var namespace:
+            MeshNamespace?
         @Flag(help: "Only check the files; needs no control plane.") var dryRun = false
         @OptionGroup(title: "The control plane") var connection: GlobalOptions
 
@@ -104,19 +106,20 @@ extension MeshCommand {
             let listing = try await policies.list()
             for line in listing.shadowed + listing.missingProviders { tell("warning: \(line)") }
             for line in listing.problems {
-                tell("warning: a stored policy is wrong, and holds up its namespace: \(line)")
+                tell("warning: a stored policy is invalid, and blocks updates of its namespace: \(line)")
             }
         }
     }
 
     struct Delete: MeshPolicyCommand {
         static let configuration = CommandConfiguration(
-            commandName: "delete", abstract: "Removes policies: all, or none.",
+            commandName: "delete", abstract: "Remove policies atomically.",
             usage: "apus mesh delete KIND [NAMESPACE/]NAME…\napus mesh delete FILE…")
 
         @Argument(help: "A kind and names, or the files that were applied.") var words: [String] = []
         @Option(name: .shortAndLong, help: "A file that was applied; can be repeated.") var file: [String] = []
-        @Option(name: .shortAndLong, help: "For policies that name none (default).") var namespace: MeshNamespace?
+        @Option(name: .shortAndLong, help: "The namespace of policies that name none (default).") var namespace:
+            MeshNamespace?
         @OptionGroup(title: "The control plane") var connection: GlobalOptions
 
         func run(_ store: any CoordinationStore) async throws {
@@ -138,7 +141,7 @@ extension MeshCommand {
 
     struct Get: MeshPolicyCommand {
         static let configuration = CommandConfiguration(
-            commandName: "get", abstract: "Prints the stored policies, as YAML that `apus mesh apply` takes.")
+            commandName: "get", abstract: "Print the stored policies as YAML that `apus mesh apply` accepts.")
 
         @Argument(help: "Only of this kind.") var kind: String?
         @Argument(help: "Only this one: NAME or NAMESPACE/NAME.") var name: String?

@@ -8,7 +8,7 @@ extension MeshCommand {
             discussion: "  APUS_MESH_TOKEN=$(apus mesh token shop/order)")
 
         @Argument(help: Account.help) var account: Account
-        @Option(help: "How long it can wait for its use.") var ttl = "1h"
+        @Option(help: "How long the token is valid.") var ttl = "1h"
         @OptionGroup(title: "The store") var connection: GlobalOptions
 
         func run(_ domain: TrustDomain) async throws -> String {
@@ -47,14 +47,14 @@ extension MeshCommand {
 
     struct Revoke: TrustCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Renew none of the certificates that an identity has now, and void its join tokens.")
+            abstract: "Stop renewing the current certificates of an identity, and invalidate its join tokens.")
 
         @Argument(help: Account.help) var account: Account
         @OptionGroup(title: "The store") var connection: GlobalOptions
 
         func run(_ domain: TrustDomain) async throws -> String {
             let id = try await domain.revoke(namespace: account.namespace, account: account.name)
-            return "Workloads of \(id) must prove themselves anew. Their certificates stay valid until they expire."
+            return "Workloads of \(id) need a new proof of identity. Their certificates stay valid until they expire."
         }
     }
 }

@@ -38,7 +38,7 @@ extension MeshCommand {
     struct KeyFiles: ParsableArguments {
         static let defaultFolder = "apus-mesh"
 
-        @Option(help: "The folder with authority.key.") var dir = defaultFolder
+        @Option(help: "The directory with authority.key.") var dir = defaultFolder
         @Option(
             help: ArgumentHelp(
                 "The key of the root, which can be kept offline. (default: root.key in --dir)", valueName: "file"))

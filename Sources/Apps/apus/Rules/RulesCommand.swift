@@ -16,7 +16,8 @@ struct RulesCommand: ParsableCommand {
         subcommands: [Check.self, Test.self, Show.self])
 
     struct Check: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Read files, and report each mistake with its line.")
+        static let configuration = CommandConfiguration(
+            abstract: "Validate files, and report each error with its line.")
         @Argument(help: "Files of rules or service levels, or directories of them.") var files: [String] = []
         @Option(help: ArgumentHelp("An Alertmanager file.", valueName: "file")) var routing: String?
         @Flag(help: "Treat warnings about the Alertmanager file as errors.") var strict: Bool = false
@@ -69,7 +70,7 @@ struct RulesCommand: ParsableCommand {
 
     struct Show: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Print rules as one file for Prometheus, with service levels written out.")
+            abstract: "Print rules as one file for Prometheus, with service levels expanded.")
         @Argument(help: "Files of rules or service levels; without any, the built-in rules.") var files: [String] = []
 
         func run() throws {

@@ -33,7 +33,7 @@ struct ShardOptions: ParsableArguments {
         let places = try places()
         return { name in
             guard let place = places.first(where: { $0.name == name })?.place else {
-                throw SQLError(.cannotOpen, "the place of shard \(name) is missing; give --shard \(name)=PLACE")
+                throw SQLError(.cannotOpen, "the location of shard \(name) is missing; give --shard \(name)=PLACE")
             }
             guard place.contains(/:\/\/|@/) else {
                 // A mistyped path must not become a new, empty database.

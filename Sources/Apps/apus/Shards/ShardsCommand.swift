@@ -7,7 +7,7 @@ import Foundation
 struct ShardsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "shards", abstract: "Inspect, verify and rebalance database shards online.",
-        discussion: "Exit status: 0 if all is well; 1 if not; 64 for an invalid flag.",
+        discussion: "Exit status: 0 on success; 1 on failure; 64 for an invalid flag.",
         subcommands: [
             Show.self, Check.self, Create.self, Add.self, Remove.self, Spread.self, Move.self, Resume.self, Accept.self,
         ], defaultSubcommand: Show.self)
@@ -16,7 +16,7 @@ struct ShardsCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(abstract: "List the shards, their slots and unfinished moves.")
 
         @OptionGroup var options: ShardOptions
-        @Option(help: "Only say which slot and shard this key has.") var key: String?
+        @Option(help: "Show only the slot and shard of this key.") var key: String?
 
         func work() async throws {
             let shards = try await options.open()
@@ -54,13 +54,13 @@ struct ShardsCommand: AsyncParsableCommand {
 
     struct Create: ShardsLeaf {
         static let configuration = CommandConfiguration(
-            abstract: "Make shards of databases that have the tables; a single one may have rows, and is adopted.")
+            abstract: "Create shards from databases that have the tables. A single database may already have rows.")
 
         @OptionGroup var options: ShardOptions
         @Option(help: ArgumentHelp("A table and the column of its key; parents first.", valueName: "table:key"))
         var table: [String]
         @Flag(help: "The keys are integers, not texts.") var integerKeys = false
-        @Option(help: "The slots that keys are hashed into (256).") var slots: Int?
+        @Option(help: "The number of hash slots (256).") var slots: Int?
         @Option(parsing: .unconditionalSingleValue, help: "Shard by range: the first key of a further slot; repeat it.")
         var bound: [String] = []
         @Option(parsing: .unconditionalSingleValue, help: "A key that gets a slot of its own; repeat it.")
@@ -102,7 +102,7 @@ struct ShardsCommand: AsyncParsableCommand {
     }
 
     struct Remove: ShardsLeaf {
-        static let configuration = CommandConfiguration(abstract: "Forget a shard that has no slots any more.")
+        static let configuration = CommandConfiguration(abstract: "Remove a shard that no longer has slots.")
 
         @Argument(help: "Its name, which cannot be used again.") var name: String
         @OptionGroup var options: ShardOptions
@@ -137,7 +137,7 @@ struct ShardsCommand: AsyncParsableCommand {
 
     struct Resume: ShardsLeaf {
         static let configuration = CommandConfiguration(
-            abstract: "Complete the slots that an interrupted move had begun.")
+            abstract: "Finish moving the slots that an interrupted move had started.")
 
         @Flag(help: "Remove old rows although they differ from the new ones.") var unverified = false
         @OptionGroup var options: ShardOptions
@@ -147,7 +147,7 @@ struct ShardsCommand: AsyncParsableCommand {
 
     struct Accept: ShardsLeaf {
         static let configuration = CommandConfiguration(
-            abstract: "Use a shard that was restored from a copy, and give up what it was written since.")
+            abstract: "Accept a shard that was restored from a backup, and lose the writes made since.")
 
         @Argument(help: "Its name.") var name: String
         @OptionGroup var options: ShardOptions

@@ -51,12 +51,12 @@ struct SidecarCommand: AsyncParsableCommand {
     var upstream: [String] = []
     @Option(help: "[host:]port for /livez, /readyz and /metrics. (default: any port)") var admin:
         SidecarSettings.Address?
-    @Flag(help: "Divert the connections of this network namespace by nftables.") var transparent = false
-    @Option(help: "Diverted connections to these ports are HTTP; commas between.") var httpPorts = "80"
+    @Flag(help: "Redirect the connections of this network namespace with nftables.") var transparent = false
+    @Option(help: "Treat redirected connections to these ports as HTTP; separated by commas.") var httpPorts = "80"
     @Option(help: ArgumentHelp("The Unix user of the command.", valueName: "user")) var runAs: String?
-    @Option(help: "A file or folder with VirtualServices and DestinationRules; can be repeated.")
+    @Option(help: "A file or directory with VirtualServices and DestinationRules; can be repeated.")
     var routes: [String] = []
-    @Option(help: "A file or folder with policies, instead of those of `apus mesh apply`; can be repeated.")
+    @Option(help: "A file or directory with policies, instead of those of `apus mesh apply`; can be repeated.")
     var policy: [String] = []
 
     @OptionGroup var mesh: MeshProofOptions
@@ -111,7 +111,7 @@ struct SidecarCommand: AsyncParsableCommand {
         settings.isTransparent = transparent
         settings.httpPorts = Set(
             try httpPorts.split(separator: ",").map {
-                guard let port = UInt16($0) else { throw ValidationError("--http-ports: '\($0)' is no port") }
+                guard let port = UInt16($0) else { throw ValidationError("--http-ports: '\($0)' is not a port") }
                 return Int(port)
             })
         guard let drain = GoDuration.parse(drain) else {

@@ -14,14 +14,14 @@ struct BrokerCommand: AsyncParsableCommand {
             Programs reach it with RemoteBroker, and operators with `apus topic`. It has neither TLS nor \
             authentication: keep it in a private network.
 
-            Exit status: 0 after SIGINT or SIGTERM; 1 if the folder or the port cannot be used, or the disk fails; 64 for \
+            Exit status: 0 after SIGINT or SIGTERM; 1 if the directory or the port cannot be used, or the disk fails; 64 for \
             an invalid flag.
             """)
 
     /// For a disk that hangs.
     private static let shutdownLimit = Duration.seconds(15)
 
-    @Option(help: ArgumentHelp("The folder of the log; created if missing.", valueName: "folder"))
+    @Option(help: ArgumentHelp("The directory of the log; created if missing.", valueName: "directory"))
     var dataDir: String
     @Option(help: ArgumentHelp("The address to listen on; port 0 picks a free one.", valueName: "host:port"))
     var listen = BrokerPlace.defaultAddress
@@ -32,7 +32,7 @@ struct BrokerCommand: AsyncParsableCommand {
     }
 
     func validate() throws {
-        guard !dataDir.isEmpty else { throw ValidationError("--data-dir: the path of a folder is missing") }
+        guard !dataDir.isEmpty else { throw ValidationError("--data-dir: the path of a directory is missing") }
         _ = try address()
     }
 

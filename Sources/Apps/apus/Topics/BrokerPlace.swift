@@ -25,7 +25,7 @@ enum BrokerPlace {
         } else if isPath || FileManager.default.fileExists(atPath: text) {
             self = .folder(text)
         } else {
-            throw CtlFailure.arguments("--broker: use host:port, an amqp:// URL, or a folder such as ./messages")
+            throw CtlFailure.arguments("--broker: use host:port, an amqp:// URL, or a directory such as ./messages")
         }
     }
 
@@ -59,7 +59,7 @@ enum BrokerPlace {
         if let refusal = CtlInput.refusal(ofOpening: path) { throw CtlFailure(.error, refusal) }
         let names = (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
         guard names.contains(where: { $0.hasPrefix("topic-") || $0 == Installation.recordName }) else {
-            throw CtlFailure(.error, "\(path) holds no topics; name the folder of a log, or declare a topic")
+            throw CtlFailure(.error, "\(path) holds no topics; name the directory of a log, or declare a topic")
         }
     }
 }

@@ -7,16 +7,16 @@ extension TopicCommand {
         static let configuration = CommandConfiguration(
             commandName: "declare", abstract: "Create a topic, or a consumer group of it.",
             discussion: """
-                Without settings, what exists stays as it is. With them, a topic's retention or all settings of a group are \
+                Without settings, an existing one is unchanged. With them, a topic's retention or all settings of a group are \
                 replaced.
                 """)
         @Argument(help: "The topic.") var topic: String
         @Argument(help: "The group; without it, the topic is declared.") var group: String?
-        @Option(help: "Of a topic: 1 to 64, fixed from then on (4).") var partitions: Int?
-        @Option(help: "Of a topic: how long messages are kept; 0 for no limit (168h).") var maxAge: String?
-        @Option(help: "Of a topic: how many bytes are kept; 0 for no limit (0).") var maxBytes: Int?
-        @Option(help: "Of a group: deliveries until a message is a dead letter (5).") var maxAttempts: Int?
-        @Option(help: "Of a group: how long a delivery may take (30s).") var ackTimeout: String?
+        @Option(help: "The partitions of a topic, 1 to 64; cannot be changed later (4).") var partitions: Int?
+        @Option(help: "How long a topic keeps messages; 0 for no limit (168h).") var maxAge: String?
+        @Option(help: "How many bytes a topic keeps; 0 for no limit (0).") var maxBytes: Int?
+        @Option(help: "A group's maximum deliveries before a message is a dead letter (5).") var maxAttempts: Int?
+        @Option(help: "A group's acknowledgement timeout (30s).") var ackTimeout: String?
         @OptionGroup var options: TopicOptions
 
         private var hasTopicSettings: Bool { partitions != nil || maxAge != nil || maxBytes != nil }

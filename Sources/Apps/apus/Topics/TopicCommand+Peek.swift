@@ -7,11 +7,11 @@ extension TopicCommand {
     struct Peek: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "peek",
-            abstract: "Show the oldest messages that a group has not finished, and leave them there.",
+            abstract: "Show the oldest messages that a group has not acknowledged, without consuming them.",
             discussion: "The table shortens bodies; JSON has them whole. RabbitMQ shows only dead letters.")
         @OptionGroup var group: GroupArguments
         @Flag(help: "Show the group's dead letters, and why they failed.") var dead = false
-        @Option(help: "At most this many.") var limit = 10
+        @Option(help: "The maximum number of messages.") var limit = 10
         @OptionGroup var options: TopicOptions
 
         func run() async throws {

@@ -9,7 +9,7 @@ extension TopicCommand {
         @Argument(help: "The topic.") var topic: String
         @Argument(help: "The body; without it, all of standard input.") var body: String?
         @Option(help: "Messages with the same key are delivered in order.") var key: String?
-        @Option(help: "What consumers recognize a repetition by (a new one).") var id: String?
+        @Option(help: "The message ID, by which consumers detect duplicates (generated).") var id: String?
         @Option(help: "name=value; may be repeated.") var header: [String] = []
         @Option(help: "Deliver it this much later, such as 90s.") var delay: String?
         @OptionGroup var options: TopicOptions

@@ -27,7 +27,7 @@ extension TopicCommand {
             discussion: "The group gets everything from there on, and nothing before it. Not on RabbitMQ.")
         @OptionGroup var group: GroupArguments
         @Argument(help: "One of \(Self.positions).") var position: String
-        @Flag(help: "Move in the group's dead letters: to the end discards them.") var dead = false
+        @Flag(help: "Seek in the group's dead letters; seeking to the end discards them.") var dead = false
         @OptionGroup var options: TopicOptions
 
         func run() async throws {

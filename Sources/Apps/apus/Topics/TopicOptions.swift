@@ -8,7 +8,8 @@ import Foundation
 /// What every command below `apus ctl topic` takes.
 struct TopicOptions: ParsableArguments {
     @Option(
-        help: "host:port, an amqp:// URL, or the folder of a log that is not in use (\(BrokerPlace.defaultAddress)).")
+        help: "host:port, an amqp:// URL, or the directory of a log that is not in use (\(BrokerPlace.defaultAddress))."
+    )
     var broker: String?
     @Option(
         help: "A PEM file with the certificate and key that the broker requires, such as mesh/cluster.pem of a Shop.")
@@ -31,7 +32,7 @@ struct TopicOptions: ParsableArguments {
             throw CtlFailure(.badFeature, "unsupported output format '\(format)'; use table or json")
         }
         let timeout = try Self.duration(value(commandTimeout, "COMMAND_TIMEOUT") ?? "1m", of: "--command-timeout")
-        let doubt = access == .read ? "" : " (the command may have had its effect)"
+        let doubt = access == .read ? "" : " (the command may have taken effect)"
         do {
             let report = try await withBroker(creates: access == .create) { broker in
                 try await Deadline.within(timeout) { try await body(broker) }
@@ -43,7 +44,7 @@ struct TopicOptions: ParsableArguments {
             let message = error.message + (error.mayHaveHappened ? doubt : "")
             throw CtlFailure(error.code == .invalid ? .badArguments : .error, message)
         } catch let error as ResilienceError where error.code == .deadlineExceeded {
-            throw CtlFailure(.error, "no answer within the --command-timeout\(doubt)")
+            throw CtlFailure(.error, "no response within the --command-timeout\(doubt)")
         }
     }
 

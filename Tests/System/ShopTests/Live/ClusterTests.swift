@@ -45,7 +45,7 @@ extension LiveTests {
                     "Reconciliation passed")
             }
             for name in ["order-1", "order-2"] {
-                #expect(try !cluster.log(of: name).contains("the books do not agree"))
+                #expect(try !cluster.log(of: name).contains("reconciliation failed"))
             }
             try await Mails.check(in: cluster.data)
             try await theOperatorReachesEveryProcess(cluster)

@@ -14,7 +14,7 @@ extension LiveTests {
             try await shop.start()
             let second = try await LiveShop.run(["run", "--port", "0", "--data", shop.data])
             #expect(second.status == 1)
-            #expect(second.output.hasPrefix("shop: another shop is using the data folder \(shop.data)"))
+            #expect(second.output.hasPrefix("shop: another shop is using the data directory \(shop.data)"))
             #expect(second.output.contains("--data"))
             let early = try await shop.audit()
             #expect(early.status == 2)
@@ -62,10 +62,10 @@ extension LiveTests {
             arguments: [
                 (
                     ["run", "--port", "0", "--data", "FILE"], 1,
-                    "shop: cannot create the data folder FILE/: it is a file"
+                    "shop: cannot create the data directory FILE/: it is a file"
                 ),
                 (["run", "--port", "0", "--data", "FILE/x"], 1, "/x/: Not a directory"),
-                (["run", "--port", "0", "--data", "/proc/none"], 1, "cannot create the data folder /proc/none/"),
+                (["run", "--port", "0", "--data", "/proc/none"], 1, "cannot create the data directory /proc/none/"),
                 (["run", "--bogus"], 64, "Unknown option '--bogus'"),
                 (["frobnicate"], 64, "Unexpected argument 'frobnicate'"),
                 (["run", "--port", "http"], 64, "--port: 'http' is not a port"),
@@ -73,9 +73,9 @@ extension LiveTests {
                     ["run", "--host", "no.such.host.invalid", "--port", "0"], 1,
                     "cannot listen on no.such.host.invalid:0"
                 ),
-                (["audit", "--data", "FILE"], 2, "there is no folder FILE"),
-                (["audit", "--data", "/nowhere"], 2, "there is no folder /nowhere"),
-                (["audit", "--data", "/proc"], 2, "is not the data folder of a complete shop: it has no user.db"),
+                (["audit", "--data", "FILE"], 2, "there is no directory FILE"),
+                (["audit", "--data", "/nowhere"], 2, "there is no directory /nowhere"),
+                (["audit", "--data", "/proc"], 2, "is not the data directory of a complete shop: it has no user.db"),
                 (["audit", "--bogus"], 64, "Unknown option '--bogus'"),
             ] as [([String], Int32, String)])
         func mistakesAreNamed(_ arguments: [String], _ status: Int32, _ message: String) async throws {

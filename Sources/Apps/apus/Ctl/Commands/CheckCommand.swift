@@ -16,7 +16,7 @@ struct CheckCommand: ParsableCommand {
                 It passes if it reaches 90 % of the rate, no write takes more than 0.5 s, and the standard deviation is at most \
                 0.1 s. The keys that it wrote are deleted.
                 """)
-        @Option(help: "Writes a second: s (150), m (1000), l (8000) or xl (15000).") var load = "s"
+        @Option(help: "Writes per second: s (150), m (1000), l (8000) or xl (15000).") var load = "s"
         @Option(help: "Prefix of the keys to write.") var prefix = "/etcdctl-check-perf/"
         @Option(help: "Duration of the test.") var duration = "60s"
         @Flag(help: "Compact the history afterwards.") var autoCompact = false

@@ -30,7 +30,8 @@ struct DefragCommand: CtlLeaf {
     static let configuration = CommandConfiguration(
         commandName: "defrag", abstract: "Defragment the storage of each member.",
         discussion:
-            "An etcd member serves no requests meanwhile. `apus server` needs no defragmentation and returns at once.")
+            "An etcd member serves no requests meanwhile. `apus server` needs no defragmentation and returns immediately."
+    )
     @OptionGroup var scope: EndpointCommand.Scope
     @OptionGroup(title: "Global options") var global: GlobalOptions
 

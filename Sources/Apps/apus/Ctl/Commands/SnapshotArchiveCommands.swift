@@ -43,10 +43,10 @@ extension SnapshotCommand {
 
     struct Restore: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Create the data folder of a member of a new cluster from a snapshot.",
+            abstract: "Create the data directory of a member of a new cluster from a snapshot.",
             discussion: "Restore each member from the same file, then start it with the same flags.")
         @Argument(help: "Path of the snapshot.") var words: [String] = []
-        @Option(help: "Data folder, which must be empty or missing; NAME.etcd by default.") var dataDir: String?
+        @Option(help: "Data directory, which must be empty or missing; NAME.etcd by default.") var dataDir: String?
         @Option(help: "Name of the member.") var name = "default"
         @Option(help: "Members of the new cluster: NAME=URL,…") var initialCluster = "default=http://localhost:2380"
         @Option(help: "Token that distinguishes clusters with the same members.") var initialClusterToken =
@@ -94,7 +94,7 @@ extension SnapshotCommand {
             } catch {
                 throw CtlFailure(.error, "\(error)")
             }
-            print("\(settings.dataFolder) is the data folder of \(name)")
+            print("\(settings.dataFolder) is the data directory of \(name)")
         }
     }
 }

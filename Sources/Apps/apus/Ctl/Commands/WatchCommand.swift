@@ -29,7 +29,7 @@ struct WatchCommand: CtlLeaf {
     @Flag(help: "Print progress notifications from the server.") var progressNotify = false
     @Flag(
         name: [.long, .customShort("i")], inversion: .prefixedNo,
-        help: "Read watches from standard input, one a line: watch <key> [<range-end>].")
+        help: "Read watches from standard input, one per line: watch <key> [<range-end>].")
     var interactive = false
     @OptionGroup(title: "Global options") var global: GlobalOptions
 

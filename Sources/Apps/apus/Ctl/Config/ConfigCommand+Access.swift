@@ -9,7 +9,8 @@ extension ConfigCommand {
         static let configuration = CommandConfiguration(
             commandName: "grant",
             abstract:
-                "Set permissions in a namespace (* is all), which then needs a token. Prints a new holder's token.")
+                "Grant permissions in a namespace (* for all), which then requires a token. Prints a new holder's token."
+        )
 
         @Argument(help: "A person or program.") var holder: String
         @Argument(help: "Any of read, edit and publish, separated by commas.") var permissions: String
@@ -75,7 +76,7 @@ extension ConfigCommand {
         static let configuration = CommandConfiguration(
             commandName: "keygen", abstract: "Create a key file for secrets.")
 
-        @Argument(help: "It must not exist yet.") var file: String
+        @Argument(help: "The file to create; it must not exist.") var file: String
         @OptionGroup(visibility: .hidden) var global: GlobalOptions
 
         func run() throws {

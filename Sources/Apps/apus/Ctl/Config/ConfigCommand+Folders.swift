@@ -9,7 +9,7 @@ extension ConfigCommand {
 
         @Argument(
             help:
-                "With application/environment/name, application/name, or the files of a Spring Cloud Config repository."
+                "A directory with application/environment/name or application/name, or a Spring Cloud Config repository."
         )
         var folder: String
         @Option(help: "The suffixes of file names that are environments.") var environments = ConfigImport
@@ -31,9 +31,9 @@ extension ConfigCommand {
 
     struct Export: ConfigLeaf {
         static let configuration = CommandConfiguration(
-            commandName: "export", abstract: "Write the files of a namespace to a folder, except secret ones.")
+            commandName: "export", abstract: "Write the files of a namespace to a directory, except secret ones.")
 
-        @Argument(help: "Created if it does not exist.") var folder: String
+        @Argument(help: "The directory; created if it does not exist.") var folder: String
         @OptionGroup var common: Common
 
         func run(_ access: ConfigAccess) async throws {

@@ -8,7 +8,7 @@ extension ConfigCommand {
     struct List: ConfigLeaf {
         static let configuration = CommandConfiguration(commandName: "list", abstract: "List the files of a namespace.")
 
-        @Flag(help: "Of all namespaces.") var all = false
+        @Flag(help: "List all namespaces.") var all = false
         @OptionGroup var common: Common
 
         func run(_ access: ConfigAccess) async throws {
@@ -28,7 +28,7 @@ extension ConfigCommand {
         @Argument(help: "The application.") var application: String
         @Option(name: .shortAndLong, help: "The environment.") var environment = ConfigScope.standard
         @Option(help: "Its ID.") var instance: String?
-        @Option(help: "One of its tags; can be repeated.") var tag: [String] = []
+        @Option(help: "A tag of the instance; can be repeated.") var tag: [String] = []
         @OptionGroup var common: Common
 
         func run(_ access: ConfigAccess) async throws {
@@ -46,7 +46,7 @@ extension ConfigCommand {
         @OptionGroup var target: Target
         @Option(help: "An earlier version.") var version: Int?
         @Flag(help: "Its draft.") var draft = false
-        @Flag(help: "Its gray release.") var gray = false
+        @Flag(help: "Print its canary release.") var gray = false
         @OptionGroup var common: Common
 
         func run(_ access: ConfigAccess) async throws {
@@ -65,7 +65,7 @@ extension ConfigCommand {
             let text: String? = try await draft ? access.draft(of: path)?.text : file?.text
             guard let text else {
                 throw CtlFailure(
-                    .error, "there is no \(draft ? "draft of" : gray ? "gray release of" : "file") \(path)")
+                    .error, "there is no \(draft ? "draft of" : gray ? "canary release of" : "file") \(path)")
             }
             try show(["text": text], text: text)
         }
@@ -114,7 +114,7 @@ extension ConfigCommand {
         static let configuration = CommandConfiguration(
             commandName: "audit", abstract: "List who changed what in a namespace, newest first.")
 
-        @Option(help: "The most records.") var limit = 100
+        @Option(help: "The maximum number of records.") var limit = 100
         @OptionGroup var common: Common
 
         func run(_ access: ConfigAccess) async throws {

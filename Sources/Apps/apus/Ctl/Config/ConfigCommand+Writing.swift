@@ -66,13 +66,14 @@ extension ConfigCommand {
 
     struct Publish: ConfigFileLeaf {
         static let configuration = CommandConfiguration(
-            commandName: "publish", abstract: "Publish a file or its draft: to all instances, or as a gray release.")
+            commandName: "publish",
+            abstract: "Publish a file or its draft: to all instances, or as a canary (gray) release.")
 
         @OptionGroup var target: Target
         @Argument(help: "A local file, or - for the standard input; without one, the draft.") var file: String?
         @Option(help: "Only to instances with this tag; can be repeated.") var tag: [String] = []
         @Option(help: "Only to this instance; can be repeated.") var instance: [String] = []
-        @Option(help: "Only to this share of the instances.") var percent: Int?
+        @Option(help: "Only to this percentage of the instances.") var percent: Int?
         @Flag(help: "Encrypt the file from now on.") var secret = false
         @OptionGroup var change: Change
         @OptionGroup var common: Common
@@ -94,7 +95,7 @@ extension ConfigCommand {
 
     struct Promote: ConfigFileLeaf {
         static let configuration = CommandConfiguration(
-            commandName: "promote", abstract: "Give a gray release to all instances.")
+            commandName: "promote", abstract: "Promote a canary release to all instances.")
 
         @OptionGroup var target: Target
         @OptionGroup var change: Change
@@ -106,7 +107,7 @@ extension ConfigCommand {
     }
 
     struct Abort: ConfigFileLeaf {
-        static let configuration = CommandConfiguration(commandName: "abort", abstract: "Take a gray release back.")
+        static let configuration = CommandConfiguration(commandName: "abort", abstract: "Abort a canary release.")
 
         @OptionGroup var target: Target
         @OptionGroup var change: Change
@@ -133,7 +134,7 @@ extension ConfigCommand {
 
     struct Delete: ConfigFileLeaf {
         static let configuration = CommandConfiguration(
-            commandName: "delete", abstract: "Delete a file; its history stays.")
+            commandName: "delete", abstract: "Delete a file; its history is kept.")
 
         @OptionGroup var target: Target
         @OptionGroup var change: Change

@@ -11,7 +11,7 @@ struct ConfigCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "config", abstract: "Manage the live configuration of services.",
         discussion: """
-              apus config import ./settings                       publish a folder of files
+              apus config import ./settings                       publish a directory of files
               apus config set order limit 200 -m "for the sale"   change one item
               apus config publish order/db.yml db.yml --percent 10
               apus config promote order/db.yml
@@ -40,14 +40,14 @@ struct ConfigCommand: ParsableCommand {
     }
 
     struct Note: ParsableArguments {
-        @Option(name: .shortAndLong, help: "The reason, for the audit.") var message = ""
+        @Option(name: .shortAndLong, help: "The reason, for the audit log.") var message = ""
 
         var write: ConfigWrite { ConfigWrite(note: message) }
     }
 
     struct Change: ParsableArguments {
         @OptionGroup var note: Note
-        @Option(help: "Refuse unless the file is at this version (0: it must not exist).") var expect: Int?
+        @Option(help: "Fail unless the file is at this version (0: it must not exist).") var expect: Int?
 
         var write: ConfigWrite { ConfigWrite(note: note.message, expecting: expect) }
     }

@@ -29,7 +29,7 @@ struct ExportCommand: CtlLeaf {
     var check: String?
     @Option(help: .init("Shell command that makes the proxy read the new file.", valueName: "command")) var reload:
         String?
-    @Option(help: "Least time between two reloads.") var interval = "1s"
+    @Option(help: "Minimum time between reloads.") var interval = "1s"
     @Option(
         name: .customLong("directive"),
         help: .init("A line for each block, such as 'least_conn;'. Repeatable.", valueName: "line"))

@@ -12,7 +12,7 @@ struct UpstreamFile {
     init(path: String, check: String?, reload: String?) throws {
         (url, self.check, self.reload) = (URL(filePath: path).resolvingSymlinksInPath(), check, reload)
         guard FileManager.default.isWritableFile(atPath: url.deletingLastPathComponent().path) else {
-            throw CtlFailure(.error, "cannot write \(path): its folder is missing or read-only")
+            throw CtlFailure(.error, "cannot write \(path): its directory is missing or read-only")
         }
         _ = try read()
     }

@@ -48,10 +48,10 @@ extension ServerFlag {
             name: "proxy", kind: .choice(["off", "readonly", "on"]), standard: "off", section: .clustering,
             help: "Forward requests to a cluster.",
             effect: .refused(
-                "a node serves its own data, and would answer from an empty store; give clients the cluster's URLs")),
+                "a node serves its own data, and would respond from an empty store; give clients the cluster's URLs")),
         ServerFlag(
             name: "force-new-cluster", kind: .truth, standard: "false", section: .clustering,
             help: "Create a cluster of one node from its data.",
-            effect: .refused("restore a snapshot into a new data folder instead: `apus ctl snapshot restore`")),
+            effect: .refused("restore a snapshot into a new data directory instead: `apus ctl snapshot restore`")),
     ]
 }

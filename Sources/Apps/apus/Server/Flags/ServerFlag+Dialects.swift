@@ -10,11 +10,11 @@ extension ServerFlag {
         ServerFlag(
             name: "registry-token-file", kind: .text, standard: "", section: .dialects,
             help:
-                "Tokens for the clients of the registry, one a line. Without it, whoever reaches the port can change it."
+                "Tokens for the clients of the registry, one per line. Without it, anyone who reaches the port can change it."
         ),
         ServerFlag(
             name: "nacos-grpc", kind: .truth, standard: "false", section: .dialects,
-            help: "Also serve Nacos's gRPC, on the port of the dialects plus 1000."),
+            help: "Also serve Nacos's gRPC, on the port of the compatibility APIs plus 1000."),
         ServerFlag(
             name: "dns", kind: .text, standard: "", section: .dialects, help: "[HOST:]PORT for DNS, over UDP and TCP."),
         ServerFlag(
@@ -25,7 +25,7 @@ extension ServerFlag {
             help: "Name of the cluster for Consul's clients."),
         ServerFlag(
             name: "self-preservation", kind: .duration, standard: "5m", section: .dialects,
-            help: "How long to keep instances when many fall silent at once; 0 turns it off."),
+            help: "How long to keep instances when many miss their heartbeats together; 0 turns it off."),
         ServerFlag(
             name: "console", kind: .text, standard: "", section: .dialects, help: "[HOST:]PORT for the web console."),
         ServerFlag(

@@ -7,10 +7,10 @@ extension ServerFlag {
             help: "Name of this node, as in --initial-cluster."),
         ServerFlag(
             name: "data-dir", kind: .text, standard: "${name}.etcd", section: .member,
-            help: "Folder for the log and the snapshots. Created if missing, readable only by its owner."),
+            help: "Directory for the log and the snapshots. Created if missing, readable only by its owner."),
         ServerFlag(
             name: "wal-dir", kind: .text, standard: "", section: .member,
-            help: "Separate folder for the log.",
+            help: "Separate directory for the log.",
             effect: .none("the log is always in --data-dir")),
         ServerFlag(
             name: "listen-client-urls", kind: .urls, standard: "http://localhost:2379", section: .member,

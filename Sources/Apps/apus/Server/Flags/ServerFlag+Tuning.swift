@@ -21,7 +21,7 @@ extension ServerFlag {
             help: "Time without traffic after which a client is pinged; 0 for never."),
         ServerFlag(
             name: "grpc-keepalive-timeout", kind: .duration, standard: "20s", section: .tuning,
-            help: "Time after which a client that does not answer a ping is disconnected."),
+            help: "Time after which a client that does not respond to a ping is disconnected."),
         ServerFlag(
             name: "experimental-watch-progress-notify-interval", kind: .duration, standard: "10m", section: .tuning,
             help: "Time between progress notifications for watches that request them.",

@@ -33,7 +33,7 @@ struct ServerFlag: Sendable {
         case security = "TLS"
         case auth = "Users and roles"
         case monitoring = "Metrics and logs"
-        case dialects = "Dialects, console and config bus (not in etcd)"
+        case dialects = "Compatibility APIs, console and config bus (not in etcd)"
         case tuning = "Tuning"
         case ignored = "Accepted for compatibility with etcd, without effect"
     }
