@@ -2,7 +2,7 @@ import ApusObservability
 import Foundation
 
 extension TelemetrySettings {
-    /// Reads OpenTelemetry's `OTEL_…` variables; docs/guides/base/observability.md lists them. Without an endpoint there is no destination.
+    /// Reads OpenTelemetry's `OTEL_…` variables; docs/reference/variables.md lists them. Without an endpoint there is no destination.
     public init(environment: [String: String]) {
         self.init()
         var variables = Variables(all: environment)

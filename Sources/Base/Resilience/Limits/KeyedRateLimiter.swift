@@ -2,9 +2,9 @@ public import ApusPrimitives
 
 /// A rate limit for each key (a user, an address, a tenant), in bounded memory.
 ///
-/// A key that has all its permits is forgotten when its place is needed: nothing is lost by that. When `maxKeys` keys are
-/// in use, the calls of all further ones share one limiter until a place is free: no key ever gets more than its limit, and
-/// somebody who invents keys gets no more than one by it. A pure value, as `RateLimiter`; use `.gcra` for many keys.
+/// A key that has all its permits is evicted when its slot is needed. When `maxKeys` keys are in use, all further keys
+/// share one limiter until a slot is free, so inventing keys gains only that one limit. A key can get up to twice its limit
+/// once, when it moves from the shared limiter to its own. This is a pure value, like `RateLimiter`; use `.gcra` for many keys.
 public struct KeyedRateLimiter<Key: Hashable & Sendable>: Sendable {
     public private(set) var configuration: KeyedRateLimit
 
