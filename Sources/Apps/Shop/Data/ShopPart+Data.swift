@@ -69,7 +69,6 @@ extension DataLayout {
         terms.keysSetting = "--keys"
         terms.instanceSetting = "--number"
         terms.deployment = "shop"
-        terms.directory = "directory"
         backsUpMessages = false
         // The registry has the trust domain, which cannot be used without its keys.
         backupFiles = ["mesh/authority.key", "mesh/root.key", "mesh/policy.yaml"]

@@ -134,7 +134,7 @@ enum PlatformMetrics {
         "apus_workflow_stuck": "Workflow runs that cannot continue.",
         "apus_workflow_total": "Finished workflow runs.",
         "db_client_connection_wait_time_seconds": "Time spent waiting for a PostgreSQL connection.",
-        "etcd_disk_backend_commit_duration_seconds": "Duration of snapshot writes.",
+        "etcd_disk_backend_commit_duration_seconds": "Duration of log writes, because the log is also the database.",
         "etcd_disk_wal_fsync_duration_seconds": "Duration of log syncs.",
         "etcd_disk_wal_write_duration_seconds": "Duration of log writes, including the sync.",
         "etcd_network_peer_received_bytes_total": "Bytes received from peers.",
