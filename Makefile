@@ -72,7 +72,7 @@ help:
 	@echo '  bench-growth        memory, start time, audit and disk of the shop at 50,000 and 500,000 orders;  PACKAGE=DIRECTORY'
 	@echo '  bench-healing       faults, bad deploys, overload and a busy core under the healer;  HEALING_SEEDS="1 2 3" FAULT=deploy'
 	@echo '  bench-scale         the shop on 1, 2 and 4 partitions under equal CPU caps, and a resharding;  PROGRAMS=DIRECTORY'
-	@echo '  bench-sites         failover times of three sites, as root;  SITE_SEEDS="1 2 3"'
+	@echo '  bench-sites         order rate and failover times of three sites, as root;  SITE_SEEDS="1 2 3"'
 	@echo '  profile-orders      profile an order, as root'
 	@echo '  resilience-figures  simulate overload and faults with and without the policies'
 	@echo '  soak                put a long, steady load on the control plane, then on etcd;  SOAK_SECONDS=240'
@@ -274,12 +274,13 @@ bench-shards:
 	@scripts/prepare bench
 	Benchmarks/Data/shards/run.py
 
-# The pause when a shop becomes a site, and the switch times of three sites, on the packaged programs.
-bench-sites: package
+# The order rate of three sites, the pause when a shop becomes a site, and the failover times, on the packaged programs.
+bench-sites: unpacked
 	@scripts/prepare test
-	Tests/System/Packaging/sites.py --walk restart
-	Tests/System/Packaging/sites.py --walk rolling
-	Tests/System/Packaging/sites.py --seeds $(SITE_SEEDS)
+	Tests/System/SiteLab/rate.py --bin "$(UNPACKED)/bin"
+	Tests/System/SiteLab/lab.py --bin "$(UNPACKED)/bin" --walk restart
+	Tests/System/SiteLab/lab.py --bin "$(UNPACKED)/bin" --walk rolling
+	Tests/System/SiteLab/lab.py --bin "$(UNPACKED)/bin" --seeds $(SITE_SEEDS)
 
 # PostgreSQL beside pgbench, and the shop on both engines.
 bench-sql:
