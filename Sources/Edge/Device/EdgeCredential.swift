@@ -6,8 +6,8 @@ import Foundation
 /// Who somebody is in a fleet, the secret that proves it, and the public key that models are signed with.
 ///
 /// Each secret is derived from the center's and a name, so nothing is registered, and one secret tells nothing of
-/// another. A node can check the secrets of devices, and no others. Only the first operator has the key that signs.
-/// The secret of a replacement also depends on its random `serial`.
+/// another. A node can check the secrets of the devices of its group, and no others. Only the first operator has the
+/// key that signs. The secret of a replacement also depends on its random `serial`.
 public struct EdgeCredential: Sendable, Codable, CustomStringConvertible {
     public enum Role: String, Sendable, Codable, CaseIterable {
         case center, `operator`, node, device
@@ -21,6 +21,8 @@ public struct EdgeCredential: Sendable, Codable, CustomStringConvertible {
     public let name: String
     /// Distinguishes a replacement from the other credentials of its name; nil for the original.
     public private(set) var serial: String?
+    /// The group of a node or a device; nil for the default group. A device connects only to the nodes of its group.
+    public private(set) var group: String?
     /// The format of the file. Format 1 has no number and no serial, and is still written for originals.
     private var format: Int?
     private let secret: Data
@@ -60,7 +62,7 @@ public struct EdgeCredential: Sendable, Codable, CustomStringConvertible {
             throw EdgeError(.invalid, "cannot \(error)")
         }
         guard let read = try? JSONDecoder().decode(Self.self, from: Data(bytes)),
-            (try? EdgeName.check(read.name)) != nil, (try? EdgeName.check(read.serial ?? read.name)) != nil,
+            [read.name, read.serial, read.group].allSatisfy({ (try? EdgeName.check($0 ?? read.name)) != nil }),
             [read.secret, read.modelKey, read.deviceKey, read.signingKey].allSatisfy({
                 $0?.count ?? 32 == Self.keyBytes
             })
@@ -86,7 +88,22 @@ public struct EdgeCredential: Sendable, Codable, CustomStringConvertible {
         }
     }
 
-    /// A center issues credentials to operators, nodes and devices, a node to devices. A device's is valid at every node.
+    /// Returns an issuer for the nodes and devices of a group. A stolen node exposes only the devices of its own group.
+    ///
+    /// - Parameter group: a name like that of a node; nil returns this credential.
+    /// - Throws: `EdgeError` `.invalid` for a bad name; `.denied` unless this credential is a center's or belongs to the group.
+    public func issuer(forGroup group: String?) throws(EdgeError) -> EdgeCredential {
+        guard let group, group != self.group else { return self }
+        try EdgeName.check(group)
+        guard role == .center else {
+            throw EdgeError(.denied, "the credential of \(self) cannot issue credentials for the group \(group)")
+        }
+        var issuer: EdgeCredential = self
+        issuer.group = group
+        return issuer
+    }
+
+    /// A center issues credentials to operators, nodes and devices, and a node to the devices of its group.
     ///
     /// - Throws: `EdgeError` `.invalid` for a bad name; `.denied`.
     public func issue(_ role: Role, named name: String) throws(EdgeError) -> EdgeCredential {
@@ -116,13 +133,16 @@ public struct EdgeCredential: Sendable, Codable, CustomStringConvertible {
     private func issue(_ role: Role, named name: String, serial: String?) throws(EdgeError) -> EdgeCredential {
         try EdgeName.check(name)
         if let serial { try EdgeName.check(serial) }
-        let devices = self.role == .center ? Self.derive("devices", from: secret) : deviceKey
+        let devices =
+            self.role == .center ? Self.derive("devices" + (group.map { "/\($0)" } ?? ""), from: secret) : deviceKey
         guard let parent = role == .device ? devices : self.role == .center ? secret : nil, role != .center else {
             throw EdgeError(.denied, "the credential of \(self) cannot issue \(role) credentials")
         }
+        guard role != .operator || group == nil else { throw EdgeError(.invalid, "an operator has no group") }
         let label: String = Self.identity(role, name, serial)
         var issued = EdgeCredential(role, name, Self.derive(label, from: parent), modelKey: modelKey)
         issued.serial = serial
+        issued.group = group
         issued.format = serial == nil ? nil : Self.replacementFormat
         if role == .node { issued.deviceKey = devices }
         return issued
@@ -153,6 +173,9 @@ public struct EdgeCredential: Sendable, Codable, CustomStringConvertible {
 
     /// The name that it presents to a server: `role/name`, or `role/name/serial` for a replacement.
     package var identity: String { Self.identity(role, name, serial) }
+
+    /// Distinguishes this credential from all others without revealing its secret.
+    var fingerprint: [UInt8] { Array(Self.derive("fingerprint", from: secret)) }
 
     /// The key of its TLS connections.
     var sharedKey: [UInt8] { Array(Self.derive("tls", from: secret)) }

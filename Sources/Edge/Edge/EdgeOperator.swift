@@ -13,7 +13,7 @@ enum OperatorRequest: Codable {
     case reports(after: Int)
     case revocations
     case revoke(EdgeCredential.Role, name: String)
-    case replace(identity: String, proof: [UInt8])
+    case replace(identity: String, group: String?, proof: [UInt8])
 }
 
 /// Manages a fleet through the first of its centers that takes a connection.
@@ -104,7 +104,7 @@ public struct EdgeOperator: Sendable {
 
     /// Makes a credential from `EdgeCredential.reissue` the only valid one of its name. Its secret is not sent.
     public func replace(with replacement: EdgeCredential) async throws {
-        _ = try await ask(.replace(identity: replacement.identity, proof: replacement.proof))
+        _ = try await ask(.replace(identity: replacement.identity, group: replacement.group, proof: replacement.proof))
     }
 
     /// Returns the names that were revoked or replaced, sorted by subject.

@@ -87,6 +87,8 @@ struct EdgeProgramTests {
             ("revoke center center", "`apus edge keys`"), ("revoke car n", "'car' is not node, device or operator"),
             ("reissue node n", "File exists"), ("reissue node m --issuer n.key", "cannot issue node credentials"),
             ("reissue operator o --signing-key n.key", "does not have the key that signs"),
+            ("enroll device d --credential n.key --group g", "cannot issue credentials for the group g"),
+            ("reissue operator o --group g", "an operator has no group"),
         ]
         for (words, message) in cases {
             let outcome = try await edge(words)

@@ -22,6 +22,21 @@ struct EdgeSubject: ParsableArguments {
     }
 }
 
+/// The group of a new credential on the command line.
+struct EdgeGroupOption: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "The group of a node or a device. (default: the issuer's, which for center.key is the default group)",
+            discussion:
+                "Devices connect only to the nodes of their group, and a stolen node exposes only its own group.",
+            valueName: "name"))
+    var group: String?
+
+    func issuer(at path: String) throws -> EdgeCredential {
+        try EdgeCredential(contentsOf: path).issuer(forGroup: group)
+    }
+}
+
 extension EdgeCommand {
     struct Keys: ParsableCommand {
         static let configuration = CommandConfiguration(
@@ -46,7 +61,7 @@ extension EdgeCommand {
         static let configuration = CommandConfiguration(
             abstract: "Create the credential of a node, a device, or an operator who cannot sign models.",
             discussion: """
-                This needs no running center, and always gives the same credential for the same name. \
+                This needs no running center, and always gives the same credential for the same name and group. \
                 For a name that was revoked, use `apus edge reissue`.
                 """)
 
@@ -54,11 +69,12 @@ extension EdgeCommand {
         @Option(help: ArgumentHelp("The center's credential or, to enroll a device, a node's.", valueName: "file"))
         var credential = "center.key"
         @Option(help: ArgumentHelp("The file to create. (default: NAME.key)", valueName: "file")) var output: String?
+        @OptionGroup var group: EdgeGroupOption
 
         func run() throws {
             let role: EdgeCredential.Role = try subject.role
             let path: String = output ?? "\(subject.name).key"
-            try EdgeCredential(contentsOf: credential).issue(role, named: subject.name).write(to: path)
+            try group.issuer(at: credential).issue(role, named: subject.name).write(to: path)
             print("Wrote \(path).")
         }
     }
@@ -80,7 +96,8 @@ extension EdgeCommand {
             print("Revoked \(role)/\(subject.name). `apus edge reissue \(role) \(subject.name)` creates a replacement.")
             guard role == .node else { return }
             print(
-                "A stolen node credential can still enroll devices and pose as a node to them, until the fleet has new keys."
+                "If it was stolen, move the other nodes and the devices of its group to a new one with --group: "
+                    + "its file can still enroll devices in the old group, and pose as a node to them."
             )
         }
     }
@@ -98,13 +115,14 @@ extension EdgeCommand {
                 "For an operator: copy the key that signs models from this credential, which may be revoked.",
                 valueName: "file"))
         var signingKey: String?
+        @OptionGroup var group: EdgeGroupOption
         @OptionGroup var options: EdgeOperatorOptions
 
         func run() async throws {
             let role: EdgeCredential.Role = try subject.role
             let fleet: EdgeOperator = try options.fleet
             let signer: EdgeCredential? = try signingKey.map { try EdgeCredential(contentsOf: $0) }
-            let new = try EdgeCredential(contentsOf: issuer).reissue(role, named: subject.name, signingKeyOf: signer)
+            let new = try group.issuer(at: issuer).reissue(role, named: subject.name, signingKeyOf: signer)
             let path: String = output ?? "\(subject.name).key"
             // The file comes first, so that a failure to write it revokes nothing.
             try new.write(to: path)
@@ -115,6 +133,7 @@ extension EdgeCommand {
                 throw error
             }
             print("Wrote \(path), with the serial \(new.serial ?? ""). All earlier credentials of \(new) are revoked.")
+            if role != .operator { print("It belongs to the \(new.group.map { "group \($0)" } ?? "default group").") }
             if role == .operator, signer == nil { print("It cannot sign models; see --signing-key.") }
         }
     }

@@ -15,12 +15,15 @@ final class EdgeFolder: Sendable {
 
     private let installation: Installation
     private let folder: DiskFolder
+    private let fingerprint: [UInt8]
     /// Taken only on `thread`, so nobody waits for it.
     private let files: Locked<Files?>
     private let thread = BlockingQueue("apus.edge.disk")
     private let counts: Locked<(queued: Int, dropped: Int)>
 
-    init(_ path: String, settings: UplinkSettings) throws(EdgeError) {
+    /// - Parameter fingerprint: is saved after the copy, where release 0.1.0 reads nothing.
+    init(_ path: String, fingerprint: [UInt8], settings: UplinkSettings) throws(EdgeError) {
+        self.fingerprint = fingerprint
         guard !path.isEmpty else { throw EdgeError(.invalid, "the path of the data directory is empty") }
         installation = Self.installation(at: path, disk: settings.disk)
         folder = installation.folder
@@ -75,9 +78,15 @@ final class EdgeFolder: Sendable {
     }
 
     /// Nil if there is none or it is damaged: the next tier has it all.
+    ///
+    /// A copy with another fingerprint serves only until the next sync. It may have come from a stolen node, with a generation
+    /// that no genuine offer would ever reach.
     func readCopy() -> FleetOffer? {
-        guard var reader = read(Self.copyName) else { return nil }
-        return try? FleetOffer(from: &reader)
+        guard var reader = read(Self.copyName), var copy = try? FleetOffer(from: &reader),
+            let saved = try? reader.read(raw: reader.remaining)
+        else { return nil }
+        if !saved.elementsEqual(fingerprint) { copy.generation = 0 }
+        return copy
     }
 
     /// Unlike the copy, a damaged list is an error: a node without it would accept revoked devices while it is offline.
@@ -101,11 +110,12 @@ final class EdgeFolder: Sendable {
     }
 
     func save(_ copy: FleetCopy, _ revocations: RevocationList) async throws {
-        try await withQueue { [installation] _ in
+        try await withQueue { [installation, fingerprint] _ in
             if revocations.version > 0 || installation.folder.has(Self.revocationsName) {
                 try installation.replace(Self.revocationsName, with: DiskFrame.encodeHead(revocations.bytes))
             }
-            try installation.replace(Self.copyName, with: DiskFrame.encodeHead(ByteWriter.bytes(copy.whole.write)))
+            let bytes: [UInt8] = ByteWriter.bytes(copy.whole.write) + fingerprint
+            try installation.replace(Self.copyName, with: DiskFrame.encodeHead(bytes))
         }
     }
 

@@ -84,7 +84,7 @@ package final class EdgeLink: Sendable {
             return EdgeError(.unavailable, "the connection to \(address) failed: \(text)")
         }
         return EdgeError(
-            .denied, "\(address) does not accept this credential, which may belong to another fleet or tier")
+            .denied, "\(address) does not accept this credential, which may belong to another fleet, group or tier")
     }
 
     /// - Throws: `EdgeError`, which may be the other end's; `CancellationError`.

@@ -49,7 +49,8 @@ package final class EdgeUplink: Sendable {
         // A device lists the nearest node first; nodes spread over the centers.
         addresses = tier == .device ? try EdgeAddress.list(above) : try EdgeAddress.list(above).shuffled()
         dialer = try EdgeLink.Dialer(credential, shaper: settings.shaper)
-        folder = try EdgeFolder(path, settings: settings)
+        // A node keeps its generation with any credential: only centers give it one, and its devices depend on it.
+        folder = try EdgeFolder(path, fingerprint: tier == .device ? credential.fingerprint : [], settings: settings)
         cache = TierCache(tier: tier, maxBytes: settings.maxCacheBytes, time: settings.time)
         var saved = folder.readCopy()
         if !settings.holdsModel { saved?.updates = [] }

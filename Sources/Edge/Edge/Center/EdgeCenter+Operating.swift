@@ -29,9 +29,9 @@ extension EdgeCenter {
                 throw EdgeError(.invalid, "all credentials derive from the center's; to revoke it, create new keys")
             }
             try await revoke(credential.issue(role, named: name).description, except: nil, by: peer)
-        case .replace(let identity, let proof):
+        case .replace(let identity, let group, let proof):
             // A credential of another fleet must not displace one that works.
-            let new: EdgeCredential = try credential.authenticate(identity, proof: proof)
+            let new: EdgeCredential = try credential.issuer(forGroup: group).authenticate(identity, proof: proof)
             guard let serial = new.serial else {
                 throw EdgeError(.invalid, "this is the original credential of \(new), not a replacement")
             }
