@@ -17,7 +17,9 @@ struct SiteReplicaTests {
     private func tags(peers: [CRDTPeer]) async throws -> Tags {
         let database = try SQLiteDatabase.inMemory()
         try await database.migrate(Tags.migrations)
-        return Tags("tags", database: database, peers: peers, logger: .silent)
+        var settings: CRDTStoreSettings = CRDTStoreSettings()
+        settings.interval = .milliseconds(20)
+        return Tags("tags", database: database, peers: peers, settings: settings, logger: .silent)
     }
 
     @Test func `a replica is ready only when it has the data of a majority`() async throws {
@@ -62,7 +64,7 @@ struct SiteReplicaTests {
                 world.replaceStore(name, by: CountingStore(base: world.store(name), reads: reads))
                 world.start(name, settings: settings, exposing: [changes])
                 world.background { try await site.network.run() }
-                world.background { try await replica.replication(every: .milliseconds(20)).run() }
+                world.background { try await replica.replication().run() }
                 sites.append(site)
                 stores.append(store)
             }
@@ -83,7 +85,6 @@ struct SiteReplicaTests {
                 return sites[1].activity.lag(ofCopyAged: age) == .zero
             }
             try await stores[0].update("photo", .eventual) { set, change in set.insert("sea", at: change.replica) }
-            sites[0].activity.record()
             try await eventually(within: beforeResync) {
                 try await stores[1].value(of: "photo", .eventual).value.elements == ["sea"]
             }

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusConsistency
 import ApusConsole
 import ApusCoordination
 import ApusHosting
@@ -86,8 +85,7 @@ struct ShopPlatform: Sendable {
         app.run(services)
         var methods: [RPCService] = rpc.map { [$0] } ?? []
         if let site {
-            let replication: any Service = site.replica.replication(every: part.siteStoreSettings.interval)
-            app.run(site.services + [replication, site.replica])
+            app.run(site.services + [site.replica.replication(), site.replica])
             methods += site.rpc + site.replica.rpc
         }
         let faults = controls.faults?.middleware(for: part.rawValue, except: OperatorSettings.path)

@@ -22,6 +22,8 @@ extension ShopPart {
         var settings: CRDTStoreSettings = CRDTStoreSettings()
         // Accounts, carts and stock are also fetched on demand, but an order that is not copied yet can be lost.
         settings.interval = .milliseconds(self == .order ? 200 : self == .inventory ? 2_000 : 500)
+        // A call to a site that does not respond to probes fails without traffic, so a long backoff would save nothing.
+        settings.maxInterval = .seconds(1)
         return settings
     }
 }

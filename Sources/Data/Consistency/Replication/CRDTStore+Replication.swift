@@ -27,13 +27,24 @@ extension CRDTStore: Service {
 
     /// Follows the peers and collects what is dead, until graceful shutdown or cancellation.
     public func run() async throws {
+        await run(onUpdate: nil) { [self] peer in { try await self.catchUp(with: peer) } }
+    }
+
+    /// Works like `run()`, but lets the caller suspend the fetching.
+    ///
+    /// - Parameters:
+    ///   - onUpdate: is called after each `update` of this process that has changed a value.
+    ///   - makeIteration: returns the work that is repeated for a peer, which includes `catchUp(with:)`.
+    package func run(
+        onUpdate: (@Sendable () -> Void)?,
+        makeIteration: @escaping @Sendable (CRDTPeer) -> @Sendable () async throws -> Void
+    ) async {
+        observer.withLock { $0.onUpdate = onUpdate }
         await cancelWhenGracefulShutdown { [self] in
             await withDiscardingTaskGroup { group in
                 for peer in peers {
                     group.addTask { [self] in
-                        await repeating("fetching from \(peer.name)", every: settings.interval) {
-                            try await catchUp(with: peer)
-                        }
+                        await repeating("fetching from \(peer.name)", every: settings.interval, makeIteration(peer))
                     }
                 }
                 await repeating("collecting", every: Self.collectionInterval) { while try await collect() {} }

@@ -37,6 +37,10 @@ public final class CRDTStore<Value: CRDT>: Sendable {
         let seen: [Int64: Int64]
     }
 
+    struct Observer {
+        var onUpdate: (@Sendable () -> Void)?
+    }
+
     /// The database no longer has what this process has written to it.
     private struct RolledBack: Error {}
 
@@ -57,6 +61,7 @@ public final class CRDTStore<Value: CRDT>: Sendable {
     let contacts = Locked<[String: Contact]>([:])
     /// The cursor of the peer that has read furthest from this process.
     let furthestReader = Locked(ChangeCursor())
+    let observer: Locked<Observer> = Locked(Observer())
 
     /// - Parameters:
     ///   - name: the same at every place; letters and digits.
@@ -127,7 +132,10 @@ public final class CRDTStore<Value: CRDT>: Sendable {
                 if let number, !peers.isEmpty { try tables.noteUncopied(key, number: number) }
                 return (result, number)
             }
-            if let number = written.number { receipt.token = SessionToken([String(written.writer, radix: 36): number]) }
+            if let number = written.number {
+                receipt.token = SessionToken([String(written.writer, radix: 36): number])
+                observer.withLock { $0 }.onUpdate?()
+            }
             return Answer(written.result, receipt)
         }
     }

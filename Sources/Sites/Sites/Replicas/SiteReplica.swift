@@ -51,13 +51,13 @@ public final class SiteReplica: Service {
     private let progress: @Sendable () async throws -> ReplicationProgress
     private let caughtUpPeers: @Sendable () -> Set<String>
     private let fetch: @Sendable (CRDTPeer) async throws -> Void
-    private let collect: @Sendable () async throws -> Bool
+    private let replicate: @Sendable () async -> Void
     private let prepare: @Sendable () async throws -> Void
     private let load: @Sendable () async throws -> Double
     private let opening: Signal<Void> = Signal()
     private let created: MonotonicTime = TimeSource.continuous.now()
     private let isOpen: Locked<Bool> = Locked(false)
-    /// Whether `replication(every:)` drives the store.
+    /// Whether `replication()` drives the store.
     private let sleepsWhenIdle: Locked<Bool> = Locked(false)
 
     /// - Parameters:
@@ -78,20 +78,22 @@ public final class SiteReplica: Service {
         progress = { try await store.progress() }
         caughtUpPeers = { store.caughtUpPeers }
         fetch = { try await store.catchUp(with: $0) }
-        collect = { try await store.collect() }
+        let activity: SiteActivity = site.activity
+        replicate = {
+            await store.run(onUpdate: { activity.record() }) { peer in
+                let gate: SiteActivity.Gate = activity.makeGate()
+                return { try await gate.run { try await store.catchUp(with: peer) } }
+            }
+        }
     }
 
     /// Returns a service to run instead of the store itself. It replicates in the same way, but not while the sites are idle.
     ///
-    /// Call `SiteActivity.record()` after an update. Without that, the update waits for the site's next `SiteReport`, which must
-    /// include the replica's `State.progress`.
-    ///
-    /// - Parameter interval: the time between two fetches from a peer while the sites are active.
-    public func replication(every interval: Duration) -> any Service {
+    /// Each update of the store wakes all sites. One from a process without this service waits for the site's next `SiteReport`,
+    /// which must include the replica's `State.progress`.
+    public func replication() -> any Service {
         sleepsWhenIdle.withLock { $0 = true }
-        var logger: Logger = logger
-        logger[metadataKey: "replica"] = "\(id.component)"
-        return ReplicationService(site: site, interval: interval, logger: logger, fetch: fetch, collect: collect)
+        return ClosureService(replicate)
     }
 
     /// The methods that the instance should serve: the changes of the store, and those of `ID`.
