@@ -35,6 +35,8 @@ class Diary:
     def __init__(self):
         self.customers, self.sightings, self.accepted, self.surprises = [], [], {}, []
         self.refusals_for_stock = 0
+        # The request and the response of each attempt that had a status of `TROUBLE`.
+        self.troubles: list[tuple[str, Answer]] = []
 
     def confirmed_since(self, time):
         return [sighting for sighting in self.sightings if sighting.began >= time]
@@ -68,6 +70,8 @@ class Customer:
             # A token is refused where the clock is off.
             if answer.status == 401 and (answer := self.log_in(host)).status == 200:
                 answer = request(host, method, path, body, self.token, key)
+            if answer.status in TROUBLE:
+                self.diary.troubles.append((f"{method} {path}", answer))
             if answer.status in TROUBLE + (401,):
                 continue
             if answer.status >= 300 and answer.status not in expected:

@@ -24,9 +24,9 @@ def run(*words, statuses=(0,), **options):
     return done.stdout
 
 
-def audit(folders, statuses=(0,)):
+def audit(folders, statuses=(0,), shop="shop"):
     others = [word for folder in folders[1:] for word in ("--with", folder)]
-    output = run("shop", "audit", "--data", folders[0], *others, statuses=statuses)
+    output = run(shop, "audit", "--data", folders[0], *others, statuses=statuses)
     check("Stock of all sites" in output, f"the audit has not compared the sites:\n{output}")
     return output
 

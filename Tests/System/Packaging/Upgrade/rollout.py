@@ -1,0 +1,66 @@
+"""Restarts one process at a time with another release, while the loads run."""
+
+from collections.abc import Callable
+from pathlib import Path
+
+from load import Load
+from sites import Site, run
+from support import PATIENCE_SECONDS, check, eventually, now, say
+
+
+class Release:
+    def __init__(self, package: Path) -> None:
+        self.programs: Path = package.resolve() / "bin"
+        self.apus: Path = self.programs / "apus"
+        self.shop: Path = self.programs / "shop"
+        self.version: str = run(self.apus, "--version").strip()
+
+
+class Rollout:
+    def __init__(self, old: Release, new: Release) -> None:
+        self.old: Release = old
+        self.new: Release = new
+        self.loads: list[Load] = []
+        self.restarts: int = 0
+
+    def add(self, load: Load) -> None:
+        self.loads.append(load)
+        load.start()
+
+    def await_progress(self) -> None:
+        for load, before in [(load, load.acknowledged) for load in self.loads]:
+            load.await_progress(before)
+
+    def stop_loads(self) -> None:
+        for load in self.loads:
+            load.stop()
+
+    def restart(self, site: Site, name: str, release: Release, is_ready: Callable[[], object],
+                while_down: Callable[[], object] = lambda: None) -> None:
+        """Returns once the process is ready, and every load has been acknowledged in the new mix of versions."""
+        def is_alive_and_ready() -> object:
+            site.check_alive()
+            return is_ready()
+
+        began, before = now(), version_of(site, name)
+        process = site.processes.pop(name)
+        process.terminate()
+        status = process.wait(PATIENCE_SECONDS)
+        check(status == 0, f"{name} of {before} stopped with status {status}")
+        while_down()
+        command = site.commands[name]
+        command[0] = release.programs / Path(command[0]).name
+        site.start()
+        eventually(is_alive_and_ready, f"{name} is ready with {release.version}")
+        after = version_of(site, name)
+        check(after == release.version, f"{name} runs {after} instead of {release.version}")
+        self.await_progress()
+        site.check_alive()
+        self.restarts += 1
+        say(f"{name}: {before} -> {after} in {now() - began:.1f} s; {sum(load.acknowledged for load in self.loads)} acknowledged")
+
+
+def version_of(site: Site, name: str) -> str:
+    """Asks the executable that the process runs, whatever it was meant to run."""
+    site.check_alive()
+    return run("apus", "--version", executable=f"/proc/{site.processes[name].pid}/exe").strip()

@@ -1,0 +1,102 @@
+"""Upgrades a shop with two processes of each service and two gateways, on three members of the control plane, while customers buy."""
+
+import functools
+from pathlib import Path
+from typing import Any
+
+import verdict
+from customers import Customer, Diary
+from machine import HOST, Machine, is_ready, restart_members
+from network import Network
+from rollout import Release, Rollout
+from shoppers import Shoppers
+from sites import CHEAP_HASHES, run
+from support import CUSTOMERS, PATIENCE_SECONDS, PORT, address, check, eventually, request, say
+
+# The manual prescribes no order among the services. Callers come first here, so that new callers meet old services.
+SERVICES: list[str] = ["dashboard", "order", "mail", "cart", "auth", "payment", "inventory", "user"]
+NUMBERS: list[int] = [1, 2]
+
+
+class Cluster(Machine):
+    def __init__(self, directory: Path, network: Network) -> None:
+        super().__init__(directory, network)
+        self.hosts: list[str] = [address(CUSTOMERS, number) for number in NUMBERS]
+        # By process, in the order of the upgrade: the port and the host of /readyz.
+        self.probes: dict[str, tuple[int, str]] = {}
+        for number in NUMBERS:
+            for service in SERVICES:
+                port = 9000 + 10 * len(self.probes)
+                self.add_part(service, number, (port, HOST), "--internal-port", port)
+        for number, host in zip(NUMBERS, self.hosts, strict=True):
+            self.add_part("gateway", number, (PORT, host), "--host", host, "--port", PORT)
+        for name, probe in self.probes.items():
+            eventually(lambda probe=probe: self.check_alive() or is_ready(*probe), f"{name} is ready")
+        for key, value in CHEAP_HASHES.items():
+            self.change_setting(key, value)
+
+    def add_part(self, part: str, number: int, probe: tuple[int, str], *flags: object) -> None:
+        self.probes[f"{part}-{number}"] = probe
+        self.add(f"{part}-{number}", "shop", "run", "--only", part, "--number", number, "--data", self.data, "--endpoints", self.endpoints, *flags)
+
+    def dashboard(self, method: str, path: str, body: object = None) -> Any:
+        return request(HOST, method, path, body, port=self.probes["dashboard-1"][0])
+
+    def restart(self, rollout: Rollout, name: str, release: Release) -> None:
+        rollout.restart(self, name, release, functools.partial(is_ready, *self.probes[name]))
+
+    def roll(self, rollout: Rollout, release: Release) -> None:
+        restart_members(rollout, self, release)
+        for name in self.probes:
+            self.restart(rollout, name, release)
+
+    def stop(self) -> None:
+        self.check_alive()
+        for name in reversed(self.probes):
+            self.processes[name].terminate()
+        for name in self.probes:
+            status = self.processes.pop(name).wait(PATIENCE_SECONDS)
+            check(status == 0, f"{name} stopped with status {status}")
+
+
+def await_mails(directory: Path, orders: dict[str, dict[str, Any]]) -> None:
+    def missing() -> list[str]:
+        return sorted(expected - {file.name for file in directory.glob("*.eml") if file.stat().st_size})
+
+    expected = {f"{identifier}.{event}.eml" for identifier, order in orders.items() for event in ("placed", order["status"])}
+    eventually(lambda: not missing(), lambda: f"these mails arrive: {missing()}", pause=0.5)
+    say(f"all {len(expected)} mails have arrived")
+
+
+def upgrade(rollout: Rollout, directory: Path, network: Network, goes_back: bool = False) -> None:
+    cluster, diary = Cluster(directory, network), Diary()
+    shoppers = Shoppers(rollout, diary, [cluster])
+    for name in "ada", "grace":
+        shoppers.add_buyer(Customer(name, diary).sign_up(cluster.hosts[0]))
+    rollout.await_progress()
+    run(rollout.old.shop, "backup", "--data", cluster.data, "--to", directory / "before-upgrade")
+
+    cluster.roll(rollout, rollout.new)
+    if goes_back:
+        say("going back")
+        cluster.roll(rollout, rollout.old)
+        say("upgrading again")
+        cluster.accept_data_as_it_is()
+        cluster.roll(rollout, rollout.new)
+    else:
+        say("switching to format 4")
+        run(rollout.new.shop, "backup", "--data", cluster.data, "--to", directory / "before-format-4")
+        cluster.commands["order-1"].append("--upgrade-data")
+        cluster.restart(rollout, "order-1", rollout.new)
+
+    rollout.stop_loads()
+    shoppers.verify_accounts_and_cart()
+    orders = verdict.final_orders(diary, [cluster])
+    shoppers.verify_orders(orders)
+    cancelled = [order for order in orders.values() if order["status"] != "confirmed" and "0002 was declined" not in order["reason"]]
+    check(not cancelled, f"{len(cancelled)} orders with a valid card were cancelled, such as {cancelled[:1]}")
+    await_mails(cluster.data / "mail", orders)
+    cluster.stop()
+    audit = run(rollout.new.shop, "audit", "--data", cluster.data)
+    print(audit)
+    verdict.judge(diary, orders, audit)
