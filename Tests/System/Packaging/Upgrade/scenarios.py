@@ -26,6 +26,7 @@ SCENARIOS: dict[str, Callable[[Rollout, Path, Network], None]] = {
     "control-plane": control_plane.upgrade,
     "shop": shop.upgrade,
     "shop-rollback": functools.partial(shop.upgrade, goes_back=True),
+    "shop-mesh": functools.partial(shop.upgrade, flags=("--mesh",)),
     "mesh": mesh.upgrade,
     "sites": three_sites.upgrade,
 }

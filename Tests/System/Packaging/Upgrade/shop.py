@@ -19,8 +19,9 @@ NUMBERS: list[int] = [1, 2]
 
 
 class Cluster(Machine):
-    def __init__(self, directory: Path, network: Network) -> None:
+    def __init__(self, directory: Path, network: Network, flags: tuple[str, ...]) -> None:
         super().__init__(directory, network)
+        self.flags: tuple[str, ...] = ("--data", str(self.data), "--endpoints", self.endpoints, *flags)
         self.hosts: list[str] = [address(CUSTOMERS, number) for number in NUMBERS]
         # By process, in the order of the upgrade: the port and the host of /readyz.
         self.probes: dict[str, tuple[int, str]] = {}
@@ -37,7 +38,7 @@ class Cluster(Machine):
 
     def add_part(self, part: str, number: int, probe: tuple[int, str], *flags: object) -> None:
         self.probes[f"{part}-{number}"] = probe
-        self.add(f"{part}-{number}", "shop", "run", "--only", part, "--number", number, "--data", self.data, "--endpoints", self.endpoints, *flags)
+        self.add(f"{part}-{number}", "shop", "run", "--only", part, "--number", number, *self.flags, *flags)
 
     def dashboard(self, method: str, path: str, body: object = None) -> Any:
         return request(HOST, method, path, body, port=self.probes["dashboard-1"][0])
@@ -68,8 +69,8 @@ def await_mails(directory: Path, orders: dict[str, dict[str, Any]]) -> None:
     say(f"all {len(expected)} mails have arrived")
 
 
-def upgrade(rollout: Rollout, directory: Path, network: Network, goes_back: bool = False) -> None:
-    cluster, diary = Cluster(directory, network), Diary()
+def upgrade(rollout: Rollout, directory: Path, network: Network, goes_back: bool = False, flags: tuple[str, ...] = ()) -> None:
+    cluster, diary = Cluster(directory, network, flags), Diary()
     shoppers = Shoppers(rollout, diary, [cluster])
     for name in "ada", "grace":
         shoppers.add_buyer(Customer(name, diary).sign_up(cluster.hosts[0]))
