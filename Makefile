@@ -328,4 +328,4 @@ tidy:
 	scripts/tidy
 
 clean:
-	rm -rf .build .build-examples .build-simulate .build-tsan dist
+	rm -rf .build .build-examples .build-prove .build-simulate .build-tsan dist

@@ -81,6 +81,18 @@ struct ProveTests {
         for part in parts { #expect(output.contains(part), "\(part)\n\(output)") }
     }
 
+    @Test func `the searches that only compute run from a release build`() async throws {
+        let (_, output) = try await shell(
+            """
+            mkdir -p .build-prove/release; echo 'exit 0' > scripts/prepare
+            sed 's/echo "$filter/& release/' apusPackageTests.xctest > .build-prove/release/apusPackageTests.xctest
+            echo 'echo "build $APUS_ONLY $*"' > scripts/build; printf '#!/bin/sh\\npwd\\n' > swift; chmod -R +x .
+            PATH=$PWD:$PATH scripts/prove data; cat .build/calls
+            """)
+        #expect(output.contains(/build \S*CRDTTests\S* --build-tests --configuration release/), "\(output)")
+        #expect(output.contains(#"^CRDTTests\. release 1"#) && output.contains(#"^RedisTests\. 1"#), "\(output)")
+    }
+
     @Test func `a chosen seed or offset replaces that of the commit`() async throws {
         let (_, output) = try await shell(
             "APUS_SEED=7 APUS_SEED_OFFSET=5 scripts/prove --build . raft || cat .build/calls")
