@@ -18,7 +18,7 @@ final class LiveShop: Sendable {
     let port: Int
     private let folder: TemporaryDirectory
     private let arguments: [String]
-    private let environment: [String: String]
+    let environment: [String: String]
     private let process = Locked<Process?>(nil)
     private let starts = Locked(0)
 

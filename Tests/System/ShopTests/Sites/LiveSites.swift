@@ -39,6 +39,10 @@ struct LiveSites {
     func start() async throws {
         for shop in all where !shop.isRunning { try await shop.start() }
         for shop in all { try await shop.sees(["up", "up", "up"]) }
+        // In the mesh, an operator needs a token. Such a site gets the settings from the others.
+        for shop in all where shop.environment["SHOP_MESH"] == nil {
+            try await Operator(of: shop, client: .shared).makeSignUpCheap()
+        }
     }
 
     /// Returns once the sites have served no call of replication or rebalancing during a dozen health checks each, which take longer
