@@ -382,7 +382,7 @@ house.platform(
     "Alerting",
     on: [
         "Primitives", "Resilience", "Patterns", "PromQL", "Storage", "Documents", "Net", "Runtime", "Text",
-        "Observability", "Mail", "JSON",
+        "Observability", "Mail", "JSON", "Deployment",
     ], using: [.asyncHTTPClient, .crypto, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL])
 house.platform(
     "TelemetryStore", on: ["Primitives", "PromQL", "Observability", "Storage", "Runtime"],

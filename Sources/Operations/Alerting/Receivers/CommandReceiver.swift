@@ -1,12 +1,9 @@
+import ApusDeployment
 import ApusDocuments
-import ApusPrimitives
 import Foundation
 
 /// Runs a program with the webhook's JSON as its input. No text of an alert reaches its arguments, or a shell.
 struct CommandReceiver: Sendable {
-    /// Foundation sees the end of a child when a socket closes, which a child that starts at the same moment could inherit.
-    private static let turn = Locked(())
-
     private let words: [String]
 
     init(_ node: PolicyNode) throws {
@@ -32,21 +29,13 @@ struct CommandReceiver: Sendable {
             throw Integration.Failure(description: "no temporary file: \(String(cString: strerror(errno)))")
         }
         unlink(template)
-        let input = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
+        let input = FileHandle(fileDescriptor: descriptor, closeOnDealloc: false)
+        defer { close(descriptor) }
         try input.write(contentsOf: message.json())
         try input.seek(toOffset: 0)
-        let process = Process()
-        (process.executableURL, process.arguments) = (URL(filePath: words[0]), Array(words.dropFirst()))
-        (process.standardInput, process.standardOutput) = (input, FileHandle.nullDevice)
-        try Self.turn.withLock { _ in try process.run() }
-        defer {
-            if process.isRunning, kill(-process.processIdentifier, SIGKILL) != 0 {
-                kill(process.processIdentifier, SIGKILL)
-            }
-        }
-        while process.isRunning { try await Task.sleep(for: .milliseconds(10)) }
-        guard process.terminationStatus != 0 else { return }
-        let how = process.terminationReason == .exit ? "status" : "signal"
-        throw Integration.Failure(description: "the command ended with \(how) \(process.terminationStatus)")
+        let command = ProcessCommand(
+            words[0], Array(words.dropFirst()), environment: ProcessInfo.processInfo.environment)
+        let end: ChildProcess.End = try await ChildProcess.run(command, input: descriptor, output: nil)
+        guard end.exitStatus == 0 else { throw Integration.Failure(description: "the command \(end)") }
     }
 }

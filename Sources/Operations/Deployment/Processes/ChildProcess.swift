@@ -17,6 +17,8 @@ public final class ChildProcess: Sendable {
     package let id: Int32
     /// False only for the processes of `output`.
     private let hasGroup: Bool
+    /// Whether the rest of its group lives on when it has ended, which holds only for the processes of `run`.
+    private let sparesDaemons: Bool
     private let ended = Signal<End>()
     private let isOver = Locked(false)
 
@@ -26,9 +28,10 @@ public final class ChildProcess: Sendable {
         ChildProcess(id: try await Spawner.shared.start(command, log: log), hasGroup: true)
     }
 
-    init(id: Int32, hasGroup: Bool) {
+    init(id: Int32, hasGroup: Bool, sparesDaemons: Bool = false) {
         self.id = id
         self.hasGroup = hasGroup
+        self.sparesDaemons = sparesDaemons
         let thread = Thread { self.wait() }
         thread.name = "apus.child"
         thread.start()
@@ -80,7 +83,7 @@ public final class ChildProcess: Sendable {
                 if waitid(P_PID, id_t(id), &information, WEXITED | WNOWAIT) != 0, errno != EINTR { break }
             }
         #endif
-        signal(SIGKILL)
+        if !sparesDaemons { signal(SIGKILL) }
         isOver.withLock { $0 = true }
         Spawner.shared.forget(id)
         var status: Int32 = 0

@@ -52,6 +52,14 @@ final class Spawner: Sendable {
         }
     }
 
+    /// Starts a process in a group of its own, which may outlive this process, and shares the standard error with it.
+    func startUnguarded(_ command: ProcessCommand, input: Int32?, output: Int32?) async throws -> Int32 {
+        try await onOwnThread {
+            try Self.spawn(
+                [try command.executable()] + command.arguments, as: command, streams: [input, output, STDERR_FILENO])
+        }
+    }
+
     func forget(_ group: Int32) { changeGroups { $0.removeAll { $0 == group } } }
 
     private func onOwnThread(_ start: @escaping @Sendable () throws -> Int32) async throws -> Int32 {
