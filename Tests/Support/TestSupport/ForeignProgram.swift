@@ -89,8 +89,11 @@ public struct ForeignProgram: Sendable {
         try Data(input.utf8).write(to: files.url.appending(path: "input"))
         try Data().write(to: files.url.appending(path: "output"))
         let process = process()
-        process.standardInput = FileHandle(forReadingAtPath: files.file("input"))
+        let input = FileHandle(forReadingAtPath: files.file("input"))
         let output = FileHandle(forWritingAtPath: files.file("output"))
+        // Foundation keeps them open for ever, and with about 1,350 open files it can crash when it starts a process.
+        defer { for file in [input, output] { try? file?.close() } }
+        process.standardInput = input
         process.standardOutput = output
         process.standardError = output
         try await withCheckedThrowingContinuation { (continuation: CheckedContinuation<Void, any Error>) in
