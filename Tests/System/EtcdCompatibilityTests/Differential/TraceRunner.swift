@@ -63,6 +63,8 @@ struct TraceRunner {
     private(set) var view = TraceView()
     private var streams = [Stream](repeating: Stream(), count: TraceGenerator.streams)
     private var index = 0
+    /// For each user, since the last login that succeeded.
+    private var failedLogins: [String: Int] = [:]
     /// How much of each of etcd's streams, by watch, was compared.
     private var agreed: [ObjectIdentifier: [Int64: Int]] = [:]
     /// Requests whose answers were compared.
@@ -144,6 +146,7 @@ struct TraceRunner {
         // As for watches: no token while nobody is asked.
         let user = view.isAuthEnabled ? user : nil
         let (answer, raw) = await etcd.ask(call, user: user)
+        if let login = call.request as? EtcdAuthenticateRequest, !mayTry(login, answer) { return }
         var (other, otherRaw) = await ours.ask(call, user: user)
         if isGuarded(call), case .status(let code, _) = other, Self.refusals.contains(code) {
             (other, otherRaw) = await ours.askAsRoot(call)
@@ -167,6 +170,17 @@ struct TraceRunner {
             ours.tokens[request.name] = (otherRaw as? EtcdAuthenticateResponse)?.token
         default: break
         }
+    }
+
+    /// Unlike etcd, ours backs off after five wrong passwords in a row, so it is spared the fifth. That changes no state.
+    private mutating func mayTry(_ login: EtcdAuthenticateRequest, _ answer: Answer) -> Bool {
+        guard case .status(let code, _) = answer else {
+            failedLogins[login.name] = nil
+            return true
+        }
+        guard code == .invalidArgument else { return true }
+        failedLogins[login.name, default: 0] += 1
+        return failedLogins[login.name, default: 0] < 5
     }
 
     /// Returns whether later releases respond differently than etcd 3.5.1. `EtcdVersionTests` and `HashTests` have these cases.
