@@ -79,9 +79,12 @@ import Testing
             }
             for server in both {
                 try await withThrowingTaskGroup(of: Void.self) { group in
-                    for _ in 0..<1_200 {
+                    // Few at a time, or the deadline of the last call would have to cover all the others.
+                    for _ in 0..<40 {
                         group.addTask {
-                            let _: EtcdTxnResponse = try await server.call("\(EtcdService.kv)/Txn", pair)
+                            for _ in 0..<30 {
+                                let _: EtcdTxnResponse = try await server.call("\(EtcdService.kv)/Txn", pair)
+                            }
                         }
                     }
                     try await group.waitForAll()
