@@ -98,10 +98,12 @@ import Testing
         #expect(throws: EncodingError.self) { try GobWriter.encode(Unlike(a: 1)) }
     }
 
-    @Test(arguments: Search.seeds(200, of: 0...100_000))
+    @Test(arguments: Search.seeds(1, of: 1...500))
     func `values come back`(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
-        let value = GobSamples.random(&random)
-        #expect(try GobSamples.roundTrip(value) == value)
+        for _ in 0..<200 {
+            let value = GobSamples.random(&random)
+            #expect(try GobSamples.roundTrip(value) == value)
+        }
     }
 }

@@ -12,7 +12,8 @@ import Testing
 
     /// What a host does with a request: finds the route, and takes the values of its path.
     private func answer(_ method: String, _ target: String, _ body: [UInt8] = []) async throws -> [UInt8]? {
-        let parts = target.split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
+        let parts = target.unicodeScalars.split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
+            .map(String.init)
         let segments = parts[0].split(separator: "/").map { $0.removingPercentEncoding ?? "" }
         for candidate in Self.methods where candidate.method == method {
             let route = candidate.route.segments
