@@ -92,7 +92,8 @@ import Testing
     }
 
     @Test func `invalid options are rejected before anything starts`() async throws {
-        for options in [ExplorationOptions(combinations: -1), .init(partitions: 2), .init(replay: "0-abc")] {
+        let seeds = ["0-abc", "nonsense"].map { ExplorationOptions(replay: $0) }
+        for options in [ExplorationOptions(combinations: -1), .init(partitions: 2)] + seeds {
             await #expect(throws: AppError.self) {
                 try await Laboratory.explore(options) { _ in
                 } check: { _ in

@@ -35,7 +35,11 @@ public struct ExplorationOptions: Sendable {
     public init(combinations: Int = 32, partitions: Int = 1, replay: String? = nil) {
         self.combinations = combinations
         self.partitions = partitions
-        self.replay = replay ?? ProcessInfo.processInfo.environment["APUS_REPLAY"].flatMap { $0.isEmpty ? nil : $0 }
+        self.replay = replay ?? Self.environmentReplay
+    }
+
+    static var environmentReplay: String? {
+        ProcessInfo.processInfo.environment["APUS_REPLAY"].flatMap { $0.isEmpty ? nil : $0 }
     }
 
     func validate() throws {
@@ -49,7 +53,8 @@ public struct ExplorationOptions: Sendable {
             throw AppError("`delay` must be from a second to a fifth of `timeLimit`")
         }
         if let replay, FaultPlan(replay) == nil {
-            throw AppError("'\(replay)' is not the seed of a failure, such as 0-1x9kqF1")
+            let source: String = replay == Self.environmentReplay ? "APUS_REPLAY" : "`replay`"
+            throw AppError("\(source): '\(replay)' is not the seed of a failure, such as 0-1x9kqF1")
         }
     }
 }

@@ -38,6 +38,10 @@ struct Explorer {
         report = ExplorationReport(
             points: record.points.count, combinations: 1, fingerprint: record.fingerprint ?? 0,
             timeline: record.timeline())
+        // A variable that was left set would otherwise turn every exploration into one run, unnoticed.
+        if ExplorationOptions.environmentReplay == options.replay {
+            print("APUS_REPLAY=\(plan): this run passed, and nothing else was explored.")
+        }
     }
 
     private mutating func search() async throws {
@@ -70,7 +74,7 @@ struct Explorer {
     ///
     /// - Parameter isReordering: whether to change only the order of tasks, without any fault.
     private mutating func nextCombination(isReordering: Bool) -> FaultPlan {
-        let schedule: UInt64 = .random(in: 1...0xFF_FFFF, using: &random)
+        let schedule: UInt64 = .random(in: 1...FaultPlan.maximumSchedule, using: &random)
         guard !isReordering, let ancestor = ancestors.randomElement(using: &random) else {
             return FaultPlan(schedule: schedule)
         }

@@ -13,6 +13,8 @@ struct FaultPlan: Hashable, Sendable, LosslessStringConvertible {
         let fault: Fault
     }
 
+    static let maximumSchedule: UInt64 = 0xFF_FFFF
+
     /// With 0, tasks run in the order in which they become ready.
     var schedule: UInt64 = 0
     var injections: [Injection] = []
@@ -24,7 +26,7 @@ struct FaultPlan: Hashable, Sendable, LosslessStringConvertible {
 
     init?(_ text: String) {
         let parts: [Substring] = text.split(separator: "-", omittingEmptySubsequences: false)
-        guard let schedule = UInt64(parts[0], radix: 36) else { return nil }
+        guard let schedule = UInt64(parts[0], radix: 36), schedule <= Self.maximumSchedule else { return nil }
         self.schedule = schedule
         for part in parts.dropFirst() {
             guard let middle = part.firstIndex(where: \.isUppercase), let fault = Fault.named(part[middle]),
