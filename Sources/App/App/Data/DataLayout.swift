@@ -1,5 +1,6 @@
 public import ApusPostgres
 public import ApusSQL
+import Foundation
 
 /// The databases of an application, and the operations on all of them: backup, restore, move and inspection.
 public struct DataLayout: Sendable {
@@ -95,6 +96,14 @@ public struct DataLayout: Sendable {
 
     var restoreAdvice: String { "put it back, or restore a backup with `\(application) restore`" }
     var directoryAdvice: String { "choose another \(terms.directory) with \(terms.dataSetting)" }
+
+    /// A directory that does not exist is more often mistyped than lost.
+    func restoreAdvice(at location: DataLocation) -> String {
+        guard case .directory(let directory) = location, !FileManager.default.fileExists(atPath: directory.path) else {
+            return restoreAdvice
+        }
+        return "the \(terms.directory) does not exist, so check \(terms.dataSetting); if it was lost, \(restoreAdvice)"
+    }
 
     /// Returns `APPLICATION_name` as an SQL identifier that needs no quotes, and that no engine reserves.
     func identifier(_ name: String) -> String {

@@ -51,7 +51,7 @@ public final class StoredDatabase: Sendable, CustomStringConvertible {
             guard creates || FileManager.default.fileExists(atPath: path) else {
                 throw AppError(
                     "\(location) is not the data \(layout.terms.directory) of a complete \(layout.terms.deployment): "
-                        + "it has no \(name); \(layout.restoreAdvice)")
+                        + "it has no \(name); \(layout.restoreAdvice(at: location))")
             }
             if creates || purpose == .serving { Self.makePrivate(path) }
             let file: SQLiteDatabase
