@@ -42,6 +42,13 @@ import Testing
             lines.filter { $0.hasPrefix("    server") }.map { $0.split(separator: " ").last } == ["1", "128", "256"])
     }
 
+    @Test func `an export warns of nothing as it exits`() async throws {
+        for _ in 0..<Search.count(5, of: 200) {
+            let output = try await ForeignProgram(ctl(["export", "nginx", "cart"])).run()
+            try #require(!output.contains("unavailable"), "\(output)")
+        }
+    }
+
     @Test func `a foreign file stays, and so does the old one after a failed check`() async throws {
         let file = server.folder.file("upstreams.conf")
         let exported = try await ForeignProgram(ctl(["export", "nginx", "cart"])).run()

@@ -58,11 +58,21 @@ struct ExportCommand: CtlLeaf {
         async throws
     {
         try await withThrowingTaskGroup { group in
+            group.addTask { try await store.run() }
+            group.addTask { try await export(with: exporter, from: directory, interval: interval) }
+            defer { group.cancelAll() }
+            try await group.next()
+        }
+    }
+
+    /// Ends the directory before the store ends, which the directory would report as an outage.
+    private func export(with exporter: ProxyExporter, from directory: ServiceDirectory, interval: Duration) async throws
+    {
+        try await withThrowingTaskGroup { group in
             if watch {
                 let signals = InterruptSignals()
                 group.addTask { try await signals.wait() }
             }
-            group.addTask { try await store.run() }
             group.addTask { try await directory.run() }
             group.addTask { [watch] in
                 var exporter = exporter
