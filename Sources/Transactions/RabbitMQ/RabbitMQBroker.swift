@@ -59,15 +59,16 @@ public struct RabbitMQBroker: MessageBroker, Service {
             if let group = options.onlyGroup { _ = try catalog.group(group, of: topic) }
             return try catalog.topic(topic)
         }
-        var contents: [AMQPContent] = []
+        var waves = PublishWaves(mayBeFull: topic.maxBytes != nil)
         let now = Date().unixTime
         for message in messages {
             let route = Topic.route(topic.partition(of: message), only: options.onlyGroup)
             var content = AMQPContent(message, exchange: topic.name, routingKey: route)
             if let due = message.notBefore { try await delay(&content, by: due.unixTime - now) }
-            contents.append(content)
+            // A delayed message takes another way, and has left its place in the order.
+            waves.append(content, key: content.exchange == topic.name ? message.key : nil)
         }
-        try await send(contents, for: topic.name, options.whenBusy)
+        try await send(waves: waves.all, for: topic.name, options.whenBusy)
         return PublishReceipt(durability: .quorum)
     }
 
@@ -121,17 +122,20 @@ public struct RabbitMQBroker: MessageBroker, Service {
         }
     }
 
-    func send(
-        _ contents: [AMQPContent], for exchange: String, _ whenBusy: PublishOptions.WhenBusy = .wait,
-        isMandatory: Bool = true
+    func send(_ contents: [AMQPContent], for exchange: String, isMandatory: Bool = true) async throws {
+        try await send(waves: [contents], for: exchange, .wait, isMandatory: isMandatory)
+    }
+
+    private func send(
+        waves: [[AMQPContent]], for exchange: String, _ whenBusy: PublishOptions.WhenBusy, isMandatory: Bool = true
     ) async throws {
         let channel = try await publishing.channel(for: exchange)
         if whenBusy == .refuse, let alarm = channel.connection.alarm {
             throw MessagingError(.overloaded, "RabbitMQ blocks publishers: \(alarm)")
         }
-        let leave = try await window.enter(bytes: contents.reduce(0) { $0 + $1.byteCount }, whenBusy)
+        let leave = try await window.enter(bytes: waves.joined().reduce(0) { $0 + $1.byteCount }, whenBusy)
         do {
-            try await channel.publish(contents, isMandatory: isMandatory, finally: leave)
+            try await channel.publish(waves, isMandatory: isMandatory, finally: leave)
         } catch let error as MessagingError where error.code == .notFound {
             // The server may have lost what was declared.
             known.withLock { $0.rungs = [] }

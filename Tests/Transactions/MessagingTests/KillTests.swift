@@ -63,7 +63,8 @@ import Testing
         try await eventually { (try? await broker.status(of: ConsumerGroup("books", topic: "effects")).lag) == 0 }
         let row = try await target.query(
             "SELECT COUNT(*), COUNT(DISTINCT number), MAX(number), SUM(follows) FROM effects")[0]
-        #expect(try (0..<4).map { try row.decode(at: $0, as: Int.self) } == [total, total, total - 1, total - 100])
+        let counts = try (0..<4).map { try row.decode(at: $0, as: Int.self) }
+        #expect(counts == [total, total, total - 1, total - 100])
         for process in processes { try await process?.end(SIGKILL) }
     }
 

@@ -61,25 +61,37 @@ struct AMQPChannel: Sendable {
     /// Without a reply, which a connection that is blocked would not get.
     func selectConfirms() { post(.selectConfirms, [.bits(1)]) }
 
-    /// Returns with the last confirm.
+    /// Sends each wave once the one before it is confirmed, and returns with the last confirm.
     ///
     /// - Parameter finally: called once the messages no longer wait, whether or not the caller does.
-    func publish(_ contents: [AMQPContent], isMandatory: Bool, finally: @escaping @Sendable () -> Void) async throws {
+    func publish(_ waves: [[AMQPContent]], isMandatory: Bool, finally: @escaping @Sendable () -> Void) async throws {
         let outcome = Signal<Void>()
-        @Sendable func done(_ failure: MessagingError?) {
+        publish(waves[...], isMandatory: isMandatory) { failure in
             finally()
             outcome.settle(failure.map { .failure($0) } ?? .success(()))
         }
-        onLoop(otherwise: done) { state, buffer in
-            let batch = AMQPChannelState.Batch(done: done)
-            for content in contents {
+        try await outcome.value
+    }
+
+    private func publish(
+        _ waves: ArraySlice<[AMQPContent]>, isMandatory: Bool, done: @escaping @Sendable (MessagingError?) -> Void
+    ) {
+        @Sendable func confirmed(_ failure: MessagingError?) {
+            guard var failure else {
+                return waves.count > 1 ? publish(waves.dropFirst(), isMandatory: isMandatory, done: done) : done(nil)
+            }
+            if waves.startIndex > 0 { failure.mayHaveHappened = true }
+            done(failure)
+        }
+        onLoop(otherwise: confirmed) { state, buffer in
+            let batch = AMQPChannelState.Batch(done: confirmed)
+            for content in waves.first ?? [] {
                 state.expectConfirm(of: content.id, in: batch)
                 content.write(
                     to: &buffer, on: number, isMandatory: isMandatory, frameBytes: connection.handler.frameBytes)
             }
-            if contents.isEmpty { done(nil) }
+            if batch.waiting == 0 { confirmed(nil) }
         }
-        try await outcome.value
     }
 
     /// What it has not acknowledged goes back to its queue.
