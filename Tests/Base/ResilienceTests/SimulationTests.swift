@@ -56,8 +56,9 @@ import Testing
         scenario.impatience = 0.5
         let pairs = pairs(scenario)
         for pair in pairs {
-            let cleared = pair.on.cleared(after: .seconds(10))
-            #expect(cleared ?? .max <= 15, "seed \(pair.seed)")
+            // One second has too few requests for 99 %: the limit sheds one in a burst of arrivals, also long after the storm.
+            #expect(pair.on.cleared(after: .seconds(10), rate: 0.9) ?? .max <= 15, "seed \(pair.seed)")
+            #expect(pair.on.successRate(from: .seconds(25), to: .seconds(45)) > 0.99, "seed \(pair.seed)")
             #expect(pair.off.cleared(after: .seconds(10)) == nil, "seed \(pair.seed)")
             #expect(pair.off.goodput(from: .seconds(35), to: .seconds(45)) < 7, "seed \(pair.seed)")
         }
