@@ -27,6 +27,10 @@ import Testing
         }
     }
 
+    @Test func `a decision whose copy arrives after the log was away is not rolled back`() async throws {
+        try await TwoPhaseSimulation(seed: 201_656_962).run(steps: Self.steps)
+    }
+
     @Test func `a seed gives the same run again`() async throws {
         let runs = [try TwoPhaseSimulation(seed: 2), try TwoPhaseSimulation(seed: 2)]
         for run in runs { try await run.run(steps: Self.steps) }

@@ -45,6 +45,8 @@ final class TwoPhaseSimulation {
     private let slow: [String]
     /// The steps for which a call, by its ID, is still held up.
     private var stalls: [Int: Int] = [:]
+    /// The IDs of calls of which a copy is on its way. `unavailable` would falsely promise that they have no effect.
+    private var duplicated: Set<Int> = []
     private var everDecided: Set<String> = []
 
     /// - Parameter faults: of 100 steps; nil leaves it to the seed.
@@ -165,7 +167,10 @@ final class TwoPhaseSimulation {
         switch fault {
         case 0: remove(call, answering: .failure(SimulatedNetwork.unknown))
         case 1, 2: network.abandon(call.id)
-        case 3: if call.isRepeatable { network.post(call.label, to: call.target, call.effect) }
+        case 3:
+            guard call.isRepeatable else { break }
+            network.post(call.label, to: call.target, call.effect)
+            duplicated.insert(call.id)
         case 4, 5, 6:
             processes[number].time.advance(by: .seconds([1, 1, 6, 16, 86_400].randomElement(using: &random) ?? 1))
         case 7: away = away.isEmpty ? [call.target] : []
@@ -181,7 +186,8 @@ final class TwoPhaseSimulation {
         trace.append("\(call.answer == nil ? "to" : "from") \(call.target ?? -1): \(call.label)")
         if let answer = call.answer { return remove(call, answering: answer) }
         guard !away.contains(call.target) else {
-            return remove(call, answering: .failure(SQLError(.unavailable, "away")))
+            let error = duplicated.contains(call.id) ? SimulatedNetwork.unknown : SQLError(.unavailable, "away")
+            return remove(call, answering: .failure(error))
         }
         let answer: Result<any Sendable, any Error>
         do { answer = .success(try await call.effect()) } catch { answer = .failure(error) }
