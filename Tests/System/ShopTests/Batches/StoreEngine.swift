@@ -1,3 +1,4 @@
+import ApusApp
 import ApusPostgres
 import ApusSQL
 import TestSupport
@@ -15,7 +16,9 @@ enum StoreEngine: CaseIterable {
         var settings = PostgresDatabase.Settings()
         settings.schema = "s\(UInt64.random(in: 0 ... .max))"
         settings.writesTakeTurns = true
-        settings.parameters = ["plan_cache_mode": "force_generic_plan"]
+        settings.parameters = DataLayout.shop.postgres.parameters
+        // A debug build on a busy machine can pause for that long between two statements.
+        settings.parameters["idle_in_transaction_session_timeout"] = nil
         let database = try await PostgresDatabase(PostgresAddress(PostgresServer.shared.url()), settings: settings)
         try await database.migrate(migrations)
         return database
