@@ -1,5 +1,6 @@
 #if os(Linux)
     import ApusPrimitives
+    import Foundation
     import NIOCore
     import TestSupport
     import Testing
@@ -52,6 +53,27 @@
                     await connection.close()
                 }
                 #expect(harness.gateway.core.connectionCount == 0)
+            }
+        }
+
+        @Test func `a parked connection leaves the read batch`() async throws {
+            let server = try await ScriptedServer.start { _ in .ok("") }
+            try await Harness.run(routes: routes, servers: [server], changing: configure) { harness in
+                let connection = try await harness.connect()
+                try await connection.send("PROXY UNKNOWN\r\n" + request)
+                #expect(try await connection.response().status == 200)
+                let registered = await harness.gateway.serving.withLock { $0[0] }.perform { worker in
+                    func count() -> Int? {
+                        let path = "/proc/self/fdinfo/\(worker.batch.reads?.epoll ?? -1)"
+                        return (try? String(contentsOfFile: path, encoding: .utf8))?.ranges(of: "tfd:").count
+                    }
+                    for case let socket? in worker.clients.map(\.writer) { socket.joinReadBatch() }
+                    let before = count()
+                    worker.tidy(at: .now() + .seconds(20))
+                    return [before, worker.parked?.count, count()]
+                }
+                #expect(registered == [1, 1, 0])
+                await connection.close()
             }
         }
 

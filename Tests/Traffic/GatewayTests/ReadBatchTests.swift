@@ -113,6 +113,36 @@
             }
         }
 
+        /// A child process has such copies until it starts its program.
+        @Test func `input is not lost while a copy keeps an earlier socket of the same number open`() async throws {
+            let loop = MultiThreadedEventLoopGroup.singleton.next()
+            let batch = try await loop.submit { NIOLoopBound(WriteBatch(on: loop), eventLoop: loop) }.get()
+            var (numbers, peers, copies, readers) = (Set<CInt>(), [CInt](), [CInt](), [Reader]())
+            defer { for descriptor in peers + copies { close(descriptor) } }
+            func open() async throws -> any Channel {
+                var pair: [CInt] = [-1, -1]
+                try #require(socketpair(AF_UNIX, CInt(SOCK_STREAM.rawValue), 0, &pair) == 0)
+                // No other thread takes so high a number in between.
+                let (number, reader) = (fcntl(pair[0], F_DUPFD_CLOEXEC, 900), Reader())
+                numbers.insert(number)
+                (copies, peers, readers) = (copies + [pair[0]], peers + [pair[1]], readers + [reader])
+                return try await ClientBootstrap(group: loop).channelOption(.autoRead, value: false)
+                    .channelInitializer { channel in
+                        let socket = DirectSocket.install(in: channel, batch: batch.value, reader: reader)
+                        if let socket { batch.value.reads?.add(socket) }
+                        return channel.pipeline.addHandler(reader)
+                    }
+                    .withConnectedSocket(number).get()
+            }
+            try await open().close()
+            let channel = try await open()
+            try #require(numbers.count == 1)
+            for peer in peers { try #require(send(peer, "hello", 5, 0) == 5) }
+            #expect(try await loop.submit { batch.value.reads?.read() }.get() == 1)
+            #expect(readers.map { $0.bytes.withLock { String(decoding: $0, as: UTF8.self) } } == ["", "hello"])
+            try await channel.close()
+        }
+
         @Test func `a reset that the batch meets is reported as an error`() async throws {
             try await withConnections { all in
                 try await write(to: all)

@@ -104,6 +104,7 @@ final class ParkedConnections {
             proxied: peer.proxied)
         sinceRelease += 1
         _ = worker.unlist(client)
+        client.writer?.leaveReadBatch()
         client.abort()
     }
 

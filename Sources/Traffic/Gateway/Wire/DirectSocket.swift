@@ -36,6 +36,7 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
     private var isInReadBatch: Bool = false
     private var input: ByteBuffer = ByteBuffer()
     private var readError: CInt?
+    private var awaitsDelivery: Bool = false
     /// The position of the waiting bytes in the batch's storage.
     private var waiting: Range<Int> = 0..<0
     /// Whether the channel may hold bytes, which later ones must not overtake.
@@ -84,15 +85,22 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
         waiting = 0..<0
         // The descriptor of a closed channel may belong to another connection already.
         guard channel.isActive else { return }
-        if !isInReadBatch, reader != nil, batch.isBusy {
-            isInReadBatch = true
-            batch.reads?.add(self)
-        }
+        if !isInReadBatch, reader != nil, batch.isBusy { joinReadBatch() }
         let sent = send(descriptor, bytes.baseAddress, bytes.count, CInt(MSG_NOSIGNAL))
         guard sent < bytes.count else { return }
         // The channel waits for room, or meets the error again and reports it.
         mayBeQueued = true
         context?.writeAndFlush(wrapOutboundOut(ByteBuffer(bytes: bytes.dropFirst(max(0, sent)))), promise: nil)
+    }
+
+    func joinReadBatch() {
+        isInReadBatch = true
+        batch.reads?.add(self)
+    }
+
+    /// Call it before the channel closes, if a copy of its descriptor stays open.
+    func leaveReadBatch() {
+        if isInReadBatch { batch.reads?.unregister(self) }
     }
 
     /// Whether the last `receive` filled its buffer.
@@ -102,7 +110,8 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
     ///
     /// - Returns: whether there is something to `deliver`.
     func receive() -> Bool {
-        guard channel.isActive, reader?.takesInput == true else { return false }
+        // A batch can report a number twice, if a copy keeps an earlier socket of that number registered.
+        guard !awaitsDelivery, channel.isActive, reader?.takesInput == true else { return false }
         let size = mayHaveMoreInput ? min(2 * input.capacity, Self.inputBytes.upperBound) : input.capacity
         input.moveWriterIndex(to: 0)
         input.writeWithUnsafeMutableBytes(minimumWritableBytes: max(size, Self.inputBytes.lowerBound)) {
@@ -112,11 +121,13 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
             if count < 0, errno != EAGAIN, errno != EINTR { readError = errno }
             return max(0, count)
         }
-        return input.readableBytes > 0 || readError != nil
+        awaitsDelivery = input.readableBytes > 0 || readError != nil
+        return awaitsDelivery
     }
 
     /// Passes the result of `receive` to the pipeline, as the channel would.
     func deliver() {
+        awaitsDelivery = false
         guard let context, channel.isActive else { return }
         if let readError {
             context.fireErrorCaught(IOError(errnoCode: readError, reason: "recv"))

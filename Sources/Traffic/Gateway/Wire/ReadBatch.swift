@@ -17,7 +17,7 @@
         /// The most sockets that one call of `read` serves.
         static let maxSockets: Int = 64
 
-        private let epoll: CInt
+        let epoll: CInt
         private let events: UnsafeMutablePointer<epoll_event> = .allocate(capacity: maxSockets)
         /// By descriptor.
         private var sockets: [DirectSocket?] = []
@@ -36,13 +36,17 @@
 
         func add(_ socket: DirectSocket) {
             let index = Int(socket.descriptor)
-            // A connection that was parked is still registered.
-            guard apus_epoll_follow(epoll, socket.descriptor) == 0 || errno == EEXIST else { return }
+            guard apus_epoll_follow(epoll, socket.descriptor) == 0 else { return }
             if index >= sockets.count { sockets += repeatElement(nil, count: index + 1 - sockets.count) }
             sockets[index] = socket
         }
 
-        /// Call it when the socket is closed, which also ends its registration.
+        /// Ends the registration of a socket that is still open.
+        func unregister(_ socket: DirectSocket) {
+            epoll_ctl(epoll, EPOLL_CTL_DEL, socket.descriptor, nil)
+        }
+
+        /// Call it when the socket is closed. Its registration ends when all copies of the descriptor are closed too.
         func remove(_ socket: DirectSocket) {
             let index = Int(socket.descriptor)
             if index < sockets.count, sockets[index] === socket { sockets[index] = nil }
@@ -72,6 +76,7 @@
         init?() { nil }
 
         func add(_ socket: DirectSocket) {}
+        func unregister(_ socket: DirectSocket) {}
         func remove(_ socket: DirectSocket) {}
         func read() -> Int { 0 }
     }
