@@ -97,12 +97,11 @@ struct DatabaseSet: Sendable {
             AppError(
                 "\(location) does not hold a complete \(layout.terms.deployment): "
                     + "\(layout.name(of: schema, at: location)) has no data; "
-                    + (isLost
-                        ? layout.restoreAdvice(at: location)
-                        : "check the location, or start \(layout.application) first"))
+                    + (isLost ? layout.restoreAdvice : "check the location, or start \(layout.application) first"))
         }
         let main = all
         if let missing = absent.first(where: { $0.isRequired || main.isEmpty }) {
+            try layout.checkExistence(of: location)
             throw incomplete(without: missing, isLost: missing.isRequired)
         }
         for stored in main {

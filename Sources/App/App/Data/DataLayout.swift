@@ -97,12 +97,13 @@ public struct DataLayout: Sendable {
     var restoreAdvice: String { "put it back, or restore a backup with `\(application) restore`" }
     var directoryAdvice: String { "choose another \(terms.directory) with \(terms.dataSetting)" }
 
-    /// A directory that does not exist is more often mistyped than lost.
-    func restoreAdvice(at location: DataLocation) -> String {
+    /// Throws if the location is a directory that does not exist, which is more often mistyped than lost.
+    func checkExistence(of location: DataLocation) throws {
         guard case .directory(let directory) = location, !FileManager.default.fileExists(atPath: directory.path) else {
-            return restoreAdvice
+            return
         }
-        return "the \(terms.directory) does not exist, so check \(terms.dataSetting); if it was lost, \(restoreAdvice)"
+        throw AppError(
+            "there is no \(terms.directory) \(location): check \(terms.dataSetting); if it was lost, \(restoreAdvice)")
     }
 
     /// Returns `APPLICATION_name` as an SQL identifier that needs no quotes, and that no engine reserves.

@@ -49,9 +49,10 @@ public final class StoredDatabase: Sendable, CustomStringConvertible {
             let name = schema.fileName(ofShard: shard)
             let path = directory.appending(path: name).absoluteURL.standardized.path
             guard creates || FileManager.default.fileExists(atPath: path) else {
+                try layout.checkExistence(of: location)
                 throw AppError(
                     "\(location) is not the data \(layout.terms.directory) of a complete \(layout.terms.deployment): "
-                        + "it has no \(name); \(layout.restoreAdvice(at: location))")
+                        + "it has no \(name); \(layout.restoreAdvice)")
             }
             if creates || purpose == .serving { Self.makePrivate(path) }
             let file: SQLiteDatabase
