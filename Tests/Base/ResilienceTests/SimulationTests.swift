@@ -62,8 +62,8 @@ import Testing
             #expect(pair.off.cleared(after: .seconds(10)) == nil, "seed \(pair.seed)")
             #expect(pair.off.goodput(from: .seconds(35), to: .seconds(45)) < 7, "seed \(pair.seed)")
         }
-        row("outage of 5 s at 70 % load, users who reload", "s until 99 % succeed", pairs) {
-            $0.cleared(after: .seconds(10)).map(Double.init)
+        row("outage of 5 s at 70 % load, users who reload", "s until 90 % succeed", pairs) {
+            $0.cleared(after: .seconds(10), rate: 0.9).map(Double.init)
         }
     }
 
