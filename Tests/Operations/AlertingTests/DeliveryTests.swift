@@ -129,15 +129,19 @@ import Testing
         try await ForeignProgram(["flock", "-w", "60", lock, "true"]).run()
     }
 
+    @Test func `the daemon of a command lives on`() async throws {
+        let bench = try RuleBench()
+        let (go, done) = (bench.folder.file("go"), bench.folder.file("done"))
+        let script = "(for i in $(seq 600); do [ -e \(go) ] && exec touch \(done); sleep 0.1; done) &"
+        #expect(try await deliver("command", "command: [sh, -c, '\(script)']", in: bench) == nil)
+        try Data().write(to: URL(filePath: go))
+        try await eventually { FileManager.default.fileExists(atPath: done) }
+    }
+
     #if os(Linux)
-        @Test func `a command leaves no file open, and its daemon lives on`() async throws {
-            let bench = try RuleBench()
-            let (go, done) = (bench.folder.file("go"), bench.folder.file("done"))
-            let script = "(for i in $(seq 600); do [ -e \(go) ] && exec touch \(done); sleep 0.1; done) &"
-            #expect(try await deliver("command", "command: [sh, -c, '\(script)']", in: bench) == nil)
+        @Test func `a command leaves no file open`() async throws {
+            #expect(try await deliver("command", "command: [sh, -c, 'exit 0']", in: RuleBench()) == nil)
             let files = FileManager.default
-            try Data().write(to: URL(filePath: go))
-            try await eventually { files.fileExists(atPath: done) }
             try await eventually {
                 try files.contentsOfDirectory(atPath: "/proc/self/fd").allSatisfy {
                     (try? files.destinationOfSymbolicLink(atPath: "/proc/self/fd/" + $0))?.contains("apus-notice")

@@ -1,11 +1,22 @@
 import ApusMessaging
 import ApusPrimitives
-import ApusRabbitMQ
 import TestSupport
 import Testing
 
+@testable import ApusRabbitMQ
+
 /// RabbitMQ accepts or rejects each message by itself. If a failed batch left a gap, its retry would arrive out of order.
 @Suite(.serialized, .timeLimit(.minutes(15))) struct RabbitOrderTests {
+    @Test(arguments: [(false, ["a1 b1 x1 x2", "a2 a3 b2"]), (true, ["a1 b1 x1 x2", "a2 b2", "a3"])])
+    func `only a repeated key costs a further round trip`(mayBeFull: Bool, expected: [String]) {
+        var waves = PublishWaves(mayBeFull: mayBeFull)
+        for name in ["a1", "a2", "b1", "x1", "a3", "x2", "b2"] {
+            let content = AMQPContent(Message(name), exchange: "t", routingKey: name)
+            waves.append(content, key: name.hasPrefix("x") ? nil : String(name.prefix(1)))
+        }
+        #expect(waves.all.map { $0.map(\.routingKey).joined(separator: " ") } == expected)
+    }
+
     @Test func `a topic that is full now and then takes a prefix of each key`() async throws {
         try await Engine.rabbitMQ.with(partitions: 1, maxBytes: 200) { bench in
             try await expectPrefixes(in: bench) {
