@@ -8,13 +8,15 @@ import Testing
 extension LiveTests {
     /// `kill -9` at any moment, while many customers order, loses nothing and doubles nothing.
     struct KillTests {
-        @Test(.timeLimit(.minutes(5)), arguments: LiveShop.provedVariants)
+        @Test(.timeLimit(.minutes(Search.count(5, of: 30))), arguments: LiveShop.provedVariants)
         func theBooksAreRightAfterManyKills(variant: [String: String]) async throws {
             try await run(LiveShop(environment: variant), kills: Search.count(6, of: 36))
         }
 
         /// The slice has each variant once: the first on SQLite, and the others here.
-        @Test(.timeLimit(.minutes(10)), arguments: LiveShop.variants.dropFirst(Search.count(1, of: 0)))
+        @Test(
+            .timeLimit(.minutes(Search.count(10, of: 60))),
+            arguments: LiveShop.variants.dropFirst(Search.count(1, of: 0)))
         func `the books are right on PostgreSQL, which is killed too`(variant: [String: String]) async throws {
             let server = try await PostgresServer()
             try await run(
