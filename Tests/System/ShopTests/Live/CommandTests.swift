@@ -76,8 +76,8 @@ extension LiveTests {
                 (["audit", "--data", "FILE"], 2, "there is no directory FILE"),
                 (["audit", "--data", "/nowhere"], 2, "there is no directory /nowhere"),
                 (["audit", "--data", "/proc"], 2, "is not the data directory of a complete shop: it has no user.db"),
-                (["merchants", "list", "--data", "/nowhere"], 1, "there is no directory /nowhere: check --data"),
-                (["orders", "export", "--data", "/nowhere"], 1, "there is no directory /nowhere: check --data"),
+                (["merchants", "list", "--data", "/nowhere"], 1, "there is no directory /nowhere/: check --data"),
+                (["orders", "export", "--data", "/nowhere"], 1, "there is no directory /nowhere/: check --data"),
                 (["audit", "--bogus"], 64, "Unknown option '--bogus'"),
             ] as [([String], Int32, String)])
         func mistakesAreNamed(_ arguments: [String], _ status: Int32, _ message: String) async throws {
