@@ -203,7 +203,9 @@ private final class Findings: Sendable {
         for status in statuses where status >= 500 && ![502, 503, 504].contains(status) {
             fault("\(status) for \(request.text.debugDescription): \(text)")
         }
-        if let first = statuses.first, first >= 400, !request.isHead,
+        // A check that is slow, or that its client does not wait for, counts as down.
+        let isHealthReport = statuses.first == 503 && text.contains(#"{"status":"down","checks":"#)
+        if let first = statuses.first, first >= 400, !request.isHead, !isHealthReport,
             !["application/problem+json", "text/html"].contains(where: {
                 text.lowercased().contains("content-type: \($0)")
             })
