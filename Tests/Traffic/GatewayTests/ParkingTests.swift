@@ -62,6 +62,10 @@
                 let connection = try await harness.connect()
                 try await connection.send("PROXY UNKNOWN\r\n" + request)
                 #expect(try await connection.response().status == 200)
+                // After it has come back once, the gateway's own sweep leaves it alone for long enough.
+                try await eventually { await pass(.seconds(20), in: harness) == 1 }
+                try await connection.send(request)
+                #expect(try await connection.response().status == 200)
                 let registered = await harness.gateway.serving.withLock { $0[0] }.perform { worker in
                     func count() -> Int? {
                         let path = "/proc/self/fdinfo/\(worker.batch.reads?.epoll ?? -1)"
