@@ -37,13 +37,15 @@ import Testing
     }
 
     /// With some seeds, timeouts open the breaker before the limit has adapted, and each time nothing is served for its open time.
-    /// Those seeds must reach `floor`; the others, and the median of a whole search, must reach `bound`.
+    /// Those seeds must reach `floor`; the others, and the median, must reach `bound`.
     private func expect(_ share: (SimulationRecord) -> Double, of pairs: [Pair], above bound: Double, floor: Double) {
         for pair in pairs {
             #expect(share(pair.on) > (pair.on.lastRefusal > .zero ? floor : bound), "seed \(pair.seed)")
             #expect(share(pair.off) < 0.1, "seed \(pair.seed)")
         }
-        if pairs.count > 1 { #expect(pairs.map { share($0.on) }.sorted()[pairs.count / 2] > bound) }
+        // A single seed may be a rare one, except that of `make test`.
+        guard pairs.count > 1 || Self.seeds == [1] else { return }
+        #expect(pairs.map { share($0.on) }.sorted()[pairs.count / 2] > bound)
     }
 
     private func row(_ name: String, _ figure: String, _ pairs: [Pair], _ value: (SimulationRecord) -> Double?) {
