@@ -33,6 +33,8 @@ struct AppDataTests {
     func `a lost database is not mistaken for a new component`(onServer: Bool) async throws {
         let data = try await DataFixture([DatabaseSchema("a"), DatabaseSchema("b")], onServer: onServer)
         await data.expectError(onServer ? "has no data" : "there is no directory") { try await $0.backup() }
+        try FileManager.default.createDirectory(at: data.settings.directory, withIntermediateDirectories: true)
+        await data.expectError("has no data") { try await $0.backup() }
         try await data.run()
         if onServer {
             _ = try await data.layout.withDatabases(data.settings) {
