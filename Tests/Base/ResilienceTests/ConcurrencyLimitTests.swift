@@ -151,6 +151,31 @@ import Testing
         #expect((26...33).contains(limit.limit), "\(limit.limit)")
     }
 
+    @Test mutating func aLatencyThatRoseAtHalfTheLimitIsNoBaseline() throws {
+        var limit = ConcurrencyLimit(configuration: Self.settings)
+        // The first requests of a cold start find the queue empty.
+        try pass(&limit, requests: 100, taking: .milliseconds(40))
+        var limits: [Int] = []
+        for latency in [100, 50, 25, 24] {
+            limits.append(limit.limit)
+            try pass(&limit, requests: limit.limit, taking: .milliseconds(latency))
+        }
+        #expect(limits == [50, 25, 12, 6])
+        #expect(abs((try #require(limit.baseline)).seconds - 0.024) < 0.0015)
+    }
+
+    @Test mutating func aBaselineThatIsTooLowDoesNotHoldTheLimitAtItsMinimum() throws {
+        var limit = ConcurrencyLimit(configuration: Self.settings)
+        try pass(&limit, requests: 100, taking: .milliseconds(640))
+        for latency in [320, 160, 80, 40, 10] {
+            try pass(&limit, requests: limit.limit, taking: .milliseconds(latency))
+        }
+        #expect(!limit.isProbing && limit.limit == 5)
+        for _ in 0..<10 { try pass(&limit, requests: limit.limit, taking: .milliseconds(40)) }
+        #expect(abs((try #require(limit.baseline)).seconds - 0.04) < 0.003)
+        #expect(limit.limit > 20)
+    }
+
     @Test mutating func aMeasurementEndsAtTheMinimum() throws {
         var limit = ConcurrencyLimit(configuration: Self.settings)
         try pass(&limit, requests: 100, taking: .seconds(100))

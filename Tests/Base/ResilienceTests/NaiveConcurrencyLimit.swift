@@ -86,7 +86,8 @@ struct NaiveConcurrencyLimit {
             let before = found.last!
             if drops < 0.5, let median, let before, let first = found[0] {
                 found.append(median)
-                if median.seconds < before.seconds * 0.8, steps.last! > settings.minimumLimit {
+                let isSteady = (before.seconds * 0.8...before.seconds * settings.tolerance).contains(median.seconds)
+                if !isSteady, steps.last! > settings.minimumLimit {
                     steps.append(max(steps.last! / 2, settings.minimumLimit))
                     probes += 1
                     return
@@ -111,7 +112,9 @@ struct NaiveConcurrencyLimit {
             }
             let hundred = (baseline ?? .zero) * 100.0
             let isOld = now - measured >= max(settings.probeInterval, hundred)
-            if isFirst || isOld || estimate * 2 <= estimates.max()! {
+            let isSlow = (latency ?? .zero).seconds > (baseline ?? .zero).seconds * settings.tolerance
+            let isHeldDown = isSlow && limit < settings.minimumLimit * 2
+            if isFirst || isOld || isHeldDown || estimate * 2 <= estimates.max()! {
                 steps = [max(Int(estimate / 2), settings.minimumLimit)]
                 found = [latency]
                 probes += 1

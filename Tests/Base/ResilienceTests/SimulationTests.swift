@@ -86,7 +86,7 @@ import Testing
         func share(_ record: SimulationRecord) -> Double {
             record.goodput(from: .seconds(5), to: .seconds(40)) / scenario.capacity
         }
-        expect(share, of: pairs, above: 0.9, floor: 0.6)
+        expect(share, of: pairs, above: 0.9, floor: 0.8)
         row("3 × the capacity", "% of the capacity answered in time", pairs) { share($0) * 100 }
     }
 

@@ -53,6 +53,8 @@ extension ConcurrencyLimit {
     private func isProbeDue(at now: MonotonicTime) -> Bool {
         // What halved the limit may be a callee that became slow: the old baseline would starve it.
         if estimate * 2 <= highest { return true }
+        // A baseline that was too low by chance would hold the limit at its minimum, where a measurement costs little.
+        if limit < configuration.minimumLimit * 2, let latency, let baseline, exceeds(latency, baseline) { return true }
         let rest = (baseline ?? .zero) * Self.latenciesBetweenProbes
         return now - measured >= max(configuration.probeInterval, rest)
     }
@@ -69,8 +71,9 @@ extension ConcurrencyLimit {
             self.probe = nil
             return settle(baseline, at: now)
         }
-        if median.seconds < last.seconds * Self.improvement, probe.limit > configuration.minimumLimit {
-            // There was a queue, and half of it may be left.
+        // If the latency fell, there was a queue, and half of it may be left. If it rose, the queue was still growing.
+        let mayQueue = median.seconds < last.seconds * Self.improvement || exceeds(median, last)
+        if mayQueue, probe.limit > configuration.minimumLimit {
             probes += 1
             let next = max(probe.limit / 2, configuration.minimumLimit)
             self.probe = Probe(number: probes, limit: next, loaded: loaded, last: median)
@@ -80,6 +83,10 @@ extension ConcurrencyLimit {
         let ratio = configuration.tolerance * median.seconds / max(loaded.seconds, 1e-9)
         if ratio < 1 { set(estimate * ratio + (estimate * ratio).squareRoot()) }
         settle(median, at: now)
+    }
+
+    private func exceeds(_ latency: Duration, _ reference: Duration) -> Bool {
+        latency.seconds > reference.seconds * configuration.tolerance
     }
 
     private mutating func settle(_ baseline: Duration?, at now: MonotonicTime) {
