@@ -6,7 +6,7 @@ public import ApusPrimitives
 /// with the measured baseline of Envoy's adaptive concurrency: the limit is multiplied by `tolerance × latency without
 /// queueing ÷ current latency`, at most 1, and its square root is added for the queue that keeps the service busy. The
 /// latency without queueing is measured whenever less than half of the limit is in use, and otherwise now and then by
-/// halving the limit for some latencies, and again as long as that helps, so that it cannot creep up with the queue.
+/// halving the limit for some latencies, and again until the latency is steady, so that it cannot creep up with the queue.
 /// Until there is a first queue, the limit doubles.
 ///
 /// Call `acquire` before a request, and `release` its permit once, however it ended; `Locked<ConcurrencyLimit>.run`
