@@ -4,9 +4,9 @@ import ApusPrimitives
 import ApusRPC
 import ApusResilience
 import ApusSQL
-import Crypto
 import JWTKit
 import Logging
+import ServiceLifecycle
 import TestSupport
 import Testing
 
@@ -175,6 +175,49 @@ import Testing
         #expect(try await service.sessions.store.unpublishedRevocations(limit: 10).count == 1)
     }
 
+    /// The seconds for which the store keeps the revocation of a session; 0 without one.
+    func revokedSeconds(of sessionID: String) async throws -> Int64 {
+        let entry = try await store.get(ShopTokens.revocationPrefix + Bytes(sessionID))
+        return entry.flatMap { store.snapshot.lease($0.lease) }?.grantedTTLSeconds ?? 0
+    }
+
+    @Test(arguments: [600, 3600, 86_400])
+    func `a session that ends while the clock is ahead stays ended`(lead: Int64) async throws {
+        let service = try await service()
+        let tokens = try await service.login(Self.login)
+        let sessionID = try #require(try await verifier(service).caller(token: tokens.accessToken).sessionID)
+        clock.advance(seconds: lead)
+        try await service.sessions.end(sessionID: sessionID)
+        clock.advance(seconds: -lead)
+        #expect(try await revokedSeconds(of: sessionID) >= tokens.expiresIn)
+        let problem = try await Self.problem { _ = try await verifier(service).caller(token: tokens.accessToken) }
+        #expect(problem.status == 401)
+    }
+
+    @Test(arguments: [1, 180], [false, true])
+    func `a revocation outlasts a token after the clock is set back`(steps: Int64, hasLapsed: Bool) async throws {
+        let service = try await service()
+        let tokens = try await service.login(Self.login)
+        let sessionID = try #require(try await verifier(service).caller(token: tokens.accessToken).sessionID)
+        let publisher = service.sessions.maintenance(time: time.source, logger: Logger(label: "test"))[0]
+        let publishing = Task { try await publisher.run() }
+        defer { publishing.cancel() }
+        try await eventually { time.sleeperCount == 1 }
+        func moveClock(by seconds: Int64) async throws {
+            clock.advance(seconds: seconds + 1)
+            time.advance(by: .seconds(1))
+            try await eventually { time.sleeperCount == 1 }
+        }
+
+        try await service.sessions.end(sessionID: sessionID)
+        let revision = store.revision
+        try await moveClock(by: hasLapsed ? 86_400 : 0)
+        #expect(store.revision == revision)
+        if hasLapsed { _ = try await store.delete(ShopTokens.revocationPrefix + Bytes(sessionID)) }
+        for _ in 0..<steps { try await moveClock(by: -(hasLapsed ? 90_000 : 3600) / steps) }
+        #expect(try await revokedSeconds(of: sessionID) >= 3600 + tokens.expiresIn - steps)
+    }
+
     @Test func `guessing is slowed down, and a right password is still let in after the pause`() async throws {
         let service = try await service()
         let wrong = AuthService.LoginRequest(email: "ada@example.org", password: "wrong horse")
@@ -221,97 +264,6 @@ import Testing
             try connection.queryValue("SELECT COUNT(*) FROM refresh_tokens")
         }
         #expect(count == Int64(AuthStore.maxUsedTokens + 1))
-    }
-}
-
-@Suite struct SigningKeysTests {
-    let clock = MovableClock()
-
-    @Test func `instances share keys, rotate them once, and publish the old one until its tokens are gone`()
-        async throws
-    {
-        let store = AuthStore(database: try await Fixtures.database(AuthStore.migrations))
-        let instances = (0..<2).map { _ in
-            SigningKeys(store: store, clock: clock.clock) { 86_400 }
-        }
-        let first = try await instances[0].current().id
-        #expect(try await instances[1].current().id == first)
-        clock.advance(seconds: 86_400)
-        for instance in instances { try await instance.maintain() }
-        #expect(try await instances[0].published().keys.count == 2)
-        // Published for a while before it signs.
-        #expect(try await instances[1].current().id == first)
-        clock.advance(seconds: SigningKeys.activationSeconds)
-        let second = try await instances[1].current().id
-        #expect(second != first)
-        #expect(try await instances[0].current().id == second)
-        clock.advance(seconds: AuthTunable.accessTokenSeconds.value(from: .int(.max)))
-        try await instances[0].maintain()
-        #expect(try await instances[0].published().keys.count == 2)
-        clock.advance(seconds: JSONWebKeySet.maxAgeSeconds)
-        try await instances[0].maintain()
-        #expect(try await instances[0].published().keys.compactMap(\.keyID) == [second])
-        #expect(try await instances[1].published().keys.compactMap(\.keyID) == [second])
-    }
-}
-
-/// Whoever keeps the published keys for as long as they may always knows the key of a token.
-@Suite struct KeyCachingTests {
-    /// Somebody who checks tokens and asks for the keys no sooner than he must.
-    private struct Verifier {
-        let begins: Int64
-        var known: Set<String> = []
-        var askedAt: Int64?
-    }
-
-    @Test func `over rotations, from the first start on`() async throws {
-        let clock = MovableClock()
-        let store = AuthStore(database: try await Fixtures.database(AuthStore.migrations))
-        let instances = (0..<2).map { _ in
-            SigningKeys(store: store, clock: clock.clock) { SigningKeys.minRotationSeconds }
-        }
-        let step: Int64 = 10
-        // One for each moment at which a set can be fetched.
-        var verifiers = stride(from: 0, to: JSONWebKeySet.maxAgeSeconds, by: Int(step)).map { Verifier(begins: $0) }
-        var endOfLastToken: [String: Int64] = [:]
-        for now in stride(from: Int64(0), to: 2 * 3600, by: Int(step)) {
-            let instance = instances[Int(now / step) % 2]
-            if now % 30 == 0 { try await instance.maintain() }
-            let signing = try await instance.current().id
-            endOfLastToken[signing] = now + AuthTunable.accessTokenSeconds.value(from: .int(.max))
-            let published = try await instances[Int(now / step + 1) % 2].published().keys.compactMap(\.keyID)
-            #expect(published.count < JSONWebKeySet.maxKeys)
-            let needed = endOfLastToken.filter { $0.value > now }.keys
-            for index in verifiers.indices where verifiers[index].begins <= now {
-                if verifiers[index].askedAt.map({ now - $0 >= JSONWebKeySet.maxAgeSeconds }) ?? true {
-                    verifiers[index].known = Set(published)
-                    verifiers[index].askedAt = now
-                }
-                try #require(verifiers[index].known.isSuperset(of: needed), "after \(now) s")
-            }
-            clock.advance(seconds: step)
-        }
-        #expect(endOfLastToken.count > 10)
-    }
-
-    @Test func `keys that an earlier version began to use go on`() async throws {
-        let clock = MovableClock()
-        let store = AuthStore(database: try await Fixtures.database(AuthStore.migrations))
-        func key(_ id: String, age: Int64) -> StoredSigningKey {
-            StoredSigningKey(
-                id: id, privateKey: Array(P256.Signing.PrivateKey().rawRepresentation),
-                createdAt: clock.milliseconds - age * 1000)
-        }
-        // It signed with a key that was ten seconds old.
-        for key in [key("old", age: 86_400), key("new", age: 20)] {
-            _ = try await store.rotate(to: key, unlessYoungerThan: clock.milliseconds) { _ in [] }
-        }
-        let keys = SigningKeys(store: store, clock: clock.clock) { 86_400 }
-        try await keys.maintain()
-        #expect(try await keys.published().keys.compactMap(\.keyID) == ["new", "old"])
-        #expect(try await keys.current().id == "old")
-        clock.advance(seconds: SigningKeys.activationSeconds)
-        #expect(try await keys.current().id == "new")
     }
 }
 

@@ -5,17 +5,26 @@ public import ServiceLifecycle
 extension SessionIssuer {
     /// The maximum number of sessions that one transaction deletes.
     private static let purgeBatch: Int = 200
+    /// The milliseconds by which the clock may be set back before the revocations are published again.
+    private static let maxSetback: Int64 = clockMarginSeconds * 1000 / 2
 
     /// Returns the services that publish revocations, rotate the signing keys and delete expired rows.
     public func maintenance(time: TimeSource = .continuous, logger: Logger) -> [any Service] {
-        let isFirstRun = Locked(true)
+        // The greatest lead of the wall clock over `time`, in milliseconds, since all revocations were last published.
+        let greatestLead: Locked<Int64?> = Locked(nil)
         return [
             PeriodicWork(
                 name: "publishing revocations", pause: { .seconds(1) }, time: time, logger: logger,
                 work: {
-                    // The coordination store may have lost what the previous process published.
-                    if isFirstRun.withLock({ $0 }) { try await store.forgetPublications(now: clock.milliseconds) }
-                    isFirstRun.withLock { $0 = false }
+                    let lead: Int64 = clock.milliseconds - (time.now() - .zero).milliseconds
+                    if let greatest = greatestLead.withLock({ $0 }), greatest - lead <= Self.maxSetback {
+                        greatestLead.withLock { $0 = max(greatest, lead) }
+                    } else {
+                        // The coordination store may have lost what the previous process published. And when the
+                        // clock is set back, tokens live longer than the leases of their revocations.
+                        try await store.forgetPublications(now: clock.milliseconds)
+                        greatestLead.withLock { $0 = lead }
+                    }
                     try await publishRevocations()
                 }),
             PeriodicWork(

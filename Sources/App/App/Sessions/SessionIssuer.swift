@@ -9,6 +9,8 @@ import ApusText
 /// can throw the errors of the database.
 public struct SessionIssuer: Sendable {
     private static let maxRefreshTokenLength: Int = 128
+    /// How long a revocation outlasts the tokens of its session, to allow for clock skew.
+    static let clockMarginSeconds: Int64 = 60
 
     /// The keys that sign the access tokens.
     public let signingKeys: SigningKeys
@@ -134,12 +136,12 @@ public struct SessionIssuer: Sendable {
 
     private func publish(_ session: StoredSession) async throws {
         try await settings.beforeRevocation(session.id, session.accessExpiresAt)
-        // The extra minute allows for clock skew.
-        let seconds = (session.accessExpiresAt - clock.milliseconds) / 1000 + 60
-        if seconds > 0 {
-            try await Revocations.publish(
-                sessionID: session.id, seconds: seconds, to: revocationStore, prefix: settings.revocationPrefix)
-        }
+        // This clock may be ahead, so a token that seems to have expired may have its whole lifetime left.
+        let remaining: Int64 = max(
+            (session.accessExpiresAt - clock.milliseconds) / 1000, settings.lifetimes().accessSeconds)
+        try await Revocations.publish(
+            sessionID: session.id, seconds: remaining + Self.clockMarginSeconds, to: revocationStore,
+            prefix: settings.revocationPrefix)
         await settings.afterRevocation(session.id)
         try await store.markPublished(session.id)
     }
