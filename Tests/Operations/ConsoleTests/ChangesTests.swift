@@ -58,6 +58,20 @@ struct ChangesTests {
         }
     }
 
+    @Test(arguments: [(0, "cart/size"), (1, ConsoleBench.file.description)])
+    func `a console that has not read the store yet lists earlier changes`(source: Int, subject: String) async throws {
+        try await ConsoleBench.run { bench in
+            let logger = ConsoleBench.logger
+            let center = ConfigCenter(store: bench.store, namespace: "cart", defaults: ["size": 1], logger: logger)
+            try await center.set("size", to: 2)
+            let starting = ConsoleSources(store: bench.store, config: ConfigManager(store: bench.store, logger: logger))
+            // Alone, because either source would load the settings for the other.
+            let timeline = AuditTimeline(sources: [AuditTimeline(starting, logger: logger).sources[source]])
+            let subjects = await timeline.entries(within: .seconds(120)).entries.map(\.subject)
+            #expect(subjects.contains(subject))
+        }
+    }
+
     @Test func `what another process set is taken back, unless it was changed again`() async throws {
         try await ConsoleBench.run { bench in
             let scope = ConfigScope(namespace: "a/b", application: "cart", environment: "pro d")

@@ -11,6 +11,7 @@ struct FileHistory: AuditSource {
     let config: ConfigManager
 
     func entries() async throws -> [AuditEntry] {
+        try await config.loadIfNeeded()
         let access = config.administrator("console")
         let files = Dictionary(try access.list().map { ($0.path.description, $0) }) { first, _ in first }
         let granted = try access.grants().flatMap(\.permissions.keys)

@@ -20,6 +20,7 @@ struct LiveSettingsHistory: AuditSource {
     let logger: Logger
 
     func entries() async throws -> [AuditEntry] {
+        try await config.loadIfNeeded()
         let request = RangeRequest(
             .prefix(Bytes(Self.prefix)), limit: Self.maximumVersions, sortOrder: .descend, sortTarget: .mod)
         let kvs = try await store.range(request).kvs
