@@ -149,7 +149,13 @@ final class LiveShop: Sendable {
         process.standardError = output
         process.standardInput = FileHandle.nullDevice
         try process.start()
-        try await eventually(within: .seconds(60)) { !process.isRunning }
+        defer { if process.isRunning { _ = Foundation.kill(process.processIdentifier, SIGKILL) } }
+        do {
+            try await eventually { !process.isRunning }
+        } catch is NeverHeld {
+            let text = try String(contentsOfFile: path, encoding: .utf8)
+            throw Failure(description: "shop \(arguments.joined(separator: " ")) did not end:\n\(text)")
+        }
         return (process.terminationStatus, try String(contentsOfFile: path, encoding: .utf8))
     }
 
