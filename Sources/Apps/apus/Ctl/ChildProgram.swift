@@ -1,35 +1,53 @@
 import ApusChannels
+import ApusDeployment
 import Foundation
 
-/// A program that a command runs, with its own input and output.
-enum ChildProgram {
-    /// - Returns: its exit status.
-    /// - Throws: `CtlFailure` when it cannot be started.
-    static func run(_ words: [String], environment: [String: String]) async throws -> Int32 {
-        let process = Process()
-        process.executableURL = URL(filePath: "/usr/bin/env")
-        process.arguments = ["--"] + words
-        process.environment = ProcessInfo.processInfo.environment.merging(environment) { $1 }
-        let end = Signal<Int32>()
-        process.terminationHandler = { end.send($0.terminationStatus) }
-        do {
-            try process.run()
-        } catch {
-            throw CtlFailure(.error, "\(words[0]) cannot be started: \(error.localizedDescription)")
+/// A program that a command runs, and that shares the command's input and output.
+struct ChildProgram {
+    private let command: ProcessCommand
+
+    /// - Parameter environment: variables to add to those of this process.
+    init(_ words: [String], environment: [String: String]) {
+        command = ProcessCommand(
+            "/usr/bin/env", ["--"] + words, environment: ProcessInfo.processInfo.environment.merging(environment) { $1 }
+        )
+    }
+
+    /// Runs the program, which may outlive this process, and returns its exit status.
+    func run() async throws -> Int32 {
+        try await ChildProcess.run(command, input: STDIN_FILENO, output: STDOUT_FILENO).exitStatus
+    }
+
+    /// Runs the program, which must not outlive this process, and returns its exit status. Cancellation kills it.
+    ///
+    /// From this call on, SIGINT and SIGTERM no longer end this process.
+    func runSupervised() async throws -> Int32 {
+        // The terminal sends Ctrl-C to the program too, and many programs take a second one as a demand to abort.
+        signal(SIGINT, SIG_IGN)
+        let termination: InterruptSignals = InterruptSignals([SIGTERM])
+        let child: ChildProcess = try await .startInForeground(command, input: STDIN_FILENO, output: STDOUT_FILENO)
+        let forwarding: Task<Void, any Error> = Task {
+            try await termination.wait()
+            child.signal(SIGTERM)
         }
-        return try await end.value
+        defer { forwarding.cancel() }
+        return await withTaskCancellationHandler {
+            await child.end().exitStatus
+        } onCancel: {
+            child.signal(SIGKILL)
+        }
     }
 }
 
-/// Catches SIGINT and SIGTERM from its creation on.
+/// Catches signals from its creation on.
 struct InterruptSignals {
     private let interrupted: Signal<Void>
     private let sources: [any DispatchSourceSignal]
 
-    init() {
+    init(_ numbers: [Int32] = [SIGINT, SIGTERM]) {
         let interrupted = Signal<Void>()
         self.interrupted = interrupted
-        sources = [SIGINT, SIGTERM].map { number in
+        sources = numbers.map { number in
             signal(number, SIG_IGN)
             let source = DispatchSource.makeSignalSource(signal: number, queue: .global())
             source.setEventHandler { interrupted.send() }

@@ -11,9 +11,8 @@ extension ChildProcess {
         defer { for end in ends { close(end) } }
         for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
         _ = fcntl(ends[0], F_SETFL, O_NONBLOCK)
-        let id: Int32 = try await Spawner.shared.startInForeground(
+        let child: ChildProcess = try await startInForeground(
             command, input: sharesInput ? STDIN_FILENO : nil, output: ends[1])
-        let child: ChildProcess = ChildProcess(id: id, hasGroup: false)
         defer { child.signal(SIGKILL) }
         var output: [UInt8] = []
         var chunk: [UInt8] = Array(repeating: 0, count: 16_384)

@@ -15,7 +15,7 @@ public final class ChildProcess: Sendable {
     }
 
     package let id: Int32
-    /// False only for the processes of `output`.
+    /// False only for the processes of `startInForeground`.
     private let hasGroup: Bool
     /// Whether the rest of its group lives on when it has ended, which holds only for the processes of `run`.
     private let sparesDaemons: Bool
@@ -26,6 +26,20 @@ public final class ChildProcess: Sendable {
     /// - Throws: `DeploymentError`.
     public static func start(_ command: ProcessCommand, log: String?) async throws -> ChildProcess {
         ChildProcess(id: try await Spawner.shared.start(command, log: log), hasGroup: true)
+    }
+
+    /// Starts a process in the group of this one, so that it can read the terminal and receives Ctrl-C. On Linux it is
+    /// killed when this process dies.
+    ///
+    /// - Parameters:
+    ///   - input: the descriptor that it reads, or nil for none.
+    ///   - output: the descriptor that it writes to. It shares the standard error with this process.
+    /// - Throws: `DeploymentError`.
+    package static func startInForeground(
+        _ command: ProcessCommand, input: Int32?, output: Int32
+    ) async throws -> ChildProcess {
+        let id: Int32 = try await Spawner.shared.startInForeground(command, input: input, output: output)
+        return ChildProcess(id: id, hasGroup: false)
     }
 
     init(id: Int32, hasGroup: Bool, sparesDaemons: Bool = false) {

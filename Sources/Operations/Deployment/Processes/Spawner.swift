@@ -150,6 +150,8 @@ final class Spawner: Sendable {
         sigemptyset(&signals)
         posix_spawnattr_setsigmask(&attributes, &signals)
         sigfillset(&signals)
+        // A hangup reaches the whole group, so `nohup` must protect all of its members.
+        if !hasGroup { sigdelset(&signals, SIGHUP) }
         posix_spawnattr_setsigdefault(&attributes, &signals)
         let groupFlag: Int32 = hasGroup ? POSIX_SPAWN_SETPGROUP : 0
         posix_spawnattr_setflags(

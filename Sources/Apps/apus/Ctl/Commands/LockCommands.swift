@@ -51,7 +51,9 @@ struct LockCommand: CtlLeaf {
         usage: "apus ctl lock <name> [options] [-- <program> <arguments>]",
         discussion: """
             Prints the key of the lock, and holds it until Ctrl-C. With a program, it runs that while it holds the lock, and \
-            exits with its status; the program gets ETCD_LOCK_KEY and ETCD_LOCK_REV.
+            exits with its status; the program gets ETCD_LOCK_KEY and ETCD_LOCK_REV. Ctrl-C and SIGTERM go to the program, and \
+            the lock is held until it has ended. If the server reports that the lease has expired, or this command is killed, \
+            the program is killed, but not the processes that it has started.
             """)
 
     @Argument(help: "Name of the lock; program and arguments.") var words: [String] = []
@@ -71,12 +73,13 @@ struct LockCommand: CtlLeaf {
                     $0.lease = lease
                 })
             if !program.isEmpty {
-                return try await ChildProgram.run(
+                return try await ChildProgram(
                     program,
                     environment: [
                         "ETCD_LOCK_KEY": String(decoding: lock.key, as: UTF8.self),
                         "ETCD_LOCK_REV": "\(lock.header.revision)",
-                    ])
+                    ]
+                ).runSupervised()
             }
             let interrupts = InterruptSignals()
             let held = try await client.range(.with { $0.key = lock.key })

@@ -165,13 +165,14 @@ struct WatchCommand: CtlLeaf {
     private func runProgram(_ response: EtcdWatchResponse) async throws {
         guard !program.isEmpty else { return }
         for event in response.events {
-            let status = try await ChildProgram.run(
+            let status = try await ChildProgram(
                 program,
                 environment: [
                     "ETCD_WATCH_REVISION": "\(response.header.revision)",
                     "ETCD_WATCH_EVENT_TYPE": "\"\(event.name)\"",
                     "ETCD_WATCH_KEY": GoText.quoted(event.kv.key), "ETCD_WATCH_VALUE": GoText.quoted(event.kv.value),
-                ])
+                ]
+            ).run()
             guard status == 0 else { throw CtlFailure(.error, "command \(program) error (exit status \(status))") }
         }
     }
