@@ -838,7 +838,9 @@ house.tests(
 
 house.enter("Tests/Repository")
 house.tests("ParserWork", on: ["parser-fuzz", "parser-work"], support: ["TestSupport"])
-house.tests("Sample", on: ["apus", "shop", "notes", "Participants", "Testing"], support: ["TestSupport"])
+house.tests(
+    "Sample", on: ["apus", "shop", "notes", "App", "Participants", "Testing"], support: ["TestSupport"],
+    using: [.argumentParser])
 house.tests("Tidy", on: [], support: ["TestSupport"])
 
 if let names = Context.environment["APUS_ONLY"], !names.isEmpty {
