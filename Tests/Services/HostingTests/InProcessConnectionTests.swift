@@ -30,6 +30,7 @@ import Testing
     }
 
     private static let chunks = 64
+    private let loop = MultiThreadedEventLoopGroup.singleton.next()
     private let latch = Latch()
     private let client = Client()
     private let written = Locked(0)
@@ -60,6 +61,8 @@ import Testing
                     for _ in 0..<Self.chunks {
                         try await writer.write(ByteBuffer(repeating: 0x78, count: MemoryChannel.maxUnreadBytes))
                         written.withLock { $0 += 1 }
+                        // NIO queues a write for the event loop, and suspends the writer only once that has run.
+                        try await loop.submit {}.get()
                     }
                     try await writer.finish(nil)
                 })
@@ -68,7 +71,6 @@ import Testing
 
     private func connect(_ bench: HostBench) async throws -> (any Channel)? {
         let address = try SocketAddress(ipAddress: "127.0.0.1", port: bench.port)
-        let loop = MultiThreadedEventLoopGroup.singleton.next()
         return try await loop.submit {
             let channel = InProcessPorts.connect(to: address, on: loop)
             try channel?.pipeline.syncOperations.addHandler(client)
@@ -96,7 +98,7 @@ import Testing
             try await send(HostBench.text("GET", "/long"), on: channel)
             try await eventually { written.withLock { $0 } > 0 }
             for _ in 0..<200 { try await channel.eventLoop.submit {}.get() }
-            #expect(written.withLock { $0 } < Self.chunks)
+            #expect(written.withLock { $0 } < 4)
             client.reads.withLock { $0 = true }
             channel.read()
             try await client.waitFor("\r\n0\r\n\r\n")
