@@ -61,6 +61,14 @@ struct CtlProgramTests {
         #expect(program.output.contains("SigBlk:\t0000000000000000"))
     }
 
+    @Test func `a program that cannot start is not a usage error`() async throws {
+        // Quoted, this is too long for an environment variable.
+        try await ForeignProgram(ctl + ["put", "key"]).run(input: String(repeating: "\u{1}", count: 600_000))
+        let (status, output) = try await ForeignProgram(ctl + ["watch", "--rev=1", "key", "--", "false"]).outcome()
+        #expect(status == 1)
+        #expect(String(output.suffix(200)).contains("cannot start"))
+    }
+
     private func startJob() async throws -> BackgroundProgram {
         let holder = try BackgroundProgram(
             ctl + ["lock", "job", "--", "python3", "-c", Self.job, folder.file("running")])

@@ -15,7 +15,9 @@ struct ChildProgram {
 
     /// Runs the program, which may outlive this process, and returns its exit status.
     func run() async throws -> Int32 {
-        try await ChildProcess.run(command, input: STDIN_FILENO, output: STDOUT_FILENO).exitStatus
+        try await starting {
+            try await ChildProcess.run(command, input: STDIN_FILENO, output: STDOUT_FILENO).exitStatus
+        }
     }
 
     /// Runs the program, which must not outlive this process, and returns its exit status. Cancellation kills it.
@@ -25,7 +27,9 @@ struct ChildProgram {
         // The terminal sends Ctrl-C to the program too, and many programs take a second one as a demand to abort.
         signal(SIGINT, SIG_IGN)
         let termination: InterruptSignals = InterruptSignals([SIGTERM])
-        let child: ChildProcess = try await .startInForeground(command, input: STDIN_FILENO, output: STDOUT_FILENO)
+        let child: ChildProcess = try await starting {
+            try await ChildProcess.startInForeground(command, input: STDIN_FILENO, output: STDOUT_FILENO)
+        }
         let forwarding: Task<Void, any Error> = Task {
             try await termination.wait()
             child.signal(SIGTERM)
@@ -35,6 +39,15 @@ struct ChildProgram {
             await child.end().exitStatus
         } onCancel: {
             child.signal(SIGKILL)
+        }
+    }
+
+    /// Converts the error of a failed start, which `CtlProgram` would report as wrong usage.
+    private func starting<Value>(_ body: () async throws -> Value) async throws -> Value {
+        do {
+            return try await body()
+        } catch let error as DeploymentError {
+            throw CtlFailure(.error, "\(error)")
         }
     }
 }
