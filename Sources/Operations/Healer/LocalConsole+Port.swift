@@ -18,7 +18,7 @@ extension LocalConsole {
             self.number = number
         }
 
-        /// Returns a port that is free now.
+        /// Returns a port that is free now, and reserves it in `LoopbackPorts`.
         ///
         /// - Parameters:
         ///   - taken: the ports that the program is going to listen on.
@@ -26,7 +26,10 @@ extension LocalConsole {
         /// - Throws: `DeploymentError` if a port that was given as a number is unavailable.
         public func choose(besides taken: [Int] = [], flag: String = "--console") throws -> Int {
             let wanted: Int = number ?? ConsoleSettings.usualPort
-            if wanted != 0, !taken.contains(wanted), LoopbackPorts.bindError(wanted) == nil { return wanted }
+            if wanted != 0, !taken.contains(wanted), LoopbackPorts.bindError(wanted) == nil {
+                LoopbackPorts.reserve([wanted])
+                return wanted
+            }
             guard number == nil || number == 0 else {
                 throw DeploymentError(
                     .failed,

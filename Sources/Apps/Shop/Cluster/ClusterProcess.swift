@@ -31,6 +31,7 @@ enum ClusterProcess {
         let files: [String] = common.controlPlane == nil ? ["control-plane/ports.json"] + ShopCluster.nodeFiles : []
         let eventLogs: [String] = (1...ShopCluster.instanceCount).map { "messages/mail-\($0)" }
         try folder.check(directories: directories + (common.hasEventLog ? eventLogs : []), files: files)
+        try reserveKnownPorts(common)
         let consolePort: Int? = try common.console?.choose(besides: [common.port, common.port + 1])
         let credentials = try common.meshCredentials(isCluster: true)
         var plan = try await plan(settings, consolePort: consolePort, token: credentials?.token)
@@ -67,6 +68,16 @@ enum ClusterProcess {
 
     static func write(_ line: String) {
         StandardStream.output.print(line)
+    }
+
+    /// Runs before any port is chosen at random, because nothing listens on the known ones yet.
+    private static func reserveKnownPorts(_ common: RunSettings) throws {
+        LoopbackPorts.reserve([common.port, common.port + 1])
+        let nodes: URL = common.data.appending(path: "control-plane")
+        if common.controlPlane == nil, FileManager.default.fileExists(atPath: nodes.appending(path: "ports.json").path)
+        {
+            _ = try LocalControlPlane.Ports.kept(in: nodes, count: ShopCluster.nodeCount)
+        }
     }
 
     private static func plan(_ settings: ClusterSettings, consolePort: Int?, token: String?) async throws -> ShopCluster

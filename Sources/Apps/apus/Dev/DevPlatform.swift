@@ -28,7 +28,8 @@ struct DevPlatform: Sendable {
         for (flag, port) in [("--port", gatewayPort), ("--console", consolePort ?? 0)] where await Self.isInUse(port) {
             throw ServerFlaw("port \(port) is in use; choose another with \(flag)")
         }
-        let free = try LoopbackPorts.free(3, but: [gatewayPort, consolePort ?? 0])
+        LoopbackPorts.reserve([gatewayPort, consolePort ?? 0])
+        let free: [Int] = try LoopbackPorts.free(3)
         var console = consolePort ?? ConsoleSettings.usualPort
         if await Self.isInUse(console) || [0, gatewayPort].contains(console) { console = free[0] }
         consoleURL = Self.url(port: console)

@@ -14,6 +14,7 @@ extension LocalControlPlane {
         }
 
         /// Returns the ports in the directory's `ports.json`. The first call chooses free ones and creates the file.
+        /// Every call reserves them in `LoopbackPorts`.
         ///
         /// - Throws: `DeploymentError` if `count` is below 1, or the file is unusable or for another number of nodes.
         public static func kept(in directory: URL, count: Int) throws -> Ports {
@@ -25,6 +26,7 @@ extension LocalControlPlane {
                     guard ports.clients.count == count, ports.peers.count == count else {
                         throw CocoaError(.coderInvalidValue)
                     }
+                    LoopbackPorts.reserve(ports.clients + ports.peers)
                     return ports
                 }
                 let free: [Int] = try LoopbackPorts.free(2 * count)
