@@ -821,7 +821,7 @@ house.tests(
     "Apus",
     on: [
         "apus", "Primitives", "Resilience", "Text", "GRPC", "EtcdAPI", "ControlPlane", "Messaging", "HTTP", "Identity",
-        "Authorization", "Mesh", "Etcd", "Net",
+        "Authorization", "Mesh", "Etcd", "Net", "Deployment",
     ], support: ["TestSupport"], using: [.argumentParser, .logging, .nioCore, .nioSSL, .protobuf])
 house.tests(
     "EtcdCompatibility", on: ["apus", "Primitives", "GRPC", "EtcdAPI"], support: ["TestSupport"], using: [.protobuf],
