@@ -28,16 +28,8 @@ extension LiveShop {
 
     /// A data folder of format 1 after `kill -9`: three customers with three orders each, and one more of Ada on its way.
     static func unpackFirstRelease(to data: String) async throws {
-        try await unpack("format-1/shop-data", to: data)
-    }
-
-    /// Unpacks a sample of Tests/System/Released without its top directory.
-    static func unpack(_ sample: String, to folder: String) async throws {
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        try await ForeignProgram(["tar", "-xf", archive(of: sample), "--strip-components=1", "-C", folder]).run()
-    }
-
-    static func archive(of sample: String) -> String {
-        ForeignProgram.tests.appending(path: "System/Released/\(sample).tar.gz").path
+        try FileManager.default.createDirectory(atPath: data, withIntermediateDirectories: true)
+        let archive: String = SampleDirectory.archive(of: "format-1/shop-data")
+        try await ForeignProgram(["tar", "-xf", archive, "--strip-components=1", "-C", data]).run()
     }
 }
