@@ -13,7 +13,7 @@ from pathlib import Path
 
 from support import ROOT, packed, run, workplace
 
-OLD_COMMIT: str = "bd0e8345"
+OLD_COMMIT: str = "29d6cb82"
 
 
 def old_archive() -> Path:

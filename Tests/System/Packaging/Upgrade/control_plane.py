@@ -74,7 +74,7 @@ def upgrade(rollout: Rollout, directory: Path, network: Network) -> None:
     say("going back")
     roll(rollout, machine, rollout.old)
     say("upgrading again")
-    machine.accept_data_as_it_is()
+    machine.prepare_second_upgrade(rollout.old)
     roll(rollout, machine, rollout.new)
 
     # This also shows that the renewed lease has outlived its time to live.

@@ -27,9 +27,10 @@ class Machine(Site):
         self.commands[name] = list(command)
         self.start()
 
-    def accept_data_as_it_is(self) -> None:
-        """The manual's step between going back and upgrading again."""
-        run("find", self.folder, "-name", "installation", "-exec", "touch", "{}.afresh", ";")
+    def prepare_second_upgrade(self, old: Release) -> None:
+        """Only 0.1.0 does not record the files that it removes. After any other release, this step would hide a wrong record."""
+        if old.is_0_1_0:
+            run("find", self.folder, "-name", "installation", "-exec", "touch", "{}.afresh", ";")
 
 
 def endpoints_of(site: Site) -> str:

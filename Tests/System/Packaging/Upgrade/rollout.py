@@ -13,7 +13,10 @@ class Release:
         self.programs: Path = package.resolve() / "bin"
         self.apus: Path = self.programs / "apus"
         self.shop: Path = self.programs / "shop"
+        # This includes the commit, which distinguishes two packages with the same version number.
         self.version: str = run(self.apus, "--version").strip()
+        # Version 0.1.0, which --old can still name, needs steps of its own in docs/operations/operations.md.
+        self.is_0_1_0: bool = "0.1.0" in self.version.split()
 
 
 class Rollout:

@@ -41,7 +41,10 @@ class Cluster(Machine):
         self.add(f"{part}-{number}", "shop", "run", "--only", part, "--number", number, *self.flags, *flags)
 
     def dashboard(self, method: str, path: str, body: object = None) -> Any:
-        return request(HOST, method, path, body, port=self.probes["dashboard-1"][0])
+        # With --mesh, the dashboard's port needs the operator's token since 0.2.0.
+        file = self.data / "mesh/operator.token"
+        token = file.read_text().strip() if file.exists() else None
+        return request(HOST, method, path, body, token, port=self.probes["dashboard-1"][0])
 
     def restart(self, rollout: Rollout, name: str, release: Release) -> None:
         rollout.restart(self, name, release, functools.partial(is_ready, *self.probes[name]))
@@ -82,11 +85,12 @@ def upgrade(rollout: Rollout, directory: Path, network: Network, goes_back: bool
         say("going back")
         cluster.roll(rollout, rollout.old)
         say("upgrading again")
-        cluster.accept_data_as_it_is()
+        cluster.prepare_second_upgrade(rollout.old)
         cluster.roll(rollout, rollout.new)
     else:
-        say("switching to format 4")
-        run(rollout.new.shop, "backup", "--data", cluster.data, "--to", directory / "before-format-4")
+        # If the old release has already written the current formats, the flag must do no harm.
+        say("switching to the current data formats")
+        run(rollout.new.shop, "backup", "--data", cluster.data, "--to", directory / "before-upgrade-data")
         cluster.commands["order-1"].append("--upgrade-data")
         cluster.restart(rollout, "order-1", rollout.new)
 

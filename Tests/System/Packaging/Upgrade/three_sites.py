@@ -1,4 +1,4 @@
-"""Upgrades three sites, one site and one process at a time, while customers buy at all of them, and then turns the legacy handshake off."""
+"""Upgrades three sites, one site and one process at a time, while customers buy at all of them."""
 
 from pathlib import Path
 
@@ -57,9 +57,35 @@ def await_warnings(rollout: Rollout, scene: Scene, present: list[str], absent: l
     eventually(lambda: matches(status()), lambda: f"the status has {present} and none of {absent}:\n{status()}", pause=0.5)
 
 
+def await_handshakes(rollout: Rollout, scene: Scene, done: list[str], waiting: list[str]) -> None:
+    """Only 0.1.0 has no TLS. With any other release, no link may fall back to the legacy handshake."""
+    if not rollout.old.is_0_1_0:
+        await_warnings(rollout, scene, NAMES, ["legacy", "earlier release"])
+        return
+    await_warnings(rollout, scene, [f"{name} has the legacy handshake on" for name in done]
+                   + [f"{caller} calls {name} with the legacy handshake" for caller in done for name in waiting]
+                   + [f"{name} runs an earlier release" for name in waiting],
+                   [text for name in done for text in (f"calls {name} with the legacy handshake", f"{name} runs an earlier release")])
+
+
 def reached_by_old_tool(rollout: Rollout, scene: Scene, file: Path) -> list[str]:
     status = operate(scene, rollout.old, "status", statuses=(0, 1), file=file)
     return [name for name in NAMES if f"{name}: unknown" not in status]
+
+
+def turn_legacy_handshake_off(rollout: Rollout, scene: Scene) -> None:
+    say("turning the legacy handshake off")
+    unchanged = scene.map.with_name("unchanged.yaml")
+    unchanged.write_text(scene.map.read_text())
+    eventually(lambda: reached_by_old_tool(rollout, scene, unchanged) == NAMES, "the old tool reaches all sites")
+    scene.map.write_text(f"legacyHandshake: false\n{unchanged.read_text()}")
+    for site in scene.sites:
+        say(f"restarting {site.name}")
+        restart_shop_and_dns(rollout, scene, site)
+    await_warnings(rollout, scene, NAMES, ["legacy", "earlier release"])
+    verify_replication(scene)
+    check(not reached_by_old_tool(rollout, scene, unchanged), "a site still accepts the legacy handshake")
+    say("all links use TLS, and the old tool reaches no site")
 
 
 def upgrade(rollout: Rollout, directory: Path, network: Network) -> None:
@@ -85,26 +111,14 @@ def upgrade(rollout: Rollout, directory: Path, network: Network) -> None:
         restart_members(rollout, site, rollout.new)
         restart_shop_and_dns(rollout, scene, site)
         drill(scene, rollout.new, "return", site)
-        done, waiting = NAMES[:count], NAMES[count:]
-        await_warnings(rollout, scene, [f"{name} has the legacy handshake on" for name in done]
-                       + [f"{caller} calls {name} with the legacy handshake" for caller in done for name in waiting]
-                       + [f"{name} runs an earlier release" for name in waiting],
-                       [text for name in done for text in (f"calls {name} with the legacy handshake", f"{name} runs an earlier release")])
+        await_handshakes(rollout, scene, NAMES[:count], NAMES[count:])
         verify_replication(scene)
         rollout.await_progress()
 
-    say("turning the legacy handshake off")
-    unchanged = scene.map.with_name("unchanged.yaml")
-    unchanged.write_text(scene.map.read_text())
-    eventually(lambda: reached_by_old_tool(rollout, scene, unchanged) == NAMES, "the old tool reaches all sites")
-    scene.map.write_text(f"legacyHandshake: false\n{unchanged.read_text()}")
-    for site in scene.sites:
-        say(f"restarting {site.name}")
-        restart_shop_and_dns(rollout, scene, site)
-    await_warnings(rollout, scene, NAMES, ["legacy", "earlier release"])
-    verify_replication(scene)
-    check(not reached_by_old_tool(rollout, scene, unchanged), "a site still accepts the legacy handshake")
-    say("all links use TLS, and the old tool reaches no site")
+    if rollout.old.is_0_1_0:
+        turn_legacy_handshake_off(rollout, scene)
+    else:
+        eventually(lambda: reached_by_old_tool(rollout, scene, scene.map) == NAMES, "the old tool reaches all sites")
 
     rollout.stop_loads()
     shoppers.verify_accounts_and_cart()
