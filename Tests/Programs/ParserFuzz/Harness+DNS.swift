@@ -8,7 +8,8 @@
     extension Harness {
         private static let typesZone: String = surely {
             let path = URL(filePath: #filePath).appending(path: "../../../Sites/Peers/DNS/types.zone").standardized
-            return try String(contentsOf: path, encoding: .utf8)
+            // These names come from /etc/protocols and /etc/services, which a minimal system lacks.
+            return try String(contentsOf: path, encoding: .utf8).replacing("TCP smtp", with: "6 25")
         }
         private static let moreRecords: [String] = [
             "*.any CNAME alias", "sub NS a.sub\na.sub A 192.0.2.1", "in DNAME @\nx.y CNAME z.in", "$INCLUDE other in2",
