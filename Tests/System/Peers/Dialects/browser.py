@@ -1,4 +1,4 @@
-"""Debian's Chromium, by the WebDriver protocol, in a network where it reaches one port of ours and nothing else. Needs root."""
+"""Debian's Chromium, by the WebDriver protocol. It reaches one port of ours and nothing else; as root, it also has a network of its own."""
 import base64
 import contextlib
 import ctypes
@@ -14,7 +14,6 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 PATIENCE_SECONDS = 120
-DRIVER_PORT = 9515
 CLONE_NEWNET = 0x40000000
 TAB, ENTER = "\ue004", "\ue007"
 MAXIMUM_TABS = 200
@@ -62,20 +61,26 @@ def isolate(port):
 
 @contextlib.contextmanager
 def chromium(port):
-    isolate(port)
+    if os.geteuid() == 0:
+        isolate(port)
+    with socket.create_server(("127.0.0.1", 0)) as unused:
+        driver_port: int = unused.getsockname()[1]
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
-        driver = subprocess.Popen(["chromedriver", f"--port={DRIVER_PORT}", "--silent"], start_new_session=True,
+        driver = subprocess.Popen(["chromedriver", f"--port={driver_port}", "--silent"], start_new_session=True,
                                   env={"PATH": os.environ["PATH"], "HOME": folder, "TMPDIR": folder})
         try:
-            yield Browser()
+            yield Browser(driver_port, port)
         finally:
             os.killpg(driver.pid, signal.SIGKILL)
             driver.wait()
 
 
 class Browser:
-    def __init__(self):
-        options = {"args": ["--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--window-size=1280,1000"],
+    def __init__(self, driver_port, port):
+        self.driver_port: int = driver_port
+        rules: str = f"MAP 127.0.0.1:{port} 127.0.0.1:{port}, MAP localhost:{port} 127.0.0.1:{port}, MAP * ~NOTFOUND"
+        options = {"args": ["--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--window-size=1280,1000",
+                            "--no-proxy-server", f"--host-resolver-rules={rules}"],
                    # Otherwise it opens connections in advance, which the server may time out just as they are used.
                    "prefs": {"net.network_prediction_options": 2}}
         self.session = "/session"
@@ -83,7 +88,7 @@ class Browser:
         self.session += "/" + eventually(lambda: self.call("", capabilities=wanted))["sessionId"]
 
     def call(self, path, method="POST", **body):
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", DRIVER_PORT)) as connection:
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.driver_port)) as connection:
             connection.request(method, self.session + path, json.dumps(body) if method == "POST" else None)
             response = connection.getresponse()
             value = json.load(response)["value"]

@@ -2,7 +2,7 @@
 
   python3 -B store_journey.py http://127.0.0.1:8080 DATA/mail .build/debug/shop --data DATA
 
-It needs root, `scripts/prepare test` and the sample products. It leaves orders and withdrawn products in the shop.
+It needs `scripts/prepare test` and the sample products. It leaves orders and withdrawn products in the shop.
 With APUS_SCREENSHOTS=DIRECTORY, it saves every page at 400 and 1,400 px.
 """
 
