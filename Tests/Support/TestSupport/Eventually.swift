@@ -12,7 +12,9 @@ public func eventually(
         guard now < start + limit else { throw NeverHeld(limit: limit) }
         // An expensive poll, such as a request or a command, would take a core from the work that it waits for.
         let backoff = min((now - before - .milliseconds(2)) * 4, (now - start) / 10, .milliseconds(500))
-        try await Task.sleep(for: max(backoff, .milliseconds(2)))
+        // Even a cheap poll adds up during a long wait.
+        let interval = min((now - start) / 50, .milliseconds(20))
+        try await Task.sleep(for: max(backoff, interval, .milliseconds(2)))
     }
 }
 
