@@ -35,10 +35,13 @@ EDGE_SECONDS ?= 600
 # How long the thread sanitizer watches.
 TSAN_SECONDS ?= 20
 
+# scripts/prepare installs the Python packages and programs of tests and benchmarks here.
+export PATH := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/apus/python/venv/bin:$(PATH)
+
 # The package that benchmarks measure.
 UNPACKED = $(or $(PACKAGE),.build/unpacked)
 
-.PHONY: unpacked help install run run-cluster flash-sale profile-orders package check release-check test test-peers test-bundle prove prove-shop prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-dns bench-edge bench-gateway bench-growth bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-scale bench-sql bench-shards bench-sites bench-telemetry bench-transactions smoke soak format reference lint tidy clean
+.PHONY: unpacked help install run run-cluster flash-sale profile-orders package check release-check test test-system prove prove-shop prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-cache bench-channels bench-dns bench-edge bench-gateway bench-growth bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-scale bench-sql bench-shards bench-sites bench-telemetry bench-transactions smoke soak format reference lint tidy clean
 
 help:
 	@echo 'Run:'
@@ -49,7 +52,8 @@ help:
 	@echo '  package             build a Debian package and an archive of apus and shop, in dist/'
 	@echo 'Check a change:'
 	@echo '  check               lint, build and test what the change affects;  BASE=main FILES= SYSTEM=1 DRY_RUN=1'
-	@echo '  test                build and run every test, with a slice of the long searches'
+	@echo '  test                build and run the tests that need no other server, and no root'
+	@echo '  test-system         the tests with real servers and clients, which `scripts/prepare test` installs'
 	@echo '  format              format the Swift sources'
 	@echo '  reference           generate the pages of commands, variables and metrics in docs/reference'
 	@echo '  lint                lint the sources and the scripts'
@@ -60,7 +64,7 @@ help:
 	@echo '  clean               remove all build products'
 	@echo 'Check a release:'
 	@echo '  release-check       build the package and check it against earlier releases;  PARTS="api examples package smoke samples tutorial"'
-	@echo '  prove               run every test and search at full size, in shards of under an hour;  SHARD=raft APUS_SEED=7 PROVE_SEEDS=100000'
+	@echo '  prove               run the labs, and every test and search at full size, as root, in shards of under an hour;  SHARD=raft APUS_SEED=7 PROVE_SEEDS=100000'
 	@echo '  prove-shop          the shards that explore the shop and its planted mistakes;  APUS_EXPLORE_MINUTES=45'
 	@echo '  prove-package       the shards that test the package, its units, the image, Apus as a dependency, and three sites, as root'
 	@echo '  attack              inject faults into three members of the control plane, as root;  ATTACK_SECONDS=300 SEED=1'
@@ -115,18 +119,17 @@ release-check:
 	@scripts/prepare package
 	scripts/release-check $(PARTS)
 
-# Debian's packages come first, because they may replace headers that the build reads. The rest is installed beside the build.
 test:
-	@scripts/prepare test --debian
-	@$(MAKE) --no-print-directory --jobs 2 test-peers test-bundle
-	@scripts/test
-	@Tests/System/Packaging/units.py
-
-test-peers:
-	@scripts/prepare test
-
-test-bundle:
+	@scripts/prepare
 	scripts/build --build-tests
+	@scripts/test --tier test
+
+# It installs nothing: `scripts/prepare test` does, and may need sudo.
+test-system:
+	@scripts/prepare test --list
+	scripts/build --build-tests
+	@Tests/System/Packaging/units.py
+	@scripts/test --tier system
 
 # scripts/prove lists the shards, and builds what each needs.
 prove:

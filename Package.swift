@@ -523,6 +523,7 @@ house.example("Channels", product: "channels", on: ["Primitives", "Channels"])
 
 house.enter("Tests/Support")
 house.support("TestSupport", on: ["Primitives", "Channels"], using: [.logging, .nioCore, .nioPosix, .nioSSL])
+house.support("TestTiers", on: [])
 house.support("SQLConformance", on: ["Primitives", "SQL"])
 house.support("DiskSimulation", on: ["Primitives", "Storage"])
 house.support("CoordinationConformance", on: ["Primitives", "KV", "Coordination", "TestSupport"])
@@ -588,18 +589,19 @@ house.tests("Runtime", on: ["Primitives", "Runtime"], support: ["TestSupport"], 
 house.tests("JSON", on: ["JSON", "Primitives"], support: ["TestSupport"])
 
 house.enter("Tests/Network")
-house.tests("Mail", on: ["Mail"], support: ["TestSupport"])
+house.tests("Mail", on: ["Mail"], support: ["TestSupport", "TestTiers"])
 house.tests("Net", on: ["Net"], support: ["TestSupport"], using: [.nioSSL])
 house.tests(
     "GRPC", on: ["greeter", "Primitives", "Resilience", "Placement", "Observability", "GRPC", "Text"],
-    support: ["TestSupport"], using: [.lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .protobuf])
+    support: ["TestSupport", "TestTiers"],
+    using: [.lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .protobuf])
 house.tests(
-    "HTTP", on: ["Primitives", "HTTP"], support: ["TestSupport"], using: [.nioCore])
+    "HTTP", on: ["Primitives", "HTTP"], support: ["TestSupport", "TestTiers"], using: [.nioCore])
 house.tests(
-    "Security", on: ["Primitives", "Resilience", "Security"], support: ["TestSupport"], using: [.crypto])
+    "Security", on: ["Primitives", "Resilience", "Security"], support: ["TestSupport", "TestTiers"], using: [.crypto])
 
 house.enter("Tests/Coordination")
-house.tests("KV", on: ["Primitives", "KV"])
+house.tests("KV", on: ["Primitives", "KV"], support: ["TestSupport", "TestTiers"])
 house.tests(
     "Coordination", on: ["Primitives", "Resilience", "KV", "Storage", "Coordination"],
     support: ["CoordinationConformance", "DiskSimulation", "TestSupport"],
@@ -609,33 +611,35 @@ house.enter("Tests/Services")
 house.tests(
     "RPC",
     on: ["arith", "Primitives", "Resilience", "Placement", "Coordination", "Observability", "GRPC", "RPC", "Hosting"],
-    support: ["TestSupport"], using: [.logging, .nioCore, .nioHTTP1, .nioPosix, .protobuf])
+    support: ["TestSupport", "TestTiers"], using: [.logging, .nioCore, .nioHTTP1, .nioPosix, .protobuf])
 house.tests(
     "Hosting",
     on: ["hello", "Primitives", "Resilience", "KV", "Coordination", "Observability", "GRPC", "RPC", "Hosting", "HTTP"],
-    support: ["TestSupport"], using: [.configuration, .hummingbird, .lifecycle, .logging, .nioCore, .nioPosix])
+    support: ["TestSupport", "TestTiers"],
+    using: [.configuration, .hummingbird, .lifecycle, .logging, .nioCore, .nioPosix])
 house.tests(
     "OTLP",
     on: [
         "Primitives", "Resilience", "Observability", "SQL", "Coordination", "RPC", "OTLP", "Messaging", "Hosting",
         "Transactions", "Postgres",
     ],
-    support: ["TestSupport"], using: [.hummingbird, .lifecycle, .logging, .metrics, .tracing])
+    support: ["TestSupport", "TestTiers"], using: [.hummingbird, .lifecycle, .logging, .metrics, .tracing])
 
 house.enter("Tests/Data")
 house.tests("SQL", on: ["Primitives", "SQL"], support: ["SQLConformance", "TestSupport"], using: [.grdb])
 house.tests(
-    "Postgres", on: ["Primitives", "Resilience", "SQL", "Postgres"], support: ["SQLConformance", "TestSupport"],
+    "Postgres", on: ["Primitives", "Resilience", "SQL", "Postgres"],
+    support: ["SQLConformance", "TestSupport", "TestTiers"],
     using: [.logging], except: ["cut_commit.py"])
 house.tests(
     "Sharding",
     on: [
         "shard-mover", "Primitives", "Channels", "Resilience", "KV", "SQL", "Coordination", "Sharding", "Transactions",
         "Postgres",
-    ], support: ["TestSupport"], using: [.logging])
+    ], support: ["TestSupport", "TestTiers"], using: [.logging])
 house.tests(
     "Cache", on: ["Primitives", "Channels", "Resilience", "KV", "Coordination", "Messaging", "Cache", "Redis"],
-    support: ["TestSupport"], using: [.lifecycle, .logging], except: ["Stores/peer.py"])
+    support: ["TestSupport", "TestTiers"], using: [.lifecycle, .logging], except: ["Stores/peer.py"])
 house.tests("CRDT", on: ["Primitives", "CRDT"], support: ["TestSupport"])
 house.tests(
     "Consistency",
@@ -643,11 +647,12 @@ house.tests(
         "Primitives", "Resilience", "CRDT", "SQL", "Coordination", "RPC", "Cache", "Consistency", "Etcd", "Postgres",
         "Redis",
     ],
-    support: ["ConsistencyConformance", "TestSupport"], using: [.logging, .nioCore, .nioPosix])
+    support: ["ConsistencyConformance", "TestSupport", "TestTiers"], using: [.logging, .nioCore, .nioPosix])
 house.tests(
     "Cassandra", on: ["notes", "Primitives", "Resilience", "Consistency", "Cassandra"],
-    support: ["ConsistencyConformance", "TestSupport"], using: [.logging, .nioCore])
-house.tests("Redis", on: ["Primitives", "Channels", "Redis"], support: ["TestSupport"], using: [.logging])
+    support: ["ConsistencyConformance", "TestSupport", "TestTiers"], using: [.logging, .nioCore])
+house.tests(
+    "Redis", on: ["Primitives", "Channels", "Redis"], support: ["TestSupport", "TestTiers"], using: [.logging])
 
 house.enter("Tests/Transactions")
 house.tests(
@@ -656,25 +661,25 @@ house.tests(
         "messages", "message-worker", "Primitives", "Channels", "Resilience", "SQL", "Storage", "Coordination",
         "Messaging", "Postgres", "RabbitMQ", "Hosting", "Observability",
     ],
-    support: ["DiskSimulation", "TestSupport"], using: [.lifecycle, .logging, .nioCore, .nioPosix])
+    support: ["DiskSimulation", "TestSupport", "TestTiers"], using: [.lifecycle, .logging, .nioCore, .nioPosix])
 house.tests(
     "Transactions", on: ["Primitives", "Channels", "Resilience", "SQL", "Transactions", "Postgres"],
-    support: ["TestSupport"],
+    support: ["TestSupport", "TestTiers"],
     using: [.lifecycle, .logging])
-house.tests("Barrier", on: ["Primitives", "SQL", "Transactions", "Postgres"], support: ["TestSupport"])
+house.tests("Barrier", on: ["Primitives", "SQL", "Transactions", "Postgres"], support: ["TestSupport", "TestTiers"])
 house.tests(
     "TwoPhase", on: ["Primitives", "Channels", "Resilience", "Observability", "SQL", "Transactions", "Postgres"],
-    support: ["TestSupport"],
+    support: ["TestSupport", "TestTiers"],
     using: [.logging, .metrics])
 house.tests(
     "Participants",
     on: [
         "Primitives", "Resilience", "SQL", "Coordination", "GRPC", "RPC", "Hosting", "Transactions", "Participants",
         "Channels", "Messaging", "Observability", "Postgres", "Runtime",
-    ], support: ["TestSupport"], using: [.httpTypes, .hummingbird, .logging, .nioCore, .protobuf])
+    ], support: ["TestSupport", "TestTiers"], using: [.httpTypes, .hummingbird, .logging, .nioCore, .protobuf])
 house.tests(
     "Workflow", on: ["Primitives", "Resilience", "SQL", "Transactions", "Postgres", "Observability"],
-    support: ["TestSupport"], using: [.lifecycle, .logging, .metrics], except: ["Histories"])
+    support: ["TestSupport", "TestTiers"], using: [.lifecycle, .logging, .metrics], except: ["Histories"])
 
 house.enter("Tests/Sites")
 house.tests("SiteHealth", on: ["Primitives", "SiteHealth"], support: ["TestSupport"], using: [.heap])
@@ -685,15 +690,16 @@ house.tests(
 house.enter("Tests/ControlPlane")
 house.tests("Raft", on: ["Primitives", "Raft"], except: ["Transcripts"])
 house.tests(
-    "RaftSimulation", on: ["simulate", "Primitives", "Raft"], support: ["RaftSimulation", "TestSupport"],
+    "RaftSimulation", on: ["simulate", "Primitives", "Raft"], support: ["RaftSimulation", "TestSupport", "TestTiers"],
     except: ["Mutations"])
 house.tests("Agreement", on: ["Primitives", "Agreement"], support: ["TestSupport"], except: ["Mutations"])
 house.tests(
-    "Node", on: ["counter", "Primitives", "Raft", "Storage", "Node"], support: ["DiskSimulation", "TestSupport"],
+    "Node", on: ["counter", "Primitives", "Raft", "Storage", "Node"],
+    support: ["DiskSimulation", "TestSupport", "TestTiers"],
     using: [.logging, .nioCore, .nioPosix, .nioSSL])
 house.tests(
     "ControlPlane", on: ["Primitives", "KV", "Raft", "GRPC", "EtcdAPI", "Bolt", "Node", "ControlPlane"],
-    support: ["DiskSimulation", "TestSupport"],
+    support: ["DiskSimulation", "TestSupport", "TestTiers"],
     using: [.lifecycle, .logging, .nioCore, .nioEmbedded, .nioHTTP1, .nioPosix, .protobuf])
 house.tests("Bcrypt", on: ["Primitives", "Bcrypt"])
 house.tests("Bolt", on: ["Primitives", "Bolt"], support: ["TestSupport"])
@@ -709,7 +715,7 @@ house.tests(
     on: [
         "Primitives", "Channels", "Observability", "GRPC", "Coordination", "RPC", "OTLP", "Hosting", "Config",
         "TelemetryStore", "Alerting", "Console", "KV", "PromQL",
-    ], support: ["TestSupport"], using: [.hummingbird, .logging, .nioCore])
+    ], support: ["TestSupport", "TestTiers"], using: [.hummingbird, .logging, .nioCore])
 house.tests(
     "Healer",
     on: [
@@ -717,9 +723,10 @@ house.tests(
         "Console", "Healer", "Storage", "Deployment",
     ], support: ["TestSupport"], using: [.lifecycle, .logging])
 house.tests(
-    "Alerting", on: ["Primitives", "Resilience", "PromQL", "Alerting", "Documents", "JSON"], support: ["TestSupport"],
+    "Alerting", on: ["Primitives", "Resilience", "PromQL", "Alerting", "Documents", "JSON"],
+    support: ["TestSupport", "TestTiers"],
     using: [.logging], except: ["Files"])
-house.tests("PromQL", on: ["Primitives", "PromQL"], support: ["TestSupport"])
+house.tests("PromQL", on: ["Primitives", "PromQL"], support: ["TestSupport", "TestTiers"])
 
 house.enter("Tests/Traffic")
 house.tests(
@@ -727,26 +734,28 @@ house.tests(
     on: [
         "Primitives", "Resilience", "KV", "Placement", "Coordination", "Observability", "Traffic", "HTTP", "Gateway",
         "Channels", "Text",
-    ], support: ["TestSupport"], using: [.lifecycle, .logging, .nioCore, .nioPosix])
+    ], support: ["TestSupport", "TestTiers"], using: [.lifecycle, .logging, .nioCore, .nioPosix])
 house.tests("Traffic", on: ["Primitives", "Patterns", "Traffic"])
 house.tests(
     "GatewayConfig",
     on: [
         "Primitives", "Resilience", "Traffic", "Coordination", "Gateway", "GatewayConfig", "Observability", "Security",
         "RPC", "Hosting", "Documents", "Config", "GRPC", "HTTP", "Runtime", "Mesh",
-    ], support: ["TestSupport"], using: [.crypto, .lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL])
+    ], support: ["TestSupport", "TestTiers"],
+    using: [.crypto, .lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL])
 house.tests(
     "Mesh",
     on: [
         "Primitives", "Resilience", "KV", "Authorization", "Security", "Coordination", "Mesh", "Etcd", "Observability",
         "RPC", "Hosting", "Identity", "Documents", "Runtime", "GRPC",
-    ], support: ["TestSupport"], using: [.crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .nioCore],
+    ], support: ["TestSupport", "TestTiers"],
+    using: [.crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .nioCore],
     except: ["Examples.txt"])
 house.tests(
     "Identity",
     on: [
         "Primitives", "Channels", "Resilience", "KV", "HTTP", "Security", "GRPC", "Coordination", "Identity", "Runtime",
-    ], support: ["TestSupport"],
+    ], support: ["TestSupport", "TestTiers"],
     using: [.crypto, .heap, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .swiftASN1, .x509], except: ["Programs"]
 )
 
@@ -762,30 +771,32 @@ house.tests(
     on: [
         "App", "Config", "Coordination", "Messaging", "Postgres", "Primitives", "RPC", "Runtime", "SQL", "Security",
         "Testing", "Channels", "KV", "Placement", "Console", "TelemetryStore",
-    ], support: ["TestSupport"], using: [.argumentParser, .crypto, .httpTypes, .lifecycle, .logging, .nioCore])
-house.tests("Bank", on: ["bank", "Testing"], support: ["TestSupport"])
+    ], support: ["TestSupport", "TestTiers"],
+    using: [.argumentParser, .crypto, .httpTypes, .lifecycle, .logging, .nioCore])
+house.tests("Bank", on: ["bank", "Testing"], support: ["TestSupport", "TestTiers"])
 
 house.enter("Tests/System")
 house.tests(
-    "Tutorial", on: ["tickets", "apus", "Testing", "App", "Coordination", "Primitives"], support: ["TestSupport"],
+    "Tutorial", on: ["tickets", "apus", "Testing", "App", "Coordination", "Primitives"],
+    support: ["TestSupport", "TestTiers"],
     using: [.argumentParser, .lifecycle])
-house.tests("Dev", on: ["tickets", "apus", "Patterns", "Storage"], support: ["TestSupport"])
+house.tests("Dev", on: ["tickets", "apus", "Patterns", "Storage"], support: ["TestSupport", "TestTiers"])
 house.tests(
     "Etcd", on: ["apus", "Primitives", "KV", "GRPC", "EtcdAPI", "Coordination", "Etcd"],
-    support: ["CoordinationConformance", "TestSupport"], using: [.logging, .protobuf])
+    support: ["CoordinationConformance", "TestSupport", "TestTiers"], using: [.logging, .protobuf])
 house.tests(
     "Sites",
     on: [
         "apus", "Primitives", "Resilience", "KV", "CRDT", "SiteHealth", "SQL", "Coordination", "RPC", "Consistency",
         "Sites", "Etcd", "PSK", "Config",
-    ], support: ["TestSupport"], using: [.lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix])
+    ], support: ["TestSupport", "TestTiers"], using: [.lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix])
 house.tests(
     "Shop",
     on: [
         "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
         "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Console", "Deployment", "Consistency", "Sites",
         "Storage", "Postgres", "Runtime", "App", "Etcd", "Placement", "Mail", "Testing",
-    ], support: ["TestSupport"],
+    ], support: ["TestSupport", "TestTiers"],
     using: [
         .argumentParser, .asyncHTTPClient, .crypto, .httpTypes, .jwtKit, .lifecycle, .logging, .nioCore, .nioHTTP1,
         .nioPosix,
@@ -797,51 +808,53 @@ house.tests(
         "Etcd",
         "RabbitMQ", "ConfigBus",
     ],
-    support: ["TestSupport"], using: [.hummingbird, .lifecycle, .logging])
+    support: ["TestSupport", "TestTiers"], using: [.hummingbird, .lifecycle, .logging])
 house.tests(
     "Dialects",
     on: [
         "apus", "Primitives", "Resilience", "KV", "Observability", "GRPC", "Coordination", "RPC", "Hosting", "Config",
         "Dialects", "DNS",
     ],
-    support: ["TestSupport"], using: [.hummingbird, .lifecycle, .logging, .nioCore, .nioPosix])
-house.tests("ConsoleProgram", on: ["apus", "shop", "hello"], support: ["TestSupport"])
+    support: ["TestSupport", "TestTiers"], using: [.hummingbird, .lifecycle, .logging, .nioCore, .nioPosix])
+house.tests("ConsoleProgram", on: ["apus", "shop", "hello"], support: ["TestSupport", "TestTiers"])
 house.tests(
     "Sidecar",
     on: [
         "apus", "meshed", "Authorization", "Observability", "Coordination", "Identity", "Mesh", "Sidecar", "HTTP",
         "Gateway", "GatewayConfig",
-    ], support: ["TestSupport"], using: [.lifecycle, .logging, .nioCore])
-house.tests("SiteLab", on: ["apus", "shop"], support: ["TestSupport"])
+    ], support: ["TestSupport", "TestTiers"], using: [.lifecycle, .logging, .nioCore])
+house.tests("SiteLab", on: ["apus", "shop"], support: ["TestSupport", "TestTiers"])
 house.program(
     "Attack", product: "attack", on: ["Primitives", "Resilience", "KV", "GRPC", "EtcdAPI"],
     using: [.argumentParser, .protobuf])
-house.tests("Attack", on: ["attack", "apus"], support: ["TestSupport"])
+house.tests("Attack", on: ["attack", "apus"], support: ["TestSupport", "TestTiers"])
 house.tests(
     "Apus",
     on: [
         "apus", "Primitives", "Resilience", "Text", "GRPC", "EtcdAPI", "ControlPlane", "Messaging", "HTTP", "Identity",
         "Authorization", "Mesh", "Etcd", "Net", "Deployment",
-    ], support: ["TestSupport"], using: [.argumentParser, .logging, .nioCore, .nioSSL, .protobuf])
+    ], support: ["TestSupport", "TestTiers"], using: [.argumentParser, .logging, .nioCore, .nioSSL, .protobuf])
 house.tests(
-    "EtcdCompatibility", on: ["apus", "Primitives", "GRPC", "EtcdAPI"], support: ["TestSupport"], using: [.protobuf],
+    "EtcdCompatibility", on: ["apus", "Primitives", "GRPC", "EtcdAPI"], support: ["TestSupport", "TestTiers"],
+    using: [.protobuf],
     except: ["Clients"])
 house.tests(
-    "Deployment", on: ["apus", "Primitives", "Deployment", "JSON", "Kubernetes"], support: ["TestSupport"],
+    "Deployment", on: ["apus", "Primitives", "Deployment", "JSON", "Kubernetes"],
+    support: ["TestSupport", "TestTiers"],
     using: [.asyncHTTPClient, .lifecycle, .logging, .nioHTTP1], except: ["Programs"])
 house.tests(
     "Subcommand",
     on: [
         "apus", "vehicle", "edge-fleet", "Consistency", "Coordination", "Edge", "Primitives", "Sites", "Storage",
         "Device", "Documents", "GRPC", "Node", "Text", "Gateway",
-    ], support: ["TestSupport"], using: [.logging])
+    ], support: ["TestSupport", "TestTiers"], using: [.logging])
 
 house.enter("Tests/Repository")
-house.tests("ParserWork", on: ["parser-fuzz", "parser-work"], support: ["TestSupport"])
+house.tests("ParserWork", on: ["parser-fuzz", "parser-work"], support: ["TestSupport", "TestTiers"])
 house.tests(
     "Sample", on: ["apus", "shop", "notes", "App", "Participants", "Testing"], support: ["TestSupport"],
     using: [.argumentParser])
-house.tests("Tidy", on: [], support: ["TestSupport"])
+house.tests("Tidy", on: [], support: ["TestSupport", "TestTiers"])
 
 if let names = Context.environment["APUS_ONLY"], !names.isEmpty {
     house.keep(only: names.split(separator: ",").map(String.init))

@@ -1,5 +1,6 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusTesting
@@ -113,7 +114,7 @@ import Testing
         #expect(timeline.last == "  printed   5 seconds", "\(timeline)")
     }
 
-    @Test(.enabled(if: Search.isWhole)) func `a job that never returns is ended`() async throws {
+    @Test(.tags(.prove), .enabled(if: Search.isWhole)) func `a job that never returns is ended`() async throws {
         let failure = try await failure { try await explore("spin") }
         #expect(failure.reason.contains("half a minute") || failure.reason.contains("endless loop"), "\(failure)")
     }

@@ -23,8 +23,15 @@ struct Forgetful: Component {
 struct BankExplorationTests {
     private let options: ExplorationOptions = ExplorationOptions(combinations: Search.count(2, of: 500))
 
+    /// The scenarios with the most points get only one kind of fault outside `make prove`.
+    private var narrowed: ExplorationOptions {
+        var narrowed: ExplorationOptions = options
+        if !Search.isWhole { narrowed.faults = [.crashAfter] }
+        return narrowed
+    }
+
     @Test func `an approved loan is paid out once and collected once`() async throws {
-        try await Only<Loans>.explore(options) { app in
+        try await Only<Loans>.explore(narrowed) { app in
             try await app.call(Loans.apply, LoanRequest(id: "1", cents: 5_000), as: "ada")
             try await app.call(Loans.approve, Approval(id: "1"), as: "clerk", scopes: ["clerk"])
             try await app.settled()
@@ -37,7 +44,7 @@ struct BankExplorationTests {
     }
 
     @Test func `a transfer between two databases conserves money and happens once`() async throws {
-        try await Only<Savings>.explore(options) { app in
+        try await Only<Savings>.explore(narrowed) { app in
             // The second database rejects this one, when the first has prepared it.
             async let overdraft: NoContent? = try? app.call(Savings.move, Transfer(id: "2", cents: -20_000), as: "ada")
             try await app.call(Savings.move, Transfer(id: "1", cents: 2_500), as: "ada")

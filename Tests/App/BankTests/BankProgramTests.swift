@@ -1,5 +1,6 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 /// The built example, with real servers.
@@ -12,7 +13,7 @@ struct BankProgramTests {
         port = try await freePorts(1)[0]
     }
 
-    @Test func `transfers commit in PostgreSQL, which may be down at the start`() async throws {
+    @Test(.tags(.system)) func `transfers commit in PostgreSQL, which may be down at the start`() async throws {
         let server = try await PostgresServer(["max_prepared_transactions = 10"])
         let (checking, savings) = (try await server.newDatabase(), try await server.newDatabase())
         try await server.stop()

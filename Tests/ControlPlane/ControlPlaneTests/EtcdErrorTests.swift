@@ -2,6 +2,7 @@ import ApusEtcdAPI
 import ApusGRPC
 import SwiftProtobuf
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusControlPlane
@@ -69,7 +70,7 @@ import Testing
         }
     }
 
-    @Test("Members that may not come or go are refused as by a real etcd", .timeLimit(.minutes(2)))
+    @Test("Members that may not come or go are refused as by a real etcd", .tags(.system), .timeLimit(.minutes(2)))
     func members() async throws {
         try await Answerer.both { etcd, apus in
             var refusals: [[EtcdError?]] = []

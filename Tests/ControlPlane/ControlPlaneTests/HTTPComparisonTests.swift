@@ -1,12 +1,13 @@
 import Foundation
 import NIOCore
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusControlPlane
 
 /// The same requests to a real etcd 3.5.1 and to a member: the same statuses, headers that matter, and JSON.
-@Suite("HTTP beside a real etcd", .timeLimit(.minutes(2))) struct HTTPComparisonTests {
+@Suite("HTTP beside a real etcd", .tags(.system), .timeLimit(.minutes(2))) struct HTTPComparisonTests {
     struct Case: Sendable, CustomStringConvertible {
         var method = "POST"
         var path: String

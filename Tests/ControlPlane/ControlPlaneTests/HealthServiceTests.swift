@@ -4,6 +4,7 @@ import Logging
 import NIOCore
 import ServiceLifecycle
 import SwiftProtobuf
+import TestTiers
 import Testing
 
 @testable import ApusControlPlane
@@ -14,7 +15,7 @@ import Testing
     private typealias Status = Google_Protobuf_UInt32Value
     private static let serving = Status(1)
 
-    @Test("The server serves, under no name but the empty one, and nobody is asked who calls")
+    @Test("The server serves, under no name but the empty one, and nobody is asked who calls", .tags(.system))
     func check() async throws {
         try await Answerer.both { etcd, apus in
             for server in [etcd, apus] {

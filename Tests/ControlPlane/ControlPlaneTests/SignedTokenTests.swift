@@ -3,6 +3,7 @@ import ApusGRPC
 import Foundation
 import SwiftProtobuf
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusControlPlane
@@ -78,7 +79,7 @@ import Testing
 
     @Test(
         "A token of a real etcd with the same key is good here, and one of ours there",
-        arguments: [SignedTokens.Method.rs256, .ps384, .es512, .hs256])
+        .tags(.system), arguments: [SignedTokens.Method.rs256, .ps384, .es512, .hs256])
     func beside(method: SignedTokens.Method) async throws {
         let folder = try TemporaryDirectory()
         let key = try TokenKeys.write(TokenKeys.privateKey(method), to: folder)

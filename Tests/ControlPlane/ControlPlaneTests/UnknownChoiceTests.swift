@@ -2,12 +2,13 @@ import ApusEtcdAPI
 import ApusGRPC
 import Foundation
 import SwiftProtobuf
+import TestTiers
 import Testing
 
 @testable import ApusControlPlane
 
 /// Requests with choices that no version knows, as a newer client or a broken one sends them.
-@Suite("Unknown choices beside a real etcd", .timeLimit(.minutes(2))) struct UnknownChoiceTests {
+@Suite("Unknown choices beside a real etcd", .tags(.system), .timeLimit(.minutes(2))) struct UnknownChoiceTests {
     @Test("Comparisons, orders, alarms, downgrades and filters")
     func choices() async throws {
         try await Answerer.both { etcd, apus in

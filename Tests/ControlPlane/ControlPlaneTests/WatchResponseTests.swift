@@ -3,12 +3,13 @@ import ApusGRPC
 import Foundation
 import SwiftProtobuf
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusControlPlane
 
 /// In which responses events come: clients see what is in one as one, and join fragments.
-@Suite("Watch responses beside a real etcd", .timeLimit(.minutes(3))) struct WatchResponseTests {
+@Suite("Watch responses beside a real etcd", .tags(.system), .timeLimit(.minutes(3))) struct WatchResponseTests {
     /// Of one response: how many events, how many revisions, and whether more of it follows.
     struct Shape: Equatable, Sendable {
         var events: Int

@@ -1,10 +1,11 @@
 import ApusPrimitives
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 /// What docs/guides/control-plane/replicated-state-machine.md does, with real processes that are really killed.
-@Suite struct CounterTests {
+@Suite(.tags(.heavy)) struct CounterTests {
     @Test(.timeLimit(.minutes(3)))
     func `three processes count on when their leader is killed`() async throws {
         let folder = try TemporaryDirectory()

@@ -13,7 +13,7 @@ import Testing
         var isOver = false
     }
 
-    @Test(.timeLimit(.minutes(3)), arguments: [1, 2] as [UInt64])
+    @Test(.timeLimit(.minutes(3)), arguments: 1...UInt64(Search.count(1, of: 2)))
     func `members change under load and kills, and nothing is lost or doubled`(_ seed: UInt64) async throws {
         let cluster = Cluster()
         let journal = Locked(Journal())

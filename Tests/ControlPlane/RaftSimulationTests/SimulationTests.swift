@@ -6,7 +6,7 @@ import Testing
 
 /// A few seeds, in every build; `Tests/Simulation/scripts/simulate` runs the many in an optimised one.
 @Suite(.timeLimit(.minutes(5))) struct SimulationTests {
-    @Test(arguments: 1...15)
+    @Test(arguments: 1...UInt64(Search.count(4, of: 15)))
     func promisesAreKept(seed: UInt64) {
         let result = Simulation.run(seed: seed)
         let broken = result.broken?.description ?? ""

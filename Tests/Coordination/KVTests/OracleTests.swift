@@ -1,12 +1,13 @@
 import ApusKV
 import ApusPrimitives
+import TestSupport
 import Testing
 
 /// The store against the naive one: every answer, every error, every event list, and old snapshots.
 @Suite struct OracleTests {
     private static let operationsPerSeed = 10_000
 
-    @Test(arguments: 1...7 as ClosedRange<UInt64>)
+    @Test(arguments: 1...UInt64(Search.count(2, of: 7)))
     func agreesWithTheNaiveStore(seed: UInt64) throws {
         var run = Run(seed: seed)
         for step in 1...Self.operationsPerSeed {

@@ -1,9 +1,10 @@
 import ApusPrimitives
+import TestTiers
 import Testing
 
 @testable import ApusKV
 
-@Suite struct ScaleTests {
+@Suite(.tags(.prove)) struct ScaleTests {
     private static let size = 200_000
 
     @Test func manyKeysStayShallowAndTheirHistoryIsGivenBack() throws {

@@ -2,12 +2,13 @@ import ApusPrimitives
 import ApusResilience
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusCassandra
 
 @Suite struct ClientTests {
-    @Test func `statements, batches, conditions and pages`() async throws {
+    @Test(.tags(.system)) func `statements, batches, conditions and pages`() async throws {
         let cluster = try await TestCluster()
         let cassandra = try await cluster.client { $0.maxPreparedStatements = 2 }
         try await cassandra.execute(
@@ -48,7 +49,7 @@ import Testing
         await expectError(.invalid, naming: "no column w") { try row.value("w", as: String?.self) as Any }
     }
 
-    @Test func `what is wrong with a statement is named, and it is not sent again`() async throws {
+    @Test(.tags(.system)) func `what is wrong with a statement is named, and it is not sent again`() async throws {
         let cluster = try await TestCluster()
         let cassandra = try await cluster.client { $0.maxRequestBytes = 1_000 }
         await expectError(.invalid, naming: "selekt") { try await cassandra.execute("SELEKT ?", 1) }
@@ -75,7 +76,7 @@ import Testing
         await expectError(.closed) { try await cassandra.execute(get(1)) }
     }
 
-    @Test func `answers that overtake each other reach their own callers`() async throws {
+    @Test(.tags(.system)) func `answers that overtake each other reach their own callers`() async throws {
         let cluster = try await TestCluster()
         let cassandra = try await cluster.client(at: 0)
         try await cluster.cause("jitter 0")
@@ -91,7 +92,7 @@ import Testing
         #expect(try await Set(cluster.seen().map(\.timestamp)).count == 600)
     }
 
-    @Test(arguments: [[], ["--old"]])
+    @Test(.tags(.system), arguments: [[], ["--old"]])
     func `statements go to the local replicas of their keys, also after the ring has changed`(arguments: [String])
         async throws
     {
@@ -110,8 +111,8 @@ import Testing
         #expect(try await cluster.seen().map(\.node) == [5])
     }
 
-    @Test func `a change of the schema waits for all nodes, and a table with new types is prepared anew`() async throws
-    {
+    @Test(.tags(.system))
+    func `a change of the schema waits for all nodes, and a table with new types is prepared anew`() async throws {
         let cluster = try await TestCluster()
         try await cluster.cause("mute 0 1 2")
         let (cassandra, other) = (try await cluster.client(at: 0), try await cluster.client())
@@ -131,7 +132,7 @@ import Testing
         #expect(try await change.value.warnings.isEmpty)
     }
 
-    @Test func `with TLS and a password both ends are checked`() async throws {
+    @Test(.tags(.system)) func `with TLS and a password both ends are checked`() async throws {
         let folder = try TemporaryDirectory()
         let files = [
             "server": [TestCertificates.server, TestCertificates.serverKey, TestCertificates.authority],

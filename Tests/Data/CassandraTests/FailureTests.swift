@@ -1,11 +1,12 @@
 import ApusPrimitives
 import ApusResilience
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusCassandra
 
-@Suite struct FailureTests {
+@Suite(.tags(.system)) struct FailureTests {
     private let claim = CQLStatement("INSERT INTO t (k, v) VALUES (?, 'first') IF NOT EXISTS", 9)
 
     @Test func `only what is idempotent is sent again, with the same timestamp, and at most three times`() async throws

@@ -1,12 +1,13 @@
 import Foundation
 import NIOCore
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusCassandra
 
 /// Holds our codec, tokens and replicas to those of DataStax's driver, and the tests' server to that driver and `cqlsh`.
-@Suite struct ReferenceTests {
+@Suite(.tags(.system)) struct ReferenceTests {
     /// A value as samples.py describes it.
     struct Told: Decodable {
         let value: CQLValue

@@ -4,9 +4,10 @@ import ApusPrimitives
 import ConsistencyConformance
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-@Suite struct StoreTests {
+@Suite(.tags(.system)) struct StoreTests {
     /// At the node that will be cut off, and at one of the others.
     private func stores() async throws -> (cluster: TestCluster, few: CassandraStore, many: CassandraStore) {
         let cluster = try await TestCluster()

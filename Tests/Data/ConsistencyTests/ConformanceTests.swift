@@ -12,6 +12,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import TestSupport
+import TestTiers
 import Testing
 
 struct ConformanceTests {
@@ -36,13 +37,13 @@ struct ConformanceTests {
         await check(SQLKeys("test", primary: database), SQLKeys("test", primary: database))
     }
 
-    @Test func `PostgreSQL with a streaming replica conforms`() async throws {
+    @Test(.tags(.system)) func `PostgreSQL with a streaming replica conforms`() async throws {
         let pair = try await PostgresPair()
         defer { pair.close() }
         await check(pair.keys(), pair.keys())
     }
 
-    @Test func `CRDTs conform between PostgreSQL and SQLite, over sockets`() async throws {
+    @Test(.tags(.system)) func `CRDTs conform between PostgreSQL and SQLite, over sockets`() async throws {
         typealias Store = CRDTStore<LWWRegister<Bytes>>
         let postgres = try await PostgresDatabase(PostgresAddress(PostgresServer.shared.newDatabase()))
         defer { postgres.close() }

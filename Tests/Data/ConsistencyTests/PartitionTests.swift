@@ -9,6 +9,7 @@ import ApusResilience
 import Foundation
 import Logging
 import TestSupport
+import TestTiers
 import Testing
 
 /// The table of docs/concepts/data.md: each test is one row, and asks for every level on the small side of a partition.
@@ -43,7 +44,7 @@ struct PartitionTests {
 
     private let away = [String](repeating: "unavailable", count: 5)
 
-    @Test
+    @Test(.tags(.system))
     func `a minority of the control plane refuses everything, and a cache in front of it serves what it can vouch for`()
         async throws
     {
@@ -84,7 +85,7 @@ struct PartitionTests {
         }
     }
 
-    @Test func `a PostgreSQL replica that is cut off serves what it can vouch for`() async throws {
+    @Test(.tags(.system)) func `a PostgreSQL replica that is cut off serves what it can vouch for`() async throws {
         let (pair, time) = (try await PostgresPair(), ManualTime())
         defer { pair.close() }
         let keys = pair.keys(time: time.source)

@@ -1,9 +1,10 @@
 import ApusPostgres
 import ApusSQL
 import TestSupport
+import TestTiers
 import Testing
 
-struct PostgresArrayTests {
+@Suite(.tags(.system)) struct PostgresArrayTests {
     private static let table: SQLQuery =
         "CREATE TABLE notes (id BIGINT PRIMARY KEY, sent TEXT DEFAULT current_query(), tag UUID, day DATE, small INT4)"
 

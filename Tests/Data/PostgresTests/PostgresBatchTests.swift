@@ -3,9 +3,10 @@ import ApusPrimitives
 import ApusSQL
 import Dispatch
 import TestSupport
+import TestTiers
 import Testing
 
-struct PostgresBatchTests {
+@Suite(.tags(.system)) struct PostgresBatchTests {
     @Test func `a statement sees what another program commits while a batch is running`() async throws {
         let server = try await PostgresServer.shared
         let address = try await server.newDatabase()

@@ -1,9 +1,10 @@
 import ApusPostgres
 import SQLConformance
 import TestSupport
+import TestTiers
 import Testing
 
-@Suite(.serialized) struct PostgresConformanceTests {
+@Suite(.tags(.system), .serialized) struct PostgresConformanceTests {
     enum Turns: CaseIterable {
         case nobody, thisWriter, allWriters
     }

@@ -3,9 +3,10 @@ import ApusPrimitives
 import ApusSQL
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-@Suite(.serialized) struct PostgresFailureTests {
+@Suite(.tags(.system), .serialized) struct PostgresFailureTests {
     @Test(arguments: [("before", 2), ("after", 1), ("silently", 2)], [false, true])
     func `a commit that is cut off takes effect once`(cut: (when: String, runs: Int), isAlone: Bool) async throws {
         let server = try await PostgresServer.shared
@@ -81,7 +82,7 @@ import Testing
         #expect(try await server.sql("SELECT COUNT(*) FROM items") == "0")
     }
 
-    @Test func `it goes on when a full disk has room again`() async throws {
+    @Test(.tags(.root)) func `it goes on when a full disk has room again`() async throws {
         let (mounts, disk) = (try await Namespace(.mount), try TemporaryDirectory())
         defer { withExtendedLifetime(disk) {} }
         try await mounts.run("mount -t tmpfs -o size=96m,mode=777 tmpfs \(disk.path)")

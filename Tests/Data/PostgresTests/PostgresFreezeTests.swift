@@ -1,9 +1,10 @@
 import ApusPostgres
 import ApusSQL
 import TestSupport
+import TestTiers
 import Testing
 
-struct PostgresFreezeTests {
+@Suite(.tags(.system)) struct PostgresFreezeTests {
     @Test(arguments: [false, true])
     func `open and new connections follow a freeze and its end`(isPooled: Bool) async throws {
         let server = try await PostgresServer(["max_prepared_transactions = 2"])

@@ -1,11 +1,12 @@
 import ApusSQL
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusPostgres
 
-struct PostgresOpeningTests {
+@Suite(.tags(.system)) struct PostgresOpeningTests {
     @Test func `a refusal names what to check, in one line without the password`() async throws {
         let server = try await PostgresServer.shared
         try await server.sql(

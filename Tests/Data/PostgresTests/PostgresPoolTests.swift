@@ -4,9 +4,10 @@ import ApusResilience
 import ApusSQL
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-@Suite(.serialized) struct PostgresPoolTests {
+@Suite(.tags(.system), .serialized) struct PostgresPoolTests {
     @Test(arguments: [false, true])
     func `a cancelled or late call ends on the server, and leaves nothing`(writesTakeTurns: Bool) async throws {
         let database = try await PostgresServer.shared.open { $0.writesTakeTurns = writesTakeTurns }

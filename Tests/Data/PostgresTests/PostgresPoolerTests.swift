@@ -2,11 +2,12 @@ import ApusPrimitives
 import ApusSQL
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusPostgres
 
-@Suite(.serialized) struct PostgresPoolerTests {
+@Suite(.tags(.system), .serialized) struct PostgresPoolerTests {
     private static let oneSession = ["default_pool_size = 1"]
     private static let sessionState = """
         SELECT pg_backend_pid(), string_agg(name || '=' || setting, ' ' ORDER BY name) FROM pg_settings;

@@ -3,9 +3,10 @@ import ApusPrimitives
 import ApusSQL
 import Logging
 import TestSupport
+import TestTiers
 import Testing
 
-struct PostgresReplicaTests {
+@Suite(.tags(.system)) struct PostgresReplicaTests {
     @Test(arguments: [false, true])
     func `the primary serves a read that a replica rejects, and the reason is logged`(isPooled: Bool) async throws {
         struct Rejection: Error {}

@@ -1,11 +1,12 @@
 import ApusPrimitives
 import ApusSQL
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusPostgres
 
-struct PostgresStatementTests {
+@Suite(.tags(.system)) struct PostgresStatementTests {
     @Test(
         arguments: [
             (

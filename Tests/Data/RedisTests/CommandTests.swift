@@ -1,10 +1,11 @@
 import ApusPrimitives
 import ApusRedis
 import TestSupport
+import TestTiers
 import Testing
 
 /// On every deployment, in both protocols.
-@Suite(.serialized) struct CommandTests {
+@Suite(.tags(.system), .serialized) struct CommandTests {
     @Test(arguments: Wire.all) func `keys and collections have the same types everywhere`(wire: Wire) async throws {
         try await wire.run { redis, k in
             let (binary, large) = (Bytes((0...255).map(UInt8.init)), Bytes([UInt8](repeating: 13, count: 3 << 20)))

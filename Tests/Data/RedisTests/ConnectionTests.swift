@@ -3,9 +3,10 @@ import ApusPrimitives
 import ApusRedis
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-struct ConnectionTests {
+@Suite(.tags(.system)) struct ConnectionTests {
     @Test func `users, passwords, databases and Unix sockets come from the URL`() async throws {
         let server = try await RedisServer([
             "user default on >secret ~* &* +@all", "user ada on >p@ss ~ada:* +@all", "unixsocket s",

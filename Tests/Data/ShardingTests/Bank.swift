@@ -4,10 +4,13 @@ import ApusSQL
 import ApusSharding
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-enum Engine: CaseIterable {
+enum Engine {
     case sqlite, postgres
+
+    static var inTier: [Engine] { Tier.cases([.sqlite], system: [.postgres]) }
 }
 
 /// Accounts with their entries, on real shards that a test can take away, hold up and put back in time.

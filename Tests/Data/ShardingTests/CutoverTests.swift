@@ -3,12 +3,15 @@ import ApusPrimitives
 import ApusResilience
 import ApusSQL
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusSharding
 
 struct CutoverTests {
-    @Test func `waiting writers share one poll, and neither they nor a failed swap lock the slot`() async throws {
+    @Test(.tags(.system)) func `waiting writers share one poll, and neither they nor a failed swap lock the slot`()
+        async throws
+    {
         let bank = try await Bank(.postgres, on: ["a"], .hash(slots: 1))
         let shards = try await bank.open()
         let database = try await bank.database("a")

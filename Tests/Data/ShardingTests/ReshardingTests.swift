@@ -3,9 +3,10 @@ import ApusSQL
 import ApusSharding
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-struct ReshardingTests {
+@Suite(.tags(.heavy)) struct ReshardingTests {
     /// `APUS_RESHARD_CLIENTS` (1 to 64) lowers the load of the long run.
     private static let clients: Int = Search.count(
         16, of: ProcessInfo.processInfo.environment["APUS_RESHARD_CLIENTS"].flatMap { Int($0) } ?? 64)
@@ -34,7 +35,7 @@ struct ReshardingTests {
         try await run(.sqlite)
     }
 
-    @Test(.timeLimit(.minutes(60)))
+    @Test(.tags(.prove), .timeLimit(.minutes(60)))
     func `the same on PostgreSQL`() async throws { try await run(.postgres) }
 
     private func run(_ engine: Engine) async throws {

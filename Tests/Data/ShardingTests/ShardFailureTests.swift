@@ -4,12 +4,13 @@ import ApusResilience
 import ApusSQL
 import ApusSharding
 import TestSupport
+import TestTiers
 import Testing
 
 struct ShardFailureTests {
     private static let away = SQLError(.unavailable, "connection refused")
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a mover that dies before any one of its calls leaves every key served, and is resumed`(engine: Engine)
         async throws
     {
@@ -38,7 +39,7 @@ struct ShardFailureTests {
         #expect(try await shards.check() == [])
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a write before each call of the mover is neither lost nor able to starve it`(engine: Engine) async throws {
         let bank = try await Bank(engine, on: ["a", "b"], .range(bounds: [100]))
         let (hook, writes, isOver) = (Locked(Bank.Hook()), Locked(0), Locked(false))
@@ -66,7 +67,7 @@ struct ShardFailureTests {
         #expect(try await bank.balances(on: ["a"]) == [:])
     }
 
-    @Test(arguments: Engine.allCases, [false, true])
+    @Test(.tags(.engines), arguments: Engine.inTier, [false, true])
     func `of a large key only the changed rows are copied again, unless they swap a unique value`(
         engine: Engine, swaps: Bool
     ) async throws {
@@ -111,7 +112,7 @@ struct ShardFailureTests {
         #expect(try await bank.balances(on: ["a", "b"]) == [7: writes.withLock { $0 }])
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `two operators who move at once lose nothing`(engine: Engine) async throws {
         let bank = try await Bank(engine, on: ["a"])
         let shards = try await bank.open()
@@ -155,7 +156,7 @@ struct ShardFailureTests {
         #expect(try await bank.balances(on: ["b"]) == [:])
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a shard restored from a copy is not believed until an operator accepts it`(engine: Engine) async throws {
         let bank = try await Bank(engine, on: ["a", "b"], .range(bounds: [10, 20, 30]))
         let running = try await bank.open()

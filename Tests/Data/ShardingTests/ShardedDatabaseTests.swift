@@ -4,6 +4,7 @@ import ApusSharding
 import ApusTransactions
 import Logging
 import TestSupport
+import TestTiers
 import Testing
 
 struct ShardedDatabaseTests {
@@ -51,7 +52,7 @@ struct ShardedDatabaseTests {
         }
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a query to all shards is merged, ordered and limited`(engine: Engine) async throws {
         let bank = try await Bank(engine, on: ["a", "b", "c"], .range(bounds: [10, 20]))
         let shards = try await bank.open()
@@ -78,7 +79,7 @@ struct ShardedDatabaseTests {
         #expect(sorted.map(\.values) == [[.integer(2)], [.integer(1)], [.integer(0)]])
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `an unsharded database is adopted`(engine: Engine) async throws {
         let bank = try await Bank(engine, on: [])
         let rows: [[SQLValue]] = (0..<450).map { [.integer($0), .integer($0)] }

@@ -1,5 +1,6 @@
 import ApusGRPC
 import TestSupport
+import TestTiers
 import Testing
 
 /// gRPC's own cases against grpc-go and grpcio, in both directions, and against ourselves; in cleartext, over TLS and over mutual
@@ -21,7 +22,7 @@ import Testing
         return settings
     }
 
-    @Test(.timeLimit(.minutes(2)), arguments: Peer.Kind.allCases, Peer.Security.allCases)
+    @Test(.tags(.system), .timeLimit(.minutes(2)), arguments: Peer.Kind.allCases, Peer.Security.allCases)
     func `our client passes against their server`(kind: Peer.Kind, security: Peer.Security) async throws {
         try await Peer.withServer(kind, security) { port in
             try await GRPCClient.with("127.0.0.1:\(port)", settings: client(security)) { client in
@@ -30,7 +31,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(2)), arguments: Peer.Kind.allCases, Peer.Security.allCases)
+    @Test(.tags(.system), .timeLimit(.minutes(2)), arguments: Peer.Kind.allCases, Peer.Security.allCases)
     func `their client passes against our server`(kind: Peer.Kind, security: Peer.Security) async throws {
         try await withServer(settings: server(security)) { port, _ in
             try await Peer.runClient(kind, security, port: port, names: InteropCases.names)
@@ -46,7 +47,7 @@ import Testing
 
     /// The messages of these cases are zeros: some 300 KB or 75 KB that gzip makes a few hundred bytes of. What goes the other way, and
     /// what belongs to HTTP/2, is a few kilobytes.
-    @Test(.timeLimit(.minutes(2)), arguments: Peer.Kind.allCases)
+    @Test(.tags(.system), .timeLimit(.minutes(2)), arguments: Peer.Kind.allCases)
     func `what is to be compressed is small on the wire, both ways`(kind: Peer.Kind) async throws {
         @Sendable func expectSmall(_ proxy: CountingProxy, _ name: String, _ isRequest: Bool) {
             let counts = proxy.takeCounts()

@@ -4,11 +4,12 @@ import ApusResilience
 import Foundation
 import NIOCore
 import TestSupport
+import TestTiers
 import Testing
 
 /// What attackers and slow readers can make a server hold, as the system counts it: the resident memory of this process, which runs
-/// this suite alone (`HEAVY` in `scripts/test`). Without the bounds each of these would take hundreds of megabytes.
-@Suite(.serialized) struct MemoryTests {
+/// this suite alone (the tag `heavy`). Without the bounds each of these would take hundreds of megabytes.
+@Suite(.tags(.heavy), .serialized) struct MemoryTests {
     private static let mebibyte = 1 << 20
 
     private func residentBytes() throws -> Int {

@@ -3,6 +3,7 @@ import Foundation
 import NIOCore
 import SwiftProtobuf
 import TestSupport
+import TestTiers
 import Testing
 
 /// The reflection service against grpcio's client of it, and by hand for both of its versions.
@@ -93,7 +94,8 @@ import Testing
         print("passed")
         """
 
-    @Test(.timeLimit(.minutes(1))) func `grpcio's client finds services, files, symbols and extensions`() async throws {
+    @Test(.tags(.system), .timeLimit(.minutes(1)))
+    func `grpcio's client finds services, files, symbols and extensions`() async throws {
         try await withReflection { port in
             let text = try await Peer.run("python3", ["-c", Self.script, "\(port)"])
             #expect(text.contains("passed"), "\(text)")

@@ -4,6 +4,7 @@ import ApusResilience
 import Foundation
 import NIOCore
 import TestSupport
+import TestTiers
 import Testing
 
 /// Other programs, and attackers, on real sockets.
@@ -35,7 +36,7 @@ import Testing
         #expect(!text.contains("[ERROR]"), "\(text)")
     }
 
-    @Test(.timeLimit(.minutes(1)), arguments: [false, true])
+    @Test(.tags(.system), .timeLimit(.minutes(1)), arguments: [false, true])
     func `nghttp gets gRPC's answer, and HTTP's to what is not gRPC`(tls: Bool) async throws {
         try await withTarget(tls: tls) { url, message in
             let plain = try await Peer.run("nghttp", ["-v", url])
@@ -52,7 +53,8 @@ import Testing
     }
 
     /// gRPC's document on compression, "Compression Method Asymmetry Between Peers".
-    @Test(.timeLimit(.minutes(1))) func `every answer says which encodings are accepted`() async throws {
+    @Test(.tags(.system), .timeLimit(.minutes(1))) func `every answer says which encodings are accepted`() async throws
+    {
         try await withTarget(tls: false) { url, message in
             func call(_ encoding: String) async throws -> String {
                 try await Peer.run(
@@ -67,7 +69,9 @@ import Testing
     }
 
     /// With windows as they are, and with small ones: 2^12 bytes.
-    @Test(.timeLimit(.minutes(1)), arguments: [false, true], [["-m", "32"], ["-m", "8", "-w", "12", "-W", "16"]])
+    @Test(
+        .tags(.system), .timeLimit(.minutes(1)), arguments: [false, true],
+        [["-m", "32"], ["-m", "8", "-w", "12", "-W", "16"]])
     func `h2load's calls are all answered`(tls: Bool, more: [String]) async throws {
         try await withTarget(tls: tls) { url, message in
             let text = try await Peer.run(

@@ -1,4 +1,5 @@
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusMail
@@ -16,7 +17,7 @@ struct SMTPClientTests {
         return await client.send(message.bytes, from: sender, to: recipients)
     }
 
-    @Test(arguments: MailServer.Mode.allCases)
+    @Test(.tags(.system), arguments: MailServer.Mode.allCases)
     func `any text arrives unchanged, and mails share a connection`(mode: MailServer.Mode) async throws {
         try await MailServer.run(mode) { server in
             let client: SMTPClient = SMTPClient(try SMTPSettings(url: server.url))
@@ -35,7 +36,7 @@ struct SMTPClientTests {
         }
     }
 
-    @Test func `each recipient has its own outcome`() async throws {
+    @Test(.tags(.system)) func `each recipient has its own outcome`() async throws {
         try await MailServer.run { server in
             try server.respond([
                 "full@example.com": "452 full", "gone@example.com": "550-no such\r\n550 user",
@@ -53,7 +54,7 @@ struct SMTPClientTests {
         }
     }
 
-    @Test func `a wrong or missing login and an untrusted certificate affect all mail`() async throws {
+    @Test(.tags(.system)) func `a wrong or missing login and an untrusted certificate affect all mail`() async throws {
         try await MailServer.run(.startTLS) { server in
             let urls: [String: String] = [
                 "535": server.url.replacing("p%40ss", with: "wrong"),

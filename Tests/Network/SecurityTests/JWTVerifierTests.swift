@@ -2,6 +2,7 @@ import ApusPrimitives
 import Crypto
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusSecurity
@@ -22,7 +23,9 @@ struct JWTVerifierTests {
         return content + "." + Base64URL.encode(try key.signature(for: Array(content.utf8)).rawRepresentation)
     }
 
-    @Test func `every algorithm verifies what joserfc signs, with a key that is meant for it`() async throws {
+    @Test(.tags(.system)) func `every algorithm verifies what joserfc signs, with a key that is meant for it`()
+        async throws
+    {
         struct Issued: Decodable {
             let set: JSONWebKeySet
             let valid: [String: String]

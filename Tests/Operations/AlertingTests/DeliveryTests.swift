@@ -4,6 +4,7 @@ import ApusResilience
 import Foundation
 import Logging
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusAlerting
@@ -60,7 +61,9 @@ import Testing
         }
     }
 
-    @Test func `a mail goes through STARTTLS and a login, and what a user typed stays text`() async throws {
+    @Test(.tags(.system)) func `a mail goes through STARTTLS and a login, and what a user typed stays text`()
+        async throws
+    {
         let bench: RuleBench = try RuleBench()
         try await MailServer.run(.startTLS) { server in
             try server.respond(["gone@example.com": "550 no such user"])
@@ -86,7 +89,9 @@ import Testing
         }
     }
 
-    @Test func `a mail goes without TLS only where that is allowed, and may have templates`() async throws {
+    @Test(.tags(.system)) func `a mail goes without TLS only where that is allowed, and may have templates`()
+        async throws
+    {
         let bench: RuleBench = try RuleBench()
         try await MailServer.run { server in
             let config = """
@@ -101,7 +106,7 @@ import Testing
         }
     }
 
-    @Test func `only a deferred recipient is retried, and a rejected one is logged`() async throws {
+    @Test(.tags(.system)) func `only a deferred recipient is retried, and a rejected one is logged`() async throws {
         try await MailServer.run { server in
             try server.respond(["full@x": "452 4.2.2 full", "gone@x": "550 no such user"])
             let config: String =

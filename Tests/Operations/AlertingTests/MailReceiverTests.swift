@@ -1,11 +1,12 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusAlerting
 
 @Suite struct MailReceiverTests {
-    @Test func `a mail has HTML, text or both, and goes to a list of addresses`() async throws {
+    @Test(.tags(.system)) func `a mail has HTML, text or both, and goes to a list of addresses`() async throws {
         let bench: RuleBench = try RuleBench()
         try bench.write("mail.tmpl", #"{{ define "email.default.subject" }}About {{ .Receiver }}{{ end }}"#)
         try await MailServer.run { server in
@@ -42,7 +43,7 @@ import Testing
         }
     }
 
-    @Test func `a retry to addresses from a template skips those that have the mail`() async throws {
+    @Test(.tags(.system)) func `a retry to addresses from a template skips those that have the mail`() async throws {
         try await MailServer.run(.implicitTLS) { server in
             try server.respond(["order@x": "450 greylisted"])
             let routing: AlertRouting = try RuleBench().routing(

@@ -3,12 +3,13 @@ import ApusPrimitives
 import ApusPromQL
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusAlerting
 
 /// Each of these runs in promtool and in our rules.
-@Suite struct SameAlertsTests {
+@Suite(.tags(.system)) struct SameAlertsTests {
     private let bench: RuleBench
 
     init() throws { bench = try RuleBench() }

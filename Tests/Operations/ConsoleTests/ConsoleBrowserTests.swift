@@ -3,9 +3,10 @@ import ApusConfig
 import ApusCoordination
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-struct ConsoleBrowserTests {
+@Suite(.tags(.system)) struct ConsoleBrowserTests {
     @Test func `an operator sees health and locks, publishes and rolls back in Chromium`() async throws {
         try await ConsoleBench.run { bench in
             try await populate(&bench)

@@ -1,6 +1,7 @@
 import ApusObservability
 import ApusTelemetryStore
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusConsole
@@ -93,7 +94,8 @@ struct TracePageTests {
         }
     }
 
-    @Test func `in Chromium without JavaScript, traces and stack traces fold by keyboard, and axe finds no fault`()
+    @Test(.tags(.system))
+    func `in Chromium without JavaScript, traces and stack traces fold by keyboard, and axe finds no fault`()
         async throws
     {
         var spans: [SpanRecord] = [

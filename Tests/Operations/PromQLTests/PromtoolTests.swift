@@ -1,6 +1,7 @@
 import ApusPrimitives
 import ApusPromQL
 import TestSupport
+import TestTiers
 import Testing
 
 @Suite struct PromtoolTests {
@@ -55,14 +56,14 @@ import Testing
         gauge * on (job) group_left (job) info ¦ sum() ¦ topk(total) ¦ sum(total,) ¦ abs(gauge, 1) ¦ Abs(gauge) ¦ gauge = 1 ¦ (gauge ¦ on
         """#.split { $0 == "¦" || $0 == "\n" }.map(String.init)
 
-    @Test(arguments: Search.seeds(1, of: 1...20))
+    @Test(.tags(.system), arguments: Search.seeds(1, of: 1...20))
     func `written queries give what promtool gives, or fail as they do there`(seed: UInt64) async throws {
         let cases = [420_000, 905_500, 1_900_000].flatMap { time in Self.written.map { (query: $0, time: Int64(time)) }
         }
         #expect(try await Oracle(seed: seed).compare(cases, tolerance: 1e-12) > cases.count / 2)
     }
 
-    @Test(arguments: Search.seeds(2, of: 1...200))
+    @Test(.tags(.system), arguments: Search.seeds(2, of: 1...200))
     func `random queries give the same bits as in promtool`(seed: UInt64) async throws {
         var maker = RandomQuery(random: SeededRandom(seed: seed))
         let cases = (0..<300).map {

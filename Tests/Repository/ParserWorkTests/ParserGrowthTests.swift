@@ -1,8 +1,9 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-@Suite struct ParserGrowthTests {
+@Suite(.tags(.system)) struct ParserGrowthTests {
     /// Ten times the input costs a linear parser ten times the instructions, and a quadratic one a hundred times.
     private static let maxGrowth = 16
     private static let planted = "planted quadratic"
@@ -15,7 +16,7 @@ import Testing
             "SWIFT_DETERMINISTIC_HASHING=1", "valgrind", "--quiet", "--tool=callgrind", "--dump-line=no",
             "--dump-before=parser_work_mark", "--callgrind-out-file=\(directory.file("count"))",
             "--log-file=\(directory.file("log"))", try BuiltProgram.url("parser-work").path,
-            "\(Search.count(1, of: 8))",
+            "\(Search.count(1, of: 8))", "\(Search.count(10, of: 1))",
         ]).run()
         func instructions(_ number: Int) throws -> Int {
             let text = try String(contentsOfFile: directory.file("count.\(number)"), encoding: .utf8)

@@ -25,6 +25,7 @@ struct CheckTests {
         "Tests/Area/PeerTests/Peer.swift": #"run("Area/Peers/peer.py")"#,
         "Tests/Area/Peers/peer.py": "import helper",
         "docs/page.md": "# Page",
+        "scripts/prove": "#!/bin/sh\nshift; printf '%s\\n' \"$@\" | LC_ALL=C sort | xargs",
     ]
 
     private let directory: TemporaryDirectory
@@ -40,7 +41,7 @@ struct CheckTests {
         let script = ForeignProgram.repository.appending(path: "scripts/check").path
         _ = try await shell(
             """
-            install -D -t scripts '\(script)'; git init; git add .
+            install -D -t scripts '\(script)'; chmod +x scripts/prove; git init; git add .
             git -c user.name=Ada -c user.email=ada@example.com -c commit.gpgsign=false commit -m start
             """)
     }
@@ -62,11 +63,16 @@ struct CheckTests {
 
     @Test func `the system flag leaves no affected test out`() async throws {
         let output = try await shell("scripts/check --dry-run --system Sources/Low")
-        #expect(output.hasSuffix("test: HighTests LowTests WholeTests\n"))
+        #expect(output.contains("test: HighTests LowTests WholeTests\n"))
+    }
+
+    @Test func `the last line has the shards of all affected targets and changed files`() async throws {
+        let output = try await shell("scripts/check --dry-run Sources/Low")
+        #expect(output.hasSuffix("`make prove`: High HighTests Low LowTests Sources/Low/Low.swift WholeTests\n"))
     }
 
     @Test func `a change of the manifest selects the targets that it redeclares`() async throws {
         let output = try await shell("sed -i s/OtherTests/NewTests/ Package.swift; scripts/check --dry-run")
-        #expect(output.hasSuffix("test: NewTests\n"))
+        #expect(output.contains("test: NewTests\n"))
     }
 }

@@ -1,6 +1,7 @@
+import TestTiers
 import Testing
 
-struct LintTests {
+@Suite(.tags(.system)) struct LintTests {
     private static let untyped = "def twice(number):\n    return 2 * number\n"
     /// Only one linter objects to each.
     private static let faulty = [

@@ -1,11 +1,12 @@
 import ApusPrimitives
 import Hummingbird
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusHosting
 
-@Suite(.serialized) struct FuzzTests {
+@Suite(.tags(.prove, .heavy), .serialized) struct FuzzTests {
     private struct Item: ResponseCodable {
         let name: String
         let count: Int

@@ -3,10 +3,11 @@ import Foundation
 import Hummingbird
 import Logging
 import TestSupport
+import TestTiers
 import Testing
 
 /// The shared TLS front, as curl and OpenSSL see it.
-@Suite struct HostTLSTests {
+@Suite(.tags(.system)) struct HostTLSTests {
     private let folder: TemporaryDirectory
 
     init() throws { folder = try TemporaryDirectory() }

@@ -4,6 +4,7 @@ import Hummingbird
 import NIOCore
 import NIOPosix
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusHosting
@@ -79,7 +80,7 @@ import Testing
         }
     }
 
-    @Test func `h2load has every stream answered`() async throws {
+    @Test(.tags(.system)) func `h2load has every stream answered`() async throws {
         try await run { bench async throws in
             let load = ForeignProgram(["h2load", "-n500", "-c4", "-m10", "http://127.0.0.1:\(bench.port)/place"])
             #expect(try await load.run().contains("500 2xx"))
@@ -87,21 +88,23 @@ import Testing
         }
     }
 
-    @Test func `a stream is refused as a request of HTTP 1_1 is, and the connection goes on`() async throws {
+    @Test(.tags(.system)) func `a stream is refused as a request of HTTP 1_1 is, and the connection goes on`()
+        async throws
+    {
         try await run(changing: { $0.maxBodyBytes = 100 }) { bench async throws in
             let statuses = try await python("refused", bench)
             #expect(statuses == "400 400 400 414 431 417 413 413 200")
         }
     }
 
-    @Test func `a stream that stalls in either direction is ended`() async throws {
+    @Test(.tags(.system)) func `a stream that stalls in either direction is ended`() async throws {
         try await run(changing: { $0.readTimeout = .milliseconds(300) }) { bench async throws in
             // On a busy machine the client may miss the same limit with its first bytes.
             try await eventually { (try? await python("slow", bench)) == "408 CANCEL" }
         }
     }
 
-    @Test(arguments: [("reset", "200"), ("parts", "hi last INTERNAL_ERROR")])
+    @Test(.tags(.system), arguments: [("reset", "200"), ("parts", "hi last INTERNAL_ERROR")])
     func `resets cancel handlers, and interim answers, trailers and failures arrive`(name: String, expected: String)
         async throws
     {
@@ -142,7 +145,7 @@ import Testing
         }
     }
 
-    @Test func `handlers run off the event loop, so that they may block`() async throws {
+    @Test(.tags(.system)) func `handlers run off the event loop, so that they may block`() async throws {
         try await run { bench in
             let places = try await [bench.get("/place").bodyText, curl(bench, "/place").run()]
             #expect(Set(places) == ["pool"])

@@ -5,6 +5,7 @@ import Foundation
 import Logging
 import Metrics
 import TestSupport
+import TestTiers
 import Testing
 import Tracing
 
@@ -25,7 +26,7 @@ extension RecordingTests {
             return if case .counter(let count)? = found?.value { count } else { 0 }
         }
 
-        @Test(arguments: [false, true], [false, true])
+        @Test(.tags(.system), arguments: [false, true], [false, true])
         func `a collector decodes all three signals, also what was left at the shutdown`(
             usesGRPC: Bool, compresses: Bool
         ) async throws {
@@ -65,7 +66,7 @@ extension RecordingTests {
             }
         }
 
-        @Test(arguments: [false, true])
+        @Test(.tags(.system), arguments: [false, true])
         func `a delay is waited for, a silent collector is asked again, and what it refuses is counted`(usesGRPC: Bool)
             async throws
         {
@@ -103,7 +104,8 @@ extension RecordingTests {
             #expect(Self.dropped("queue_full") > full && Self.dropped("unavailable") > away)
         }
 
-        @Test func `a destination that cannot work stops nothing, and a cancelled exporter sends the rest`()
+        @Test(.tags(.system))
+        func `a destination that cannot work stops nothing, and a cancelled exporter sends the rest`()
             async throws
         {
             try await OTLPCollector.with { collector in

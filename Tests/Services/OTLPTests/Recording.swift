@@ -4,10 +4,11 @@ import ApusPrimitives
 import Logging
 import ServiceLifecycle
 import TestSupport
+import TestTiers
 import Testing
 
 /// A process records once for all, so these take turns.
-@Suite(.serialized) enum RecordingTests {}
+@Suite(.tags(.heavy), .serialized) enum RecordingTests {}
 
 /// Runs `body` beside `services`, and stops them gracefully.
 func running(_ services: [any Service], _ body: () async throws -> Void) async throws {

@@ -13,6 +13,7 @@ import Foundation
 import Hummingbird
 import Logging
 import TestSupport
+import TestTiers
 import Testing
 import Tracing
 
@@ -127,7 +128,7 @@ extension RecordingTests {
             #expect(edge?.labels == [.init("outcome", "ok"), .init("peer", "scale"), .init("service", "front")])
         }
 
-        @Test(arguments: [false, true])
+        @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]))
         func `a trace goes through a saga, its transaction and the outbox to a subscriber`(onPostgres: Bool)
             async throws
         {

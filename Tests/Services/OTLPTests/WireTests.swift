@@ -4,6 +4,7 @@ import ApusPrimitives
 import Foundation
 import Logging
 import TestSupport
+import TestTiers
 import Testing
 
 struct WireTests {
@@ -93,7 +94,7 @@ struct WireTests {
         #expect(error?.description.contains(flaw) == true, "\(String(describing: error))")
     }
 
-    @Test func `what OpenTelemetry's own messages write is read, in both encodings`() async throws {
+    @Test(.tags(.system)) func `what OpenTelemetry's own messages write is read, in both encodings`() async throws {
         let folder = try TemporaryDirectory()
         try await OTLPCollector.program(["--samples", folder.url.path]).run()
         for encoding in [OTLPEncoding.protobuf, .json] {

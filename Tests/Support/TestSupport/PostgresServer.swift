@@ -29,6 +29,11 @@ public final class PostgresServer: Sendable {
         _ settings: [String] = [], replicating primary: PostgresServer? = nil, host: String = "127.0.0.1",
         in namespace: Namespace? = nil, disk: String = "/tmp"
     ) async throws {
+        // The PATH of the first tier does not hide this server, because Debian keeps it in a directory of its own.
+        guard ProcessInfo.processInfo.environment["APUS_TIER"] != "test" else {
+            throw ForeignProgram.Failed(
+                description: "a test that starts PostgreSQL needs the tag `system` or `engines`")
+        }
         (self.host, self.namespace) = (host, namespace)
         port = try await freePorts(1)[0]
         folder = "\(disk)/apus-\(UUID().uuidString)"

@@ -1,6 +1,6 @@
 import Foundation
 
-/// How far a random search goes: a slice of it in `make test`, all of it in `make prove`.
+/// How far a random search goes: a slice of it in `make test` and `make test-system`, all of it in `make prove`.
 public enum Search {
     /// `APUS_PROVE=1`, which `make prove` sets.
     public static let isWhole = environment["APUS_PROVE"] == "1"

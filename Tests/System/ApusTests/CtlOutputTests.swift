@@ -1,8 +1,9 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-struct CtlOutputTests {
+@Suite(.tags(.system)) struct CtlOutputTests {
     /// The reader of the first pipe has ended before the command begins.
     @Test(arguments: [
         ("exec 3> >(:); wait $!; \"$@\" >&3", 141, ""),

@@ -2,12 +2,13 @@ import ApusHTTP
 import ApusNet
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import apus
 
 /// Certificates and keys as openssl makes them, and as they look after years in people's hands.
-@Suite struct PEMFileTests {
+@Suite(.tags(.system)) struct PEMFileTests {
     private let folder: TemporaryDirectory
 
     init() throws { folder = try TemporaryDirectory() }

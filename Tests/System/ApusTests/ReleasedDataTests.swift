@@ -1,11 +1,12 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 /// Opens the data of earlier releases, in Tests/System/Released.
 ///
 /// A sample of format 1 or 2 gets its record at the first start, so it is started twice.
-@Suite(.timeLimit(.minutes(5))) struct ReleasedDataTests {
+@Suite(.tags(.system), .timeLimit(.minutes(5))) struct ReleasedDataTests {
     let sample: SampleDirectory
     let apus: URL
 

@@ -1,8 +1,9 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-struct ShardsCommandTests {
+@Suite(.tags(.system)) struct ShardsCommandTests {
     @Test func `a file is adopted, spread to PostgreSQL, and checked`() async throws {
         let (folder, server) = (try TemporaryDirectory(), try await PostgresServer.shared)
         let url = try await server.newDatabase()

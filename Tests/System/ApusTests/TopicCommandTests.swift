@@ -1,6 +1,7 @@
 import ApusMessaging
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @Suite(.timeLimit(.minutes(10))) struct TopicCommandTests {
@@ -18,7 +19,7 @@ import Testing
         }
     }
 
-    @Test func `what a served log has taken is in its folder after a kill`() async throws {
+    @Test(.tags(.system)) func `what a served log has taken is in its folder after a kill`() async throws {
         let (log, port) = (folder.file("log"), try await freePorts(1)[0])
         let address = "127.0.0.1:\(port)"
         let server = try BackgroundProgram([apus, "broker", "--data-dir", log, "--listen", address])
@@ -89,7 +90,7 @@ import Testing
         #expect(try FileManager.default.contentsOfDirectory(atPath: folder.path) == ["log"])
     }
 
-    @Test func `the commands work on RabbitMQ, or say why not`() async throws {
+    @Test(.tags(.system)) func `the commands work on RabbitMQ, or say why not`() async throws {
         try await run(
             on: RabbitServer.shared().url,
             [

@@ -1,9 +1,10 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 /// Three members of the control plane as real processes, under attack.
-@Suite struct ClusterAttackTests {
+@Suite(.tags(.prove, .heavy)) struct ClusterAttackTests {
     /// `APUS_ATTACK_SECONDS` and `APUS_SEED` (or `APUS_ATTACK_SEED`) choose another attack.
     @Test(.timeLimit(.minutes(15)))
     func `a cluster under attack stays strictly serializable, and loses nothing`() throws {

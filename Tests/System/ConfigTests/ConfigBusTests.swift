@@ -7,9 +7,10 @@ import ApusRabbitMQ
 import Foundation
 import ServiceLifecycle
 import TestSupport
+import TestTiers
 import Testing
 
-@Suite(.serialized) struct ConfigBusTests {
+@Suite(.tags(.system), .serialized) struct ConfigBusTests {
     let url: String
 
     init() async throws { url = try await RabbitServer.shared().url }

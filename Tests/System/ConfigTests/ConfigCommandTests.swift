@@ -1,8 +1,9 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-@Suite struct ConfigCommandTests {
+@Suite(.tags(.system)) struct ConfigCommandTests {
     @Test func `an operator's day with apus ctl config, on etcd`() async throws {
         let server = try await EtcdServer(.etcd())
         let program = [

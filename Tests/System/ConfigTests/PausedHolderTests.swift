@@ -1,8 +1,9 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-@Suite struct PausedHolderTests {
+@Suite(.tags(.system)) struct PausedHolderTests {
     private let stores = ["store", "config center", "messaging", "SQLite", "PostgreSQL"]
 
     @Test func `a holder that was stopped until its lease expired comes back, and every store refuses it`() async throws

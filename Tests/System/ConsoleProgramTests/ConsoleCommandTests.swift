@@ -1,9 +1,10 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 /// `apus console` and the commands that ask it, as processes.
-struct ConsoleCommandTests {
+@Suite(.tags(.system)) struct ConsoleCommandTests {
     let apus: String
     let folder: TemporaryDirectory
 

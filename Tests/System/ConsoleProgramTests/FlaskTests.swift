@@ -1,10 +1,11 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 /// Two Flask services under `opentelemetry-instrument`. With `APUS_PROVE=1` nothing is configured but their names and
 /// the receiver. Otherwise the ports are free ones, and the intervals and the rules' `for` are short.
-struct FlaskTests {
+@Suite(.tags(.system)) struct FlaskTests {
     private static let peers: String = "Operations/Peers/OpenTelemetry"
 
     private let apus: String

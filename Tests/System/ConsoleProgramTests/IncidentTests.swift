@@ -1,8 +1,9 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-struct IncidentTests {
+@Suite(.tags(.prove, .heavy)) struct IncidentTests {
     /// The built-in `SlowCalls`, in seconds where that takes minutes.
     private static let rules = """
         groups:

@@ -1,8 +1,9 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-struct ReloadTests {
+@Suite(.tags(.system)) struct ReloadTests {
     struct Server: CustomTestStringConvertible {
         /// `PORT` and `PEER` are free ports, and `STORE` the address of a control plane.
         let command: String

@@ -1,8 +1,9 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-struct ServerMetricsTests {
+@Suite(.tags(.system)) struct ServerMetricsTests {
     private let bench: ServerBench
 
     init() throws { bench = try ServerBench() }

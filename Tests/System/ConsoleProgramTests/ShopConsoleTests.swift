@@ -1,8 +1,9 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-struct ShopConsoleTests {
+@Suite(.tags(.system)) struct ShopConsoleTests {
     @Test func `the order of the opening message is found from a terminal`() async throws {
         let (apus, shop) = (try BuiltProgram.url("apus").path, try BuiltProgram.url("shop").path)
         let folder = try TemporaryDirectory()

@@ -1,8 +1,9 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-struct ShopHealingTests {
+@Suite(.tags(.system)) struct ShopHealingTests {
     @Test func `a setting that breaks payments is rolled back, and the console tells the story in order`() async throws
     {
         let folder = try TemporaryDirectory()

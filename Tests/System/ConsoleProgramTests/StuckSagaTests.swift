@@ -1,8 +1,9 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-struct StuckSagaTests {
+@Suite(.tags(.system)) struct StuckSagaTests {
     @Test func `in Chromium, an operator finds a stuck saga by its ID, retries it, and sees it finish`() async throws {
         let folder = try TemporaryDirectory()
         let data: String = folder.file("data")

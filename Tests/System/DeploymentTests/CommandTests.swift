@@ -1,6 +1,7 @@
 import ApusDeployment
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 /// `apus up`, the commands that reach it, and `apus chaos`, as processes.
@@ -41,7 +42,7 @@ struct CommandTests {
             """, to: "trial.yaml")
     }
 
-    @Test func `a stack is listed, scaled, restarted and stopped`() async throws {
+    @Test(.tags(.system)) func `a stack is listed, scaled, restarted and stopped`() async throws {
         let up = try await up(RunningStack.web())
         #expect(try await apus("ps").contains(/web +2\/2 +web-2 +ready/))
         #expect(try await apus("scale web 3 --wait 1m").contains(/3\/3 +web-3 +ready/))
@@ -82,7 +83,9 @@ struct CommandTests {
         try await up.end()
     }
 
-    @Test(arguments: ["pause", "cut"]) func `an experiment that is killed leaves no fault behind`(fault: String)
+    @Test(.tags(.system), arguments: ["pause", "cut"]) func `an experiment that is killed leaves no fault behind`(
+        fault: String
+    )
         async throws
     {
         let up = try await up(RunningStack.web(replicas: "1"))

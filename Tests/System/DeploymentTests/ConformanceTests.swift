@@ -2,10 +2,11 @@ import ApusDeployment
 import ApusKubernetes
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 /// What holds for every `Deployment`. Each has `web`, with 2 of 1 to 4 instances, and `db`, with exactly one.
-@Suite(KubernetesCluster()) struct ConformanceTests {
+@Suite(.tags(.system), KubernetesCluster()) struct ConformanceTests {
     enum Engine: CaseIterable {
         case supervisor, client, kubernetes, statefulSets
 

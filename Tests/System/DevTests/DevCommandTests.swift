@@ -1,8 +1,9 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-struct DevCommandTests {
+@Suite(.tags(.system)) struct DevCommandTests {
     @Test func `the last good build keeps running`() async throws {
         let project = try await DevProject(.invalid)
         let dev = try project.dev()

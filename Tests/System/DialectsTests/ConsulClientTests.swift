@@ -2,6 +2,7 @@ import ApusCoordination
 import ApusRPC
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusDialects
@@ -12,7 +13,7 @@ import Testing
         let port: Int
     }
 
-    @Test func `names, IDs and node lookups get the responses of a real agent`() async throws {
+    @Test(.tags(.system)) func `names, IDs and node lookups get the responses of a real agent`() async throws {
         let (agent, script) = (try await ConsulAgent(), PythonPeer(packages: "registry"))
         try await script.run("consul_names.py", "\(agent.port)", ConsulAgent.udpHost, "\(agent.dnsPort)")
         try await agent.program.end(9)
@@ -35,7 +36,7 @@ import Testing
     }
 
     /// With `APUS_PROVE=1`, the whole program also runs, with PostgreSQL.
-    @Test func `a member of Patroni registers, leads and deregisters`() async throws {
+    @Test(.tags(.system)) func `a member of Patroni registers, leads and deregisters`() async throws {
         try await DialectBench.run { bench in
             let ports = try await freePorts(2)
             try await PythonPeer(packages: "patroni").run(
@@ -44,7 +45,9 @@ import Testing
         }
     }
 
-    @Test func `the Vault server stores its secrets, takes the leader's lock and registers`() async throws {
+    @Test(.tags(.system)) func `the Vault server stores its secrets, takes the leader's lock and registers`()
+        async throws
+    {
         try await DialectBench.run { bench in
             let (directory, ports) = (try TemporaryDirectory(), try await freePorts(2))
             let settings = """
@@ -81,7 +84,9 @@ import Testing
         }
     }
 
-    @Test func `the Traefik proxy routes to an instance with slashes in its ID, until it deregisters`() async throws {
+    @Test(.tags(.system)) func `the Traefik proxy routes to an instance with slashes in its ID, until it deregisters`()
+        async throws
+    {
         try await DialectBench.run { bench in
             let proxy = Peer(port: try await freePorts(1)[0])
             try await bench.put(

@@ -3,12 +3,13 @@ import ApusPrimitives
 import ApusRPC
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusDialects
 
 @Suite struct ConsulTests {
-    @Test func `py-consul registers, finds, writes, listens and locks`() async throws {
+    @Test(.tags(.system)) func `py-consul registers, finds, writes, listens and locks`() async throws {
         try await DialectBench.run { try await PythonPeer(packages: "registry").run("consul_client.py", "\($0.port)") }
     }
 

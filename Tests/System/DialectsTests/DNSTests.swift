@@ -6,6 +6,7 @@ import ApusResilience
 import Foundation
 import NIOCore
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusDialects
@@ -14,7 +15,7 @@ import Testing
     static let query: [UInt8] =
         [0, 7, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0] + Array("\u{6}consul\u{7}service\u{4}apus\0\0\u{21}\0\u{1}".utf8)
 
-    @Test func `dnspython finds the available instances over UDP and TCP`() async throws {
+    @Test(.tags(.system)) func `dnspython finds the available instances over UDP and TCP`() async throws {
         var instances = ["127.0.0.1", "127.0.0.2", "::1", "127.0.0.3", "127.0.0.4"].map {
             ServiceInstance(service: "web", id: $0, host: $0, port: 82)
         }

@@ -1,6 +1,7 @@
 import ApusRPC
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusDialects
@@ -61,7 +62,9 @@ import Testing
         #expect(!dialects.output.contains(token))
     }
 
-    @Test func `apus dialects outlasts etcd, and registers everybody again after a restore`() async throws {
+    @Test(.tags(.system)) func `apus dialects outlasts etcd, and registers everybody again after a restore`()
+        async throws
+    {
         let etcd = try await EtcdServer(.etcd(isDurable: true))
         let (member, backup) = (etcd.members[0], etcd.folder.file("backup"))
         let client = Client(port: try await freePorts(1)[0])
@@ -106,7 +109,7 @@ import Testing
     }
 
     /// They sleep for fixed times, which a busy machine misses.
-    @Test(.enabled(if: Search.isWhole)) func `the tests of py-consul's repository pass`() async throws {
+    @Test(.tags(.prove), .enabled(if: Search.isWhole)) func `the tests of py-consul's repository pass`() async throws {
         try await ForeignProgram([
             ForeignProgram.tests.appending(path: "System/Peers/Dialects/consul_suite.sh").path, apus,
         ])

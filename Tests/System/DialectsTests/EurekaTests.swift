@@ -3,6 +3,7 @@ import ApusPrimitives
 import ApusRPC
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusDialects
@@ -18,7 +19,7 @@ import Testing
         </instance>
         """
 
-    @Test func `py-eureka-client registers, finds, calls and follows deltas`() async throws {
+    @Test(.tags(.system)) func `py-eureka-client registers, finds, calls and follows deltas`() async throws {
         try await DialectBench.run { try await PythonPeer(packages: "registry").run("eureka_client.py", "\($0.port)") }
     }
 

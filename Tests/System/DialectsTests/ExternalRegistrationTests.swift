@@ -7,6 +7,7 @@ import Hummingbird
 import Logging
 import ServiceLifecycle
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusDialects
@@ -72,7 +73,7 @@ import Testing
         }
     }
 
-    @Test func `a host keeps its registration with Consul current`() async throws {
+    @Test(.tags(.system)) func `a host keeps its registration with Consul current`() async throws {
         try await DialectBench.run { try await checkConsul(at: $0.port) }
         let agent = try await ConsulAgent()
         try await checkConsul(at: agent.port)

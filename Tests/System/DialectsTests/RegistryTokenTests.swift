@@ -1,6 +1,7 @@
 import ApusCoordination
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusDialects
@@ -13,7 +14,7 @@ import Testing
         tokens = try RegistryTokens(["the-token-of-last-year", Self.token])
     }
 
-    @Test func `py-consul and py-eureka-client work with the token, and not without`() async throws {
+    @Test(.tags(.system)) func `py-consul and py-eureka-client work with the token, and not without`() async throws {
         try await DialectBench.run(configure: { $0.registryTokens = tokens }) { bench in
             try await PythonPeer(packages: "registry").run("registry_tokens.py", "\(bench.port)", Self.token)
             #expect(bench.catalog.registrations(of: "web").map(\.instance.id) == ["consul-known", "eureka-known"])

@@ -1,9 +1,10 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 /// Clients of other languages, unchanged, doing everything that they offer.
-@Suite(.serialized) struct ClientTests {
+@Suite(.tags(.system), .serialized) struct ClientTests {
     /// Debian's clientv3 3.4: no module is downloaded.
     private static let goProgram = Result {
         try ForeignProgram.go(

@@ -2,11 +2,12 @@ import ApusEtcdAPI
 import ApusGRPC
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 /// The same random requests to etcd 3.5.1 and to `apus server`, one by one: every field of every answer, every status and
 /// its text, and every event of every watch must be the same.
-@Suite struct DifferentialTests {
+@Suite(.tags(.system)) struct DifferentialTests {
     /// How many steps each seed makes; the whole search asks over 20,000 requests.
     static let steps = Search.count(800, of: 2600)
     static let seeds = Search.seeds(2, of: 1...8)

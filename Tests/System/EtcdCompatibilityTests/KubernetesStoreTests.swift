@@ -1,8 +1,9 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-@Suite struct KubernetesStoreTests {
+@Suite(.tags(.prove, .heavy)) struct KubernetesStoreTests {
     @Test(.timeLimit(.minutes(10)))
     func `Kubernetes runs on three members through a rolling restart, and no watch ends`() async throws {
         let script = ForeignProgram.tests.appending(path: "System/Kubernetes/rolling_restart.py").path

@@ -3,6 +3,7 @@ import ApusEtcd
 import ApusPrimitives
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 struct AccessVariablesTests {
@@ -27,7 +28,7 @@ struct AccessVariablesTests {
         #expect(error?.description.hasPrefix(message) == true)
     }
 
-    @Test func `a service and apus ctl find the control plane by APUS_ENDPOINTS`() async throws {
+    @Test(.tags(.system)) func `a service and apus ctl find the control plane by APUS_ENDPOINTS`() async throws {
         let server = try await EtcdServer(.etcd())
         let store = try EtcdStore.fromEnvironment(["APUS_ENDPOINTS": server.endpointList])
         async let _ = store.run()

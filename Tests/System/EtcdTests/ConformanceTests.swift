@@ -2,12 +2,13 @@ import ApusCoordination
 import ApusPrimitives
 import CoordinationConformance
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusEtcd
 
 /// What every store must do, over a real etcd and over `apus server`, one member and three.
-@Suite struct ConformanceTests {
+@Suite(.tags(.system)) struct ConformanceTests {
     @Test(.timeLimit(.minutes(5)), arguments: [1, 3].prefix(Search.count(1, of: 2)))
     func etcd(members: Int) async throws {
         try await Self.check(EtcdServer(.etcd(), count: members))

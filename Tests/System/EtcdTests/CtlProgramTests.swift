@@ -1,9 +1,10 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 /// Tests the programs that `apus ctl lock` and `apus ctl watch` run.
-struct CtlProgramTests {
+@Suite(.tags(.system)) struct CtlProgramTests {
     /// Reports signals, and ends when its file has been removed.
     private static let job = """
         import os, signal, sys, time

@@ -1,9 +1,10 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 /// `apus ctl snapshot status` and `restore`, with snapshots of a real etcd and of `apus server`.
-@Suite struct CtlSnapshotTests {
+@Suite(.tags(.system)) struct CtlSnapshotTests {
     /// A SHA-256, at the end of a snapshot.
     private static let hashBytes = 32
 

@@ -1,15 +1,16 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 /// `apus ctl` beside etcdctl, command by command: each on an etcd of its own, with the same history.
-@Suite struct CtlTests {
+@Suite(.tags(.system)) struct CtlTests {
     struct Outcome: Equatable {
         var output: String
         var status: Int32
     }
 
-    @Test(.timeLimit(.minutes(5)))
+    @Test(.tags(.prove), .timeLimit(.minutes(5)))
     func everyCommandPrintsWhatEtcdctlPrints() async throws {
         let (theirs, ours) = (try await EtcdServer(.etcd()), try await EtcdServer(.etcd()))
         let (etcdctl, apus) = (try EtcdProgram.etcdctl(), try BuiltProgram.url("apus"))

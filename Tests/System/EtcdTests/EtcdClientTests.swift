@@ -3,11 +3,12 @@ import ApusGRPC
 import Foundation
 import SwiftProtobuf
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusEtcd
 
-@Suite struct EtcdClientTests {
+@Suite(.tags(.system)) struct EtcdClientTests {
     @Test func aValueThatWasPutIsRead() async throws {
         let server = try await EtcdServer(.etcd())
         try await EtcdClient.with(server.endpoints) { client in

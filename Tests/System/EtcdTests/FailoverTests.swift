@@ -2,12 +2,13 @@ import ApusCoordination
 import ApusKV
 import ApusPrimitives
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusEtcd
 
 /// Three members of a real etcd, or of `apus server`, of which the one in use is killed, again and again.
-@Suite struct FailoverTests {
+@Suite(.tags(.system, .heavy)) struct FailoverTests {
     private struct MembersDisagree: Error {
         let keys: [Int]
     }

@@ -4,10 +4,11 @@ import ApusKV
 import ApusPrimitives
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 /// A real etcdctl stays connected while `apus server` restarts.
-@Suite(.timeLimit(.minutes(3))) struct RestartTests {
+@Suite(.tags(.system), .timeLimit(.minutes(3))) struct RestartTests {
     private let etcdctl: String
 
     init() throws { etcdctl = try EtcdProgram.etcdctl().path }

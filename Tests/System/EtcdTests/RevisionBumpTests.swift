@@ -4,10 +4,11 @@ import ApusKV
 import ApusPrimitives
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 /// `apus ctl snapshot restore` with `--bump-revision`, and its default.
-@Suite(.timeLimit(.minutes(3))) struct RevisionBumpTests {
+@Suite(.tags(.system), .timeLimit(.minutes(3))) struct RevisionBumpTests {
     private let server: EtcdServer
     private let apus: String
     private var member: EtcdProcess { server.members[0] }

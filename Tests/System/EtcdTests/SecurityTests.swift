@@ -6,6 +6,7 @@ import ApusPrimitives
 import Foundation
 import SwiftProtobuf
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusEtcd
@@ -35,7 +36,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(2)))
+    @Test(.tags(.system), .timeLimit(.minutes(2)))
     func mutualTLS() async throws {
         let folder = try TemporaryDirectory()
         let files = [
@@ -80,7 +81,7 @@ import Testing
         #expect(error?.code == .unavailable && error?.mayHaveHappened == false, "\(String(describing: error))")
     }
 
-    @Test(.timeLimit(.minutes(2)))
+    @Test(.tags(.system), .timeLimit(.minutes(2)))
     func users() async throws {
         // Tokens that are forgotten after a moment, as old ones are.
         let server = try await EtcdServer(.etcd(), flags: ["--auth-token-ttl", "1", "--bcrypt-cost", "4"])

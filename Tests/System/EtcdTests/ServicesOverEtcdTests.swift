@@ -3,12 +3,13 @@ import ApusKV
 import ApusPrimitives
 import Logging
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusEtcd
 
 /// The registry and the settings, over a real etcd of three members, one of which dies.
-@Suite struct ServicesOverEtcdTests {
+@Suite(.tags(.system, .heavy)) struct ServicesOverEtcdTests {
     static let quiet = Logger(label: "quiet") { _ in SwiftLogNoOpLogHandler() }
 
     @Test(.timeLimit(.minutes(3)))

@@ -9,7 +9,7 @@ import Testing
 
 /// Seeded random requests, most of them bad, against every service: none is answered with an error of the server's own.
 @Suite struct ServiceAbuseTests {
-    static let requestsPerService = Search.count(400, of: 1200)
+    static let requestsPerService = Search.count(150, of: 1200)
 
     struct Attack: Sendable {
         var method: String

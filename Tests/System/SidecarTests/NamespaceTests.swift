@@ -1,9 +1,10 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 /// The real programs: `cart` in Python, two of `stock` in Go, and `meshed` in Swift without a sidecar.
-struct NamespaceTests {
+@Suite(.tags(.root, .heavy)) struct NamespaceTests {
     private let python = 2, go = 3, swift = 4, transparent = 5
     private let nobody = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
 

@@ -1,9 +1,10 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 /// The real programs at three sites; `Tests/System/SiteLab/lab.py --help` says how to run one fault, and keep its logs.
-struct SiteLabTests {
+@Suite(.tags(.prove, .alone)) struct SiteLabTests {
     /// A node, the network and a whole site.
     private static let slice = ["--faults", "node", "cut", "backup", "--seconds", "1"]
 

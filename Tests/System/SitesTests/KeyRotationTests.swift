@@ -3,9 +3,10 @@ import ApusSiteHealth
 import ApusSites
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-struct KeyRotationTests {
+@Suite(.tags(.system, .alone)) struct KeyRotationTests {
     private let act: RPCMethod<String, String> = RPCMethod("Test.Act")
 
     @Test func `no call fails while the key is rotated one site at a time, and then the old key is rejected`()

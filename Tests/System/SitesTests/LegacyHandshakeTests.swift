@@ -7,11 +7,12 @@ import Logging
 import NIOCore
 import NIOPosix
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusSites
 
-struct LegacyHandshakeTests {
+@Suite(.tags(.system, .alone)) struct LegacyHandshakeTests {
     /// The first bytes that `apus site status` of the last release before TLS sent, under the key 0, 1, … 31.
     private static let recordedGreeting = Array(
         Data(

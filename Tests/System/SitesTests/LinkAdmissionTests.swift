@@ -1,7 +1,8 @@
 import ApusPSK
+import TestTiers
 import Testing
 
-struct LinkAdmissionTests {
+@Suite(.tags(.system, .alone)) struct LinkAdmissionTests {
     private let empty = LinkAdmission<String>(maxAuthenticated: 32, maxUnauthenticated: 16)
 
     @Test func `a flood evicts its own connections, and neither a site's handshake nor its slot`() {

@@ -5,9 +5,10 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 import TestSupport
+import TestTiers
 import Testing
 
-struct SiteClientTests {
+@Suite(.tags(.system, .alone)) struct SiteClientTests {
     private static let order = SiteRequest("POST", "/orders", body: [1])
     private static let keyedOrder = SiteRequest("POST", "/orders", headers: [("Idempotency-Key", "7")], body: [1])
 

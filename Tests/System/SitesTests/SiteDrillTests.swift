@@ -9,9 +9,10 @@ import ApusSiteHealth
 import ApusSites
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-struct SiteDrillTests {
+@Suite(.tags(.system, .alone)) struct SiteDrillTests {
     @Test func `a failed site plays dead in all its processes and over a restart, and returns with its changes`()
         async throws
     {

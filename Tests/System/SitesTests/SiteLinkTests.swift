@@ -5,9 +5,10 @@ import ApusSiteHealth
 import ApusSites
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-struct SiteLinkTests {
+@Suite(.tags(.system, .alone)) struct SiteLinkTests {
     private let echo = RPCMethod<String, String>("Test.Echo", .safe)
     private let act = RPCMethod<String, String>("Test.Act")
 

@@ -8,9 +8,10 @@ import ApusSiteHealth
 import ApusSites
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-struct SiteMirrorTests {
+@Suite(.tags(.system, .alone)) struct SiteMirrorTests {
     @Test func `a change or a deletion at any site reaches the running centers of all`() async throws {
         try await SiteWorld.with(2, 1, 1) { world in
             let etcd = try await EtcdServer(.apus())

@@ -9,9 +9,10 @@ import ApusSites
 import Logging
 import ServiceLifecycle
 import TestSupport
+import TestTiers
 import Testing
 
-struct SiteReplicaTests {
+@Suite(.tags(.system, .alone)) struct SiteReplicaTests {
     private typealias Tags = CRDTStore<ORSet<String>>
 
     private func tags(peers: [CRDTPeer]) async throws -> Tags {

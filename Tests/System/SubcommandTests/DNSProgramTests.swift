@@ -5,9 +5,10 @@ import ApusSites
 import Foundation
 import Logging
 import TestSupport
+import TestTiers
 import Testing
 
-struct DNSProgramTests {
+@Suite(.tags(.system)) struct DNSProgramTests {
     private func run(_ script: String, _ argument: String) async throws {
         let arguments = [try BuiltProgram.url("apus").path, argument]
         try await ForeignProgram.python(script, arguments, packages: "registry", in: "Sites/Peers/DNS").run()
@@ -31,7 +32,7 @@ struct DNSProgramTests {
         try await run("operating.py", "reload")
     }
 
-    @Test func `on a wildcard, a reply leaves from the address that was asked`() async throws {
+    @Test(.tags(.root)) func `on a wildcard, a reply leaves from the address that was asked`() async throws {
         try await run("operating.py", "addresses")
     }
 

@@ -2,9 +2,10 @@ import ApusEdge
 import ApusStorage
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-struct EdgeProgramTests {
+@Suite(.tags(.system)) struct EdgeProgramTests {
     private let folder: TemporaryDirectory
 
     init() throws { folder = try TemporaryDirectory() }
@@ -103,7 +104,7 @@ struct EdgeProgramTests {
 }
 
 /// `make prove` runs the whole after the tests, when the cores are free.
-struct FleetSliceTests {
+@Suite(.tags(.prove, .heavy)) struct FleetSliceTests {
     @Test func `a fleet behind bad links gets through updates and failures`() async throws {
         let words =
             "--nodes 200 --seconds 0 --sync-milliseconds 300 --round-trip-milliseconds 30 --loss 0.01 --members 1"

@@ -30,7 +30,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Mistake.allCases.prefix(Search.count(2, of: 10)))
+    @Test(arguments: Mistake.allCases.prefix(Search.count(1, of: 10)))
     private func `a planted mistake is found, shrunk and replayed`(_ mistake: Mistake) async throws {
         let found = try await #require(throws: ExplorationFailure.self) { try await explore(mistake) }
         #expect(found.reason.hasPrefix("Expectation failed") && found.faults.count <= 3, "\(found)")

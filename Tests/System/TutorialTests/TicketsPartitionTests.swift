@@ -3,6 +3,7 @@ import ArgumentParser
 import Foundation
 import ServiceLifecycle
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusApp

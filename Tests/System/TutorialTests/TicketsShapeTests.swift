@@ -1,5 +1,6 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusApp
@@ -14,7 +15,7 @@ struct TicketsShapeTests {
         try await runScenario(on: TicketsSystem(separately: true), controlPlane: EtcdServer(.apus()))
     }
 
-    @Test func `three processes on PostgreSQL, RabbitMQ and etcd`() async throws {
+    @Test(.tags(.system)) func `three processes on PostgreSQL, RabbitMQ and etcd`() async throws {
         async let broker = RabbitServer.shared()
         let system = try await TicketsSystem(separately: true)
         system.variables["DATABASE_URL"] = try await PostgresServer.shared.newDatabase()

@@ -2,6 +2,7 @@ import ApusTraffic
 import Foundation
 import NIOCore
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusGateway
@@ -82,7 +83,7 @@ import Testing
         }
     }
 
-    @Test func `a GRPCRoute routes grpcio's calls by method and metadata`() async throws {
+    @Test(.tags(.system)) func `a GRPCRoute routes grpcio's calls by method and metadata`() async throws {
         let rules = """
             rules:
             - matches: [{method: {service: calls, method: Chat}}, {method: {method: Unary}}]

@@ -1,10 +1,11 @@
 import ApusHTTP
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusGateway
 
-struct ForeignClientTests {
+@Suite(.tags(.system)) struct ForeignClientTests {
     @Test func `curl speaks both versions, with and without TLS`() async throws {
         try await ProxyBench.run("web") { bench in
             let (plain, secure) = (bench.urls[0] + "/web", "https://localhost:\(bench.securePort)/web")

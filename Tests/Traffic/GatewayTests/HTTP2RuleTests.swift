@@ -1,6 +1,7 @@
 import ApusHTTP
 import NIOCore
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusGateway
@@ -32,7 +33,7 @@ struct HTTP2RuleTests {
         }
     }
 
-    @Test func `nothing is smuggled from HTTP2 down to HTTP1`() async throws {
+    @Test(.tags(.system)) func `nothing is smuggled from HTTP2 down to HTTP1`() async throws {
         try await run { harness, server in
             try await harness.h2("smuggling")
             #expect(server.requests.map(\.path) == ["/api/body"])
@@ -40,7 +41,7 @@ struct HTTP2RuleTests {
         }
     }
 
-    @Test func `too much gets a status, a reset or GOAWAY`() async throws {
+    @Test(.tags(.system)) func `too much gets a status, a reset or GOAWAY`() async throws {
         try await run {
             $0.maxConcurrentStreams = 2
             $0.maxBodyBytes = 100
@@ -50,7 +51,7 @@ struct HTTP2RuleTests {
         }
     }
 
-    @Test func `a stream that does not send or does not read is ended`() async throws {
+    @Test(.tags(.system)) func `a stream that does not send or does not read is ended`() async throws {
         try await run {
             $0.bodyTimeout = .milliseconds(50)
             $0.stallTimeout = .milliseconds(100)
@@ -59,7 +60,7 @@ struct HTTP2RuleTests {
         }
     }
 
-    @Test func `a stream that is not read costs bounded memory and holds up no other`() async throws {
+    @Test(.tags(.system)) func `a stream that is not read costs bounded memory and holds up no other`() async throws {
         try await run { harness, _ in
             try await harness.h2("slow_reader")
             #expect((1..<(1 << 20)).contains(await harness.gateway.snapshot().peakBuffered))

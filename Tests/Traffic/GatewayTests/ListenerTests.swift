@@ -2,6 +2,7 @@ import ApusHTTP
 import Foundation
 import NIOCore
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusGateway
@@ -81,7 +82,7 @@ struct ListenerTests {
         }
     }
 
-    @Test func `an update takes effect as a whole or not at all`() async throws {
+    @Test(.tags(.system)) func `an update takes effect as a whole or not at all`() async throws {
         try await ProxyBench.run("web") { bench in
             let (files, url) = (bench.files, "https://localhost:\(bench.securePort)/web")
             let flaws: [String: (inout GatewaySettings) -> Void] = [

@@ -2,6 +2,7 @@ import ApusChannels
 import ApusPrimitives
 import NIOCore
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusGateway
@@ -13,7 +14,8 @@ struct SeveralLoopsTests {
         (settings.parkingThreshold, settings.idleTimeout) = (0, .seconds(3600))
     }
 
-    @Test func `every client gets its own responses, through updates, resets and parking`() async throws {
+    @Test(.tags(.system)) func `every client gets its own responses, through updates, resets and parking`() async throws
+    {
         let server = try await ScriptedServer.start { .ok($0.path + $0.bodyText) }
         try await Harness.run(routes: [ProxyBench.route(to: "api")], servers: [server], changing: configure) {
             harness in

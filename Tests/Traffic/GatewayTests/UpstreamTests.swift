@@ -3,12 +3,15 @@ import ApusPrimitives
 import ApusTraffic
 import NIOCore
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusGateway
 
 struct UpstreamTests {
-    @Test func `a POST to an HTTP2 service is repeated only if the service has not looked at it`() async throws {
+    @Test(.tags(.system)) func `a POST to an HTTP2 service is repeated only if the service has not looked at it`()
+        async throws
+    {
         try await ProxyBench.run("streams") { bench in
             let plain = try await bench.harness.get(
                 "/streams?a=b", headers: "X-Mine:  1 \r\nConnection: keep-alive\r\n")
@@ -25,7 +28,7 @@ struct UpstreamTests {
         }
     }
 
-    @Test func `a refused stream counts as an attempt`() async throws {
+    @Test(.tags(.system)) func `a refused stream counts as an attempt`() async throws {
         try await ProxyBench.run("streams") { bench in
             var route = ProxyBench.route(to: "streams")
             route.maxAttempts = 1
@@ -38,7 +41,7 @@ struct UpstreamTests {
         }
     }
 
-    @Test func `the certificate of a service is verified`() async throws {
+    @Test(.tags(.system)) func `the certificate of a service is verified`() async throws {
         try await ProxyBench.run("web_tls") { bench throws in
             func status(_ change: (inout UpstreamTLS) -> Void) async throws -> Int {
                 var route = ProxyBench.route(to: "web_tls", files: bench.files)

@@ -6,6 +6,7 @@ import Crypto
 import Foundation
 import SwiftASN1
 import TestSupport
+import TestTiers
 import Testing
 import X509
 
@@ -23,7 +24,9 @@ struct MeshAuthorityTests {
         return AuthorityProtocol.Request(signingRequest: request, renewal: .init(chain: chain, signature: signature))
     }
 
-    @Test func `one call makes an authority whose certificates are X509-SVIDs that OpenSSL verifies`() async throws {
+    @Test(.tags(.system)) func `one call makes an authority whose certificates are X509-SVIDs that OpenSSL verifies`()
+        async throws
+    {
         try await IdentityBench.run(nil) { bench in
             let authority = MeshAuthority(store: bench.store, folder: bench.folder, logger: bench.logger)
             bench.start(authority)

@@ -2,6 +2,7 @@ import Foundation
 import NIOCore
 import ServiceLifecycle
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusGRPC
@@ -33,7 +34,7 @@ struct WorkloadAPIServerTests {
         }
     }
 
-    @Test func `PyPI's client gets its certificate, and sees a renewal and a new root`() async throws {
+    @Test(.tags(.system)) func `PyPI's client gets its certificate, and sees a renewal and a new root`() async throws {
         try await IdentityBench.run { bench in
             let workload = try bench.workload(await bench.authority().address, .joinToken(await bench.token()))
             _ = try await workload.certificate

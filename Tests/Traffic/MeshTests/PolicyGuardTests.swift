@@ -7,6 +7,7 @@ import ApusPrimitives
 import Foundation
 import Logging
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusMesh
@@ -137,7 +138,7 @@ struct PolicyGuardTests {
         #expect(try await stored.apply(Array(many.prefix(2))) == [.created, .unchanged])
     }
 
-    @Test func `the policy holds while the store is away, and when it comes back empty`() async throws {
+    @Test(.tags(.system)) func `the policy holds while the store is away, and when it comes back empty`() async throws {
         let server = try await EtcdServer(.etcd())
         let member = server.members[0]
         try await EtcdStore.with(server.endpoints, logger: Logger(label: "") { _ in SwiftLogNoOpLogHandler() }) {

@@ -2,13 +2,16 @@ import ApusPostgres
 import ApusPrimitives
 import ApusSQL
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusTransactions
 
 @Suite struct BarrierTests {
-    enum Engine: CaseIterable {
+    enum Engine {
         case sqlite, postgres
+
+        static var inTier: [Engine] { Tier.cases([.sqlite], system: [.postgres]) }
     }
 
     private struct Refusal: Error {}
@@ -43,7 +46,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `doubled and empty calls are skipped, late and impossible ones refused`(engine: Engine) async throws {
         let stories: [KeyValuePairs<SagaOperation, String>] = [
             [.action: "runs", .action: "skips", .compensation: "runs", .compensation: "skips", .action: "late"],
@@ -70,7 +73,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `an action that throws leaves nothing to compensate`(engine: Engine) async throws {
         try await with(engine) { database in
             await #expect(throws: Refusal.self) {
@@ -83,7 +86,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `of concurrent calls both the work and its undoing take effect once, or neither`(engine: Engine) async throws {
         try await with(engine) { database in
             for seed in Search.seeds(15, of: 1...1_000) {
@@ -106,7 +109,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a batch of calls equals the same calls one by one`(engine: Engine) async throws {
         try await with(engine) { batched in
             try await with(.sqlite) { single in
@@ -158,7 +161,7 @@ import Testing
         return Set(try rows.map { Array(try $0.decode(at: 0, as: String.self).utf8) })
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `of concurrent batches with the same calls only one is accepted`(engine: Engine) async throws {
         try await with(engine) { database in
             for operation in [SagaOperation.action, .compensation] {
@@ -172,7 +175,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `an ID has 1 to 1,000 bytes`(engine: Engine) async throws {
         try await with(engine) { database in
             // Random, because PostgreSQL compresses index entries.
@@ -190,7 +193,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `old rows are forgotten, but not a try that is still open`(engine: Engine) async throws {
         try await with(engine) { database in
             try await database.transaction { connection in

@@ -5,11 +5,12 @@ import ApusResilience
 import Foundation
 import ServiceLifecycle
 import TestSupport
+import TestTiers
 import Testing
 
 /// What every `MessageBroker` promises.
 @Suite(.serialized, .timeLimit(.minutes(10))) struct ConformanceTests {
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a message arrives as it was published, up to the largest`(engine: Engine) async throws {
         try await engine.with { bench in
             let messages = [
@@ -26,7 +27,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `each group gets everything, whatever another does, and what is acknowledged stays so`(engine: Engine)
         async throws
     {
@@ -42,7 +43,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a key waits for its message, also through a nack, and other keys go on`(engine: Engine) async throws {
         try await engine.with(partitions: 1) { bench in
             try await bench.publish("a1", "a2", "b1", "b2")
@@ -60,7 +61,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a consumer holds no more than its credit, and a doubled ack gives none`(engine: Engine) async throws {
         try await engine.with { bench in
             try await bench.publish("1", "2", "3", "4")
@@ -74,7 +75,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a cancelled receive loses nothing`(engine: Engine) async throws {
         try await engine.with { bench in
             try await bench.broker.publish((0..<100).map { Message("\($0)", key: "k") }, to: bench.topic.name)
@@ -89,7 +90,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `members share the work, and take over from one that has gone`(engine: Engine) async throws {
         try await engine.with { bench in
             try await bench.consume { survivor in
@@ -120,7 +121,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `keys stay in order and with one handler while subscribers come and go`(engine: Engine) async throws {
         try await engine.with(partitions: 4, attempts: 1000) { bench in
             let (last, failed) = (Locked([String?: Int]()), Locked(Set<Int>()))
@@ -144,7 +145,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a delivery that is not settled in time comes again, and its late verdict is ignored`(engine: Engine)
         async throws
     {
@@ -159,7 +160,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `after its last attempt a message is a dead letter, which is replayed to its group alone`(engine: Engine)
         async throws
     {
@@ -180,7 +181,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a message that ends each consumer becomes a dead letter, and takes no other with it`(engine: Engine)
         async throws
     {
@@ -202,7 +203,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a subscriber buries poison at once, and a graceful shutdown waits for its handlers`(engine: Engine)
         async throws
     {
@@ -226,7 +227,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a delayed message is not early, and a long delay holds up no short one`(engine: Engine) async throws {
         try await engine.with { bench in
             let (late, soon) = (Message("late", key: "k"), Message("soon", key: "k"))
@@ -240,7 +241,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `retention bounds a topic's age and size, and says what it did`(engine: Engine) async throws {
         try await engine.with(partitions: 1, maxAge: .milliseconds(50)) { bench in
             try await bench.publish("1", "2")
@@ -261,7 +262,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a name may have a slash, and an umlaut in either spelling`(engine: Engine) async throws {
         try await engine.with { bench in
             try await bench.broker.declare(Topic("../gr\u{FC}n", partitions: 1))
@@ -271,7 +272,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `what is wrong is refused by name, and nothing of it is published`(engine: Engine) async throws {
         try await engine.with { bench in
             let (broker, name, good) = (bench.broker, bench.topic.name, Message("good", key: "a"))

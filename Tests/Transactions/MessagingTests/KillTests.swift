@@ -5,15 +5,16 @@ import ApusRabbitMQ
 import ApusSQL
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-@Suite(.serialized) struct KillTests {
+@Suite(.tags(.system, .heavy), .serialized) struct KillTests {
     /// From an outbox in PostgreSQL to an inbox in SQLite, by two publishers and two consumers.
     @Test(arguments: Engine.clustered + [.remote, .rabbitMQ])
     func `whoever is killed, each message has its effect once, and in the order of its key`(engine: Engine) async throws
     {
         let (kills, total) =
-            engine == .rabbitCluster ? (10, 4000) : (Search.count(5, of: 100), Search.count(2000, of: 100_000))
+            engine == .rabbitCluster ? (10, 4000) : (Search.count(5, of: 100), Search.count(500, of: 100_000))
         let (folder, url) = try await (TemporaryDirectory(), PostgresServer.shared.newDatabase())
         let (source, target) = try await (
             PostgresDatabase(PostgresAddress(url)), SQLiteDatabase(path: folder.file("effects.db"))

@@ -3,6 +3,7 @@ import ApusPostgres
 import ApusPrimitives
 import ApusSQL
 import TestSupport
+import TestTiers
 import Testing
 
 @Suite(.timeLimit(.minutes(5))) struct OutboxTests {
@@ -36,7 +37,7 @@ import Testing
         #expect(try await rows(in: database) == 0)
     }
 
-    @Test(arguments: [false, true], [false, true])
+    @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]), [false, true])
     func `what is committed leaves in order, in batches that fit, past a topic that is refused`(
         onServer: Bool, hasBatches: Bool
     ) async throws {
@@ -63,7 +64,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [false, true])
+    @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]))
     func `after the migration a call writes one row, which leaves behind the older rows`(onServer: Bool) async throws {
         let database = try await database(onServer: onServer)
         let messages = (0..<1304).map { Message("\($0)", key: "k") }
@@ -89,7 +90,7 @@ import Testing
         #expect(error?.code == .unknownMigration)
     }
 
-    @Test(arguments: [false, true])
+    @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]))
     func `concurrent writers and relays lose nothing and keep each key in order`(onServer: Bool) async throws {
         let database = try await database(onServer: onServer)
         try await enableBatches(in: database)
@@ -119,7 +120,7 @@ import Testing
         #expect(firsts.withLock { Array($0.values) } == Array(repeating: (0..<20).map { "\($0)" }, count: 4))
     }
 
-    @Test(arguments: [false, true])
+    @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]))
     func `an inbox passes on the new messages of a batch, once each`(onServer: Bool) async throws {
         let inbox = Inbox(of: ConsumerGroup("g", topic: "t"), in: try await database(onServer: onServer))
         let (a, b, c) = (Message("a"), Message("b"), Message("c"))
@@ -133,7 +134,7 @@ import Testing
         #expect(try await !inbox.once(c) { _ in })
     }
 
-    @Test(arguments: [false, true])
+    @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]))
     func `an inbox lets an effect happen once for each group, and not at all when it fails`(onServer: Bool) async throws
     {
         let (database, message) = (try await database(onServer: onServer), Message("m"))

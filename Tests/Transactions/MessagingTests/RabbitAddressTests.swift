@@ -5,6 +5,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import TestSupport
+import TestTiers
 import Testing
 
 /// Inside the conformance suite, because its other tests disturb the server.
@@ -29,7 +30,9 @@ extension ConformanceTests {
             _ = try RabbitMQBroker(url: "amqp://" + String(repeating: "[::1]:5673,", count: 31) + "[::1]/v?heartbeat=0")
         }
 
-        @Test func `hosts that are closed or silent are skipped, and all are named if none responds`() async throws {
+        @Test(.tags(.system)) func `hosts that are closed or silent are skipped, and all are named if none responds`()
+            async throws
+        {
             let (server, closed, lines) = try await (RabbitServer.shared(), freePorts(1)[0], Locked([String]()))
             let silent = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
                 .bind(host: "127.0.0.1", port: 0).get()
@@ -49,7 +52,9 @@ extension ConformanceTests {
             await broker.close()
         }
 
-        @Test func `the server gets the heartbeat, the channel limit and the mechanism of the URL`() async throws {
+        @Test(.tags(.system)) func `the server gets the heartbeat, the channel limit and the mechanism of the URL`()
+            async throws
+        {
             let server = try await RabbitServer.shared()
             let broker = try RabbitMQBroker(
                 url: server.url
@@ -62,7 +67,9 @@ extension ConformanceTests {
             await broker.close()
         }
 
-        @Test func `the TLS parameters choose the checks, and a certificate can replace the password`() async throws {
+        @Test(.tags(.system)) func `the TLS parameters choose the checks, and a certificate can replace the password`()
+            async throws
+        {
             let (server, folder) = try await (RabbitServer.shared(), TemporaryDirectory())
             let sign = """
                 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -passout pass:swift -keyout key.pem -out cert.pem \

@@ -3,11 +3,12 @@ import ApusPrimitives
 import ApusRabbitMQ
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 /// Inside the conformance suite, because they disturb the server that it uses.
 extension ConformanceTests {
-    @Suite struct RabbitMQTests {
+    @Suite(.tags(.system)) struct RabbitMQTests {
         @Test func `what RabbitMQ cannot do is an error`() async throws {
             try await Engine.rabbitMQ.with(partitions: 1) { bench in
                 let (broker, name) = (bench.broker, bench.topic.name)

@@ -1,10 +1,11 @@
 import ApusMessaging
 import ApusRabbitMQ
 import TestSupport
+import TestTiers
 import Testing
 
 /// Each step needs a node of the newest RabbitMQ, so they share two.
-@Suite(.timeLimit(.minutes(15))) struct RabbitNodeTests {
+@Suite(.tags(.system), .timeLimit(.minutes(15))) struct RabbitNodeTests {
     private let topic = Topic("orders", partitions: 2)
     private let group = ConsumerGroup("mail", topic: "orders")
 

@@ -1,6 +1,7 @@
 import ApusMessaging
 import ApusPrimitives
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusRabbitMQ
@@ -17,7 +18,7 @@ import Testing
         #expect(waves.all.map { $0.map(\.routingKey).joined(separator: " ") } == expected)
     }
 
-    @Test func `a topic that is full now and then takes a prefix of each key`() async throws {
+    @Test(.tags(.system)) func `a topic that is full now and then takes a prefix of each key`() async throws {
         try await Engine.rabbitMQ.with(partitions: 1, maxBytes: 200) { bench in
             try await expectPrefixes(in: bench) {
                 for round in 0..<Search.count(1, of: 20) {
@@ -28,7 +29,7 @@ import Testing
         }
     }
 
-    @Test func `a group that is being declared gets a prefix of each key`() async throws {
+    @Test(.tags(.system)) func `a group that is being declared gets a prefix of each key`() async throws {
         try await Engine.rabbitMQ.with { other in
             for round in 0..<Search.count(2, of: 20) {
                 let topic = Topic("\(other.topic.name)-\(round)", partitions: 1)

@@ -1,11 +1,12 @@
 import ApusMessaging
 import ApusRabbitMQ
 import TestSupport
+import TestTiers
 import Testing
 
 /// Inside the conformance suite, because they delete the catalog of the server that it uses.
 extension ConformanceTests {
-    @Suite struct RabbitTopologyTests {
+    @Suite(.tags(.system)) struct RabbitTopologyTests {
         private static let deleteStream = "channel.queue_delete('apus:catalog')\n"
         private static let deleteCopy = "channel.queue_delete('apus:catalog:copy')\n"
         private static let emptyStream =

@@ -4,6 +4,7 @@ import ApusObservability
 import ApusPrimitives
 import Logging
 import TestSupport
+import TestTiers
 import Testing
 
 /// Inside the conformance suite, because its other tests disturb the server.
@@ -11,7 +12,9 @@ extension ConformanceTests {
     @Suite struct ReadinessTests {
         private let lines = Locked([String]())
 
-        @Test func `a host is not ready while RabbitMQ rejects its consumer, and the reason is logged`() async throws {
+        @Test(.tags(.system)) func `a host is not ready while RabbitMQ rejects its consumer, and the reason is logged`()
+            async throws
+        {
             let server = try await RabbitServer.shared()
             try await Engine.rabbitMQ.with(partitions: 1) { bench in
                 let queue = "\(bench.topic.name):g:consumers"

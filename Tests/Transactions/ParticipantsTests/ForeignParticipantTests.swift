@@ -4,6 +4,7 @@ import ApusSQL
 import ApusTransactions
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 /// The services of docs/guides/transactions/participants.md: stock in Python on SQLite, and a wallet in Go on PostgreSQL.
@@ -62,7 +63,7 @@ import Testing
             })
     }
 
-    @Test func `both take part in a saga and in a TCC`() async throws {
+    @Test(.tags(.system)) func `both take part in a saga and in a TCC`() async throws {
         try await withServices { services in
             let (stockURL, walletURL) = (services.urls[0], services.urls[1])
             // sample
@@ -101,7 +102,9 @@ import Testing
         }
     }
 
-    @Test func `doubled, empty and late calls change nothing, also when they come at once`() async throws {
+    @Test(.tags(.system)) func `doubled, empty and late calls change nothing, also when they come at once`()
+        async throws
+    {
         let stories: [KeyValuePairs<SagaOperation, String>] = [
             [.action: "95|0", .action: "95|0", .compensation: "100|0", .compensation: "100|0", .action: "100|0"],
             [.compensation: "100|0", .action: "100|0", .compensation: "100|0"],

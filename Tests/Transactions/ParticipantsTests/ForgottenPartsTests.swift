@@ -9,6 +9,7 @@ import ApusSQL
 import ApusTransactions
 import Logging
 import TestSupport
+import TestTiers
 import Testing
 
 struct ForgottenPartsTests {
@@ -16,7 +17,7 @@ struct ForgottenPartsTests {
     /// A check that times out reports nothing, so the timeout must outlast a busy machine.
     private let health: HealthRegistry = HealthRegistry(timeout: .seconds(60))
 
-    @Test(arguments: [false, true])
+    @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]))
     func `a host is not ready until its services have their migrations`(onServer: Bool) async throws {
         let database: any SQLDatabase =
             try await onServer

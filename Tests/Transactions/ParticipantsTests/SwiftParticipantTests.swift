@@ -14,6 +14,7 @@ import Logging
 import NIOCore
 import SwiftProtobuf
 import TestSupport
+import TestTiers
 import Testing
 
 @Suite(.serialized) struct SwiftParticipantTests {
@@ -246,7 +247,9 @@ import Testing
         }
     }
 
-    @Test func `a participant on grpcio gets DTM's metadata, and its statuses are understood`() async throws {
+    @Test(.tags(.system)) func `a participant on grpcio gets DTM's metadata, and its statuses are understood`()
+        async throws
+    {
         let script = ForeignProgram.tests.appending(path: "Transactions/Peers/Participants/python/grpc_participant.py")
             .path
         try await ForeignProgram(["python3", script]).serving { ports in

@@ -4,6 +4,7 @@ import ApusResilience
 import ApusSQL
 import Logging
 import TestSupport
+import TestTiers
 
 @testable import ApusTransactions
 
@@ -75,8 +76,10 @@ struct Broken: Error, CustomStringConvertible {
     var description: String { "broken" }
 }
 
-enum Engine: CaseIterable {
+enum Engine {
     case sqlite, postgres
+
+    static var inTier: [Engine] { Tier.cases([.sqlite], system: [.postgres]) }
 
     func open(_ migrations: [SQLMigration] = SagaCoordinator.migrations) async throws -> any SQLDatabase {
         let database: any SQLDatabase =

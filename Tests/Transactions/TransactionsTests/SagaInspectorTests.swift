@@ -2,10 +2,11 @@ import ApusResilience
 import ApusSQL
 import ApusTransactions
 import TestSupport
+import TestTiers
 import Testing
 
 struct SagaInspectorTests {
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `it lists sagas that it does not know, and retries actions and compensations`(engine: Engine) async throws {
         let database = try await engine.open()
         let inspector = SagaInspector(database: database)

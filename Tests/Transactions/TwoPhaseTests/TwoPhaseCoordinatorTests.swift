@@ -3,11 +3,12 @@ import ApusPrimitives
 import ApusResilience
 import ApusSQL
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusTransactions
 
-@Suite(.serialized) struct TwoPhaseCoordinatorTests {
+@Suite(.tags(.system), .serialized) struct TwoPhaseCoordinatorTests {
     private struct Overdrawn: Error {}
 
     @Test func `the sample of the page commits in both databases`() async throws {

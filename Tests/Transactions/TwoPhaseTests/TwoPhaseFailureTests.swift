@@ -4,9 +4,10 @@ import ApusSQL
 import ApusTransactions
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-@Suite(.serialized) struct TwoPhaseFailureTests {
+@Suite(.tags(.system, .heavy), .serialized) struct TwoPhaseFailureTests {
     /// What four clients of two coordinators were told.
     private struct Answers {
         var last = 0
@@ -132,7 +133,7 @@ import Testing
         #expect(try await bank.transfers() == [[], []])
     }
 
-    @Test(arguments: [1, 2])
+    @Test(.tags(.root), arguments: [1, 2])
     func `a full disk of a database or the log leaves no half transaction`(place: Int) async throws {
         let (mounts, disk) = (try await Namespace(.mount), try TemporaryDirectory())
         defer { withExtendedLifetime(disk) {} }

@@ -4,11 +4,12 @@ import ApusPrimitives
 import ApusSQL
 import Metrics
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusTransactions
 
-@Suite(.serialized) struct TwoPhaseRecoveryTests {
+@Suite(.tags(.system), .serialized) struct TwoPhaseRecoveryTests {
     /// Writes the first decision, and loses the answer.
     private struct SilentLog: SQLDatabase {
         let real: any SQLDatabase

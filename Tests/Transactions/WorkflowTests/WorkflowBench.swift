@@ -5,9 +5,12 @@ import ApusSQL
 import ApusTransactions
 import Logging
 import TestSupport
+import TestTiers
 
-enum Engine: CaseIterable {
+enum Engine {
     case sqlite, postgres
+
+    static var inTier: [Engine] { Tier.cases([.sqlite], system: [.postgres]) }
 }
 
 /// A database, a wall clock that only the test moves, and a record of what steps have done.

@@ -3,6 +3,7 @@ import ApusResilience
 import ApusSQL
 import ApusTransactions
 import TestSupport
+import TestTiers
 import Testing
 
 /// A process dies before or after a commit or a side effect, and another life goes on from what the database has.
@@ -145,7 +146,8 @@ import Testing
         return wasReached
     }
 
-    @Test(arguments: [(Engine.sqlite, true), (.sqlite, false), (.postgres, true)])
+    @Test(
+        .tags(.engines), arguments: Tier.cases([(Engine.sqlite, true), (.sqlite, false)], system: [(.postgres, true)]))
     func `after a failure at any one point a run ends with each effect in order`(engine: Engine, isFatal: Bool)
         async throws
     {
@@ -156,7 +158,9 @@ import Testing
         #expect(point > 40)
     }
 
-    @Test(arguments: Engine.allCases) func `so it does after many failures, on changing workers`(engine: Engine)
+    @Test(.tags(.engines), arguments: Engine.inTier) func `so it does after many failures, on changing workers`(
+        engine: Engine
+    )
         async throws
     {
         let bench = try await WorkflowBench(engine)

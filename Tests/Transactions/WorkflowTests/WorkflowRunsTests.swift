@@ -2,6 +2,7 @@ import ApusResilience
 import ApusSQL
 import ApusTransactions
 import TestSupport
+import TestTiers
 import Testing
 
 /// What an operator sees of workflows, and does to them.
@@ -21,7 +22,7 @@ struct WorkflowRunsTests {
         return try await worker.runs(matching: query).runs.map(\.reference.id)
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a run is retried, signalled and cancelled once, and its history has each failure`(engine: Engine) async throws
     {
         let bench = try await WorkflowBench(engine)

@@ -5,10 +5,13 @@ import ApusSQL
 import ApusTransactions
 import Metrics
 import TestSupport
+import TestTiers
 import Testing
 
 @Suite(.timeLimit(.minutes(5))) struct WorkflowTests {
-    @Test(arguments: Engine.allCases) func `a run goes through steps, a timer, a signal and a child`(engine: Engine)
+    @Test(.tags(.engines), arguments: Engine.inTier) func `a run goes through steps, a timer, a signal and a child`(
+        engine: Engine
+    )
         async throws
     {
         let bench = try await WorkflowBench(engine)
@@ -99,7 +102,8 @@ import Testing
         }
     }
 
-    @Test(arguments: Engine.allCases) func `signals keep their order, count once by key, and are bounded`(
+    @Test(.tags(.engines), arguments: Engine.inTier)
+    func `signals keep their order, count once by key, and are bounded`(
         engine: Engine
     ) async throws {
         let bench = try await WorkflowBench(engine)
@@ -209,7 +213,8 @@ import Testing
         #expect(bench.calls.isEmpty)
     }
 
-    @Test(arguments: Engine.allCases) func `a run is created with the caller's transaction, and bad input is refused`(
+    @Test(.tags(.engines), arguments: Engine.inTier)
+    func `a run is created with the caller's transaction, and bad input is refused`(
         engine: Engine
     ) async throws {
         let bench = try await WorkflowBench(engine)
@@ -236,7 +241,8 @@ import Testing
         }
     }
 
-    @Test(arguments: Engine.allCases) func `ended runs are purged, but not a child whose parent may ask for it`(
+    @Test(.tags(.engines), arguments: Engine.inTier)
+    func `ended runs are purged, but not a child whose parent may ask for it`(
         engine: Engine
     ) async throws {
         let bench = try await WorkflowBench(engine)

@@ -7,6 +7,7 @@ import Logging
 import Metrics
 import ServiceLifecycle
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusTransactions
@@ -45,7 +46,9 @@ import Testing
         }
     }
 
-    @Test(arguments: Engine.allCases) func `a worker whose claim was taken over writes nothing more`(engine: Engine)
+    @Test(.tags(.engines), arguments: Engine.inTier) func `a worker whose claim was taken over writes nothing more`(
+        engine: Engine
+    )
         async throws
     {
         let bench = try await WorkflowBench(engine)
@@ -115,7 +118,9 @@ import Testing
         #expect(bench.calls == ["first 1", "second 1"])
     }
 
-    @Test(arguments: Engine.allCases) func `workers share runs, run no step twice, and miss no signal`(engine: Engine)
+    @Test(.tags(.engines), arguments: Engine.inTier) func `workers share runs, run no step twice, and miss no signal`(
+        engine: Engine
+    )
         async throws
     {
         let bench = try await WorkflowBench(engine)
@@ -143,7 +148,7 @@ import Testing
         #expect(bench.calls.count == count && Set(bench.calls).count == count)
     }
 
-    @Test func `a run goes on after PostgreSQL was killed during its step`() async throws {
+    @Test(.tags(.system)) func `a run goes on after PostgreSQL was killed during its step`() async throws {
         let (bench, server) = (try await WorkflowBench(), try await PostgresServer())
         let database = try await PostgresDatabase(PostgresAddress(server.url()))
         try await database.migrate(WorkflowWorker.migrations)
@@ -193,7 +198,8 @@ import Testing
         #expect(bench.calls == ["first 1", "second 1"] && database.refusals.withLock { $0.isEmpty })
     }
 
-    @Test(arguments: Engine.allCases) func `after a jump of the clock a worker does not claim what it is executing`(
+    @Test(.tags(.engines), arguments: Engine.inTier)
+    func `after a jump of the clock a worker does not claim what it is executing`(
         engine: Engine
     ) async throws {
         let (bench, isOpen) = (try await WorkflowBench(engine), Locked(false))

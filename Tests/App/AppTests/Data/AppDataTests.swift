@@ -5,10 +5,11 @@ import ApusSQL
 import Foundation
 import Logging
 import TestSupport
+import TestTiers
 import Testing
 
 struct AppDataTests {
-    @Test(arguments: [false, true])
+    @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]))
     func `a later version may add migrations, and add or remove components`(onServer: Bool) async throws {
         var data = try await DataFixture([DatabaseSchema("a"), DatabaseSchema("old")], onServer: onServer)
         try await data.query(["INSERT INTO notes VALUES ('kept')"])
@@ -29,7 +30,7 @@ struct AppDataTests {
         }
     }
 
-    @Test(arguments: [false, true])
+    @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]))
     func `a lost database is not mistaken for a new component`(onServer: Bool) async throws {
         let data = try await DataFixture([DatabaseSchema("a"), DatabaseSchema("b")], onServer: onServer)
         await data.expectError(onServer ? "has no data" : "there is no directory") { try await $0.backup() }
@@ -47,7 +48,7 @@ struct AppDataTests {
         await data.expectError("b.db.afresh") { try await $0.backup() }
     }
 
-    @Test(arguments: [false, true])
+    @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]))
     func `a backup has the events that wait in an open log`(onServer: Bool) async throws {
         let source = try await DataFixture([DatabaseSchema("a")], onServer: onServer)
         let target = try await DataFixture(source.schemas, onServer: false)

@@ -3,6 +3,7 @@ import ApusPrimitives
 import ApusSQL
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusApp
@@ -50,7 +51,9 @@ struct PartitionedDataTests {
         #expect(try await !data.backup().contains("notes-p2"))
     }
 
-    @Test(arguments: [false, true]) func `replicas of partitioned data cause one warning`(isPartitioned: Bool)
+    @Test(.tags(.system), arguments: [false, true]) func `replicas of partitioned data cause one warning`(
+        isPartitioned: Bool
+    )
         async throws
     {
         var data = try await DataFixture(DataFixture.notes, onServer: true)
@@ -65,7 +68,8 @@ struct PartitionedDataTests {
         #expect(warnings.count == (isPartitioned ? 1 : 0))
     }
 
-    @Test(arguments: [false, true]) func `concurrent starts partition the data once`(onServer: Bool) async throws {
+    @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]))
+    func `concurrent starts partition the data once`(onServer: Bool) async throws {
         var data = try await DataFixture(DataFixture.notes, onServer: onServer)
         try await data.run()
         data.settings.isPartitioned = true
@@ -77,7 +81,7 @@ struct PartitionedDataTests {
         await data.expectError("newer version") { try await $0.run() }
     }
 
-    @Test func `neither a start nor a copy needs the server of another partition`() async throws {
+    @Test(.tags(.system)) func `neither a start nor a copy needs the server of another partition`() async throws {
         let server = try await PostgresServer.shared
         let url = try await server.newDatabase()
         let data = try await DataFixture.partitioned()
@@ -107,7 +111,7 @@ struct PartitionedDataTests {
         #expect(try await apart.noteCounts() == [0, 1])
     }
 
-    @Test func `a move takes the partitions beside the first, unless slots are moving`() async throws {
+    @Test(.tags(.system)) func `a move takes the partitions beside the first, unless slots are moving`() async throws {
         let data = try await DataFixture.partitioned()
         try await data.addPartition()
         try await data.addPartition(at: .directory(data.directory.url))

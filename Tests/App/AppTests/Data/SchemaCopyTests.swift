@@ -1,5 +1,6 @@
 import ApusSQL
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusApp
@@ -30,7 +31,7 @@ struct SchemaCopyTests {
         "SELECT COUNT(*), SUM(n) FROM my_app_key",
     ]
 
-    @Test(arguments: [false, true])
+    @Test(.tags(.system), arguments: [false, true])
     func `a backup restores to the other engine`(onServer: Bool) async throws {
         let source = try await DataFixture([Self.portable], onServer: onServer)
         let target = try await DataFixture([Self.portable], onServer: !onServer)
@@ -42,7 +43,7 @@ struct SchemaCopyTests {
         await target.expectError("already has the data") { try await $0.restore(from: source) }
     }
 
-    @Test func `a running component follows moves, even if it only reads a view`() async throws {
+    @Test(.tags(.system)) func `a running component follows moves, even if it only reads a view`() async throws {
         let files = try await DataFixture([Self.portable], onServer: false)
         let server = try await DataFixture([Self.portable], onServer: true)
         try await files.query(Self.writes)
@@ -70,7 +71,7 @@ struct SchemaCopyTests {
         try await expectSameBehavior(schema, onServer: false, reading: "SELECT * FROM pairs")
     }
 
-    @Test func `a copy keeps what only PostgreSQL understands`() async throws {
+    @Test(.tags(.system)) func `a copy keeps what only PostgreSQL understands`() async throws {
         let schema = DatabaseSchema(
             "a",
             creating: [
@@ -94,7 +95,7 @@ struct SchemaCopyTests {
         }
     }
 
-    @Test func `PostgreSQL normalizes dates from SQLite, and continues its IDs`() async throws {
+    @Test(.tags(.system)) func `PostgreSQL normalizes dates from SQLite, and continues its IDs`() async throws {
         let schema = DatabaseSchema("a", creating: ["CREATE TABLE items (id BIGSERIAL PRIMARY KEY, at TIMESTAMP)"])
         let source = try await DataFixture([schema], onServer: false)
         let target = try await DataFixture([schema], onServer: true)
@@ -105,7 +106,7 @@ struct SchemaCopyTests {
         #expect(rows[0] == [[.integer(8), .text("2020-01-01 10:00:00")]])
     }
 
-    @Test(arguments: [false, true])
+    @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]))
     func `a table or column that no migration creates fails a backup`(onServer: Bool) async throws {
         let data = try await DataFixture([DatabaseSchema("a")], onServer: onServer)
         try await data.query(["CREATE TABLE extra (n INTEGER)"])

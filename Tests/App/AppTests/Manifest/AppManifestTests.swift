@@ -1,5 +1,6 @@
 import ArgumentParser
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusApp
@@ -21,7 +22,7 @@ struct AppManifestTests {
 
         """
 
-    @Test func `one process on Kubernetes has a volume and a stable name`() async throws {
+    @Test(.tags(.system)) func `one process on Kubernetes has a volume and a stable name`() async throws {
         try await GeneratedManifest(["kubernetes", "--image", "example.com/on:1"]).check(
             Self.kubernetesChecks + """
                 assert services == {"on": ["on"]}
@@ -31,7 +32,7 @@ struct AppManifestTests {
                 """)
     }
 
-    @Test func `a real API server accepts the manifests without a warning`() async throws {
+    @Test(.tags(.system)) func `a real API server accepts the manifests without a warning`() async throws {
         let etcd = try await EtcdServer(.etcd())
         defer { withExtendedLifetime(etcd) {} }
         let server = try await KubeAPIServer(etcd: etcd.endpoints)
@@ -45,7 +46,9 @@ struct AppManifestTests {
         }
     }
 
-    @Test func `components on Kubernetes require the engines and admit only peers to private ports`() async throws {
+    @Test(.tags(.system)) func `components on Kubernetes require the engines and admit only peers to private ports`()
+        async throws
+    {
         try await GeneratedManifest(["kubernetes", "--processes"]).check(
             Self.kubernetesChecks + """
                 assert services == {"on": ["on-http-proxy"], "on-no": ["on-no"], "on-postgres": ["on-postgres"]}
@@ -70,7 +73,7 @@ struct AppManifestTests {
         }
     }
 
-    @Test func `one process in Compose publishes its port on the given address`() async throws {
+    @Test(.tags(.system)) func `one process in Compose publishes its port on the given address`() async throws {
         try await GeneratedManifest(["compose", "--host", "::1", "--port", "80"]).check(
             """
             [service] = documents[0]["services"].values()
@@ -78,7 +81,7 @@ struct AppManifestTests {
             """)
     }
 
-    @Test func `components in Compose publish only the proxy`() async throws {
+    @Test(.tags(.system)) func `components in Compose publish only the proxy`() async throws {
         try await GeneratedManifest(["compose", "--processes"]).check(
             """
             services = documents[0]["services"]
@@ -93,7 +96,7 @@ struct AppManifestTests {
             """)
     }
 
-    @Test(arguments: [["--port", "80"], ["--processes"]])
+    @Test(.tags(.system), arguments: [["--port", "80"], ["--processes"]])
     func `systemd accepts the units and rates them as hardened`(arguments: [String]) async throws {
         let directory = try TemporaryDirectory()
         let program = directory.file("my %n $program")
@@ -108,7 +111,9 @@ struct AppManifestTests {
         try await ForeignProgram(["systemd-analyze", "security", "--offline=true", "--threshold=30"] + services).run()
     }
 
-    @Test func `the proxy sends each request to the component with the most specific route`() async throws {
+    @Test(.tags(.system)) func `the proxy sends each request to the component with the most specific route`()
+        async throws
+    {
         let ports = try await freePorts(3)
         let plan = ManifestPlan(app: GeneratedManifest.sample, settings: try .parse(["compose", "--processes"]))
         var text = try #require(plan.proxy).configuration(bind: "127.0.0.1:\(ports[0])") {

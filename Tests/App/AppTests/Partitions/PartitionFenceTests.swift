@@ -2,6 +2,7 @@ import ApusChannels
 import ApusPrimitives
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusApp
@@ -9,7 +10,7 @@ import Testing
 struct PartitionFenceTests {
     private static let insert: SQLQuery = "INSERT INTO receipts VALUES (1)"
 
-    @Test(arguments: [false, true])
+    @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]))
     func `a former owner can write nothing`(onServer: Bool) async throws {
         try await withTakeovers(onServer: onServer) { takeOver in
             let former = try await takeOver()
@@ -37,7 +38,7 @@ struct PartitionFenceTests {
         }
     }
 
-    @Test func `a successor evicts an owner that has paused in a transaction`() async throws {
+    @Test(.tags(.system)) func `a successor evicts an owner that has paused in a transaction`() async throws {
         try await withTakeovers(onServer: true) { takeOver in
             let former = try await takeOver()
             let database = try #require(former.database(of: "receipts"))

@@ -2,9 +2,10 @@ import ApusCache
 import ApusCoordination
 import ApusPrimitives
 import TestSupport
+import TestTiers
 import Testing
 
-struct FailoverTests {
+@Suite(.tags(.system, .heavy)) struct FailoverTests {
     @Test(arguments: [RedisDeployment.Kind.sentinel, .cluster])
     func `caches, locks and limits go on through a failover, and then pass every check`(kind: RedisDeployment.Kind)
         async throws

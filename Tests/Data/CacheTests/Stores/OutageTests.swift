@@ -4,10 +4,11 @@ import ApusPrimitives
 import ApusRedis
 import ApusResilience
 import TestSupport
+import TestTiers
 import Testing
 
 /// One real Redis, to which things happen.
-struct OutageTests {
+@Suite(.tags(.system)) struct OutageTests {
     private func outage(_ settings: [String] = [], _ body: (RedisServer, Stage) async throws -> Void) async throws {
         let server = try await RedisServer(settings)
         try await Stage.at(server.url) { try await body(server, $0) }

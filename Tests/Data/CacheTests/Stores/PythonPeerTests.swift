@@ -2,12 +2,13 @@ import ApusCache
 import ApusCoordination
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusRedis
 
 struct PythonPeerTests {
-    @Test(arguments: RedisDeployment.Kind.allCases)
+    @Test(.tags(.system), arguments: RedisDeployment.Kind.allCases)
     func `PyPI's redis reads and writes the same keys, locks and limits`(kind: RedisDeployment.Kind) async throws {
         let url = try await RedisDeployment.shared(kind).url
         try await Stage.at(url) { stage in

@@ -1,13 +1,16 @@
 import ApusCache
 import ApusRedis
 import TestSupport
+import TestTiers
 
 /// Where a check runs.
 enum Engine: Sendable, CustomStringConvertible {
     case embedded
     case redis(RedisDeployment.Kind, version: Int = 3)
 
-    static let all = [embedded, redis(.alone, version: 2)] + RedisDeployment.Kind.allCases.map { redis($0) }
+    static var inTier: [Engine] {
+        Tier.cases([embedded], system: [redis(.alone, version: 2)] + RedisDeployment.Kind.allCases.map { redis($0) })
+    }
 
     var description: String {
         if case .redis(let kind, let version) = self { "\(kind), RESP\(version)" } else { "embedded" }

@@ -2,15 +2,16 @@ import ApusCache
 import ApusCoordination
 import ApusPrimitives
 import TestSupport
+import TestTiers
 import Testing
 
 struct StoreTests {
-    @Test(arguments: Engine.all, StoreCheck.all)
+    @Test(.tags(.engines), arguments: Engine.inTier, StoreCheck.all)
     func `every engine passes every check`(engine: Engine, check: StoreCheck) async throws {
         try await Stage.on(engine, check.run)
     }
 
-    @Test(arguments: [(RedisDeployment.Kind.alone, "/1?protocol=2&client_name=app"), (.cluster, "")])
+    @Test(.tags(.system), arguments: [(RedisDeployment.Kind.alone, "/1?protocol=2&client_name=app"), (.cluster, "")])
     func `the documented ACL permits all that the store does`(kind: RedisDeployment.Kind, options: String) async throws
     {
         let deployment = try await RedisDeployment.shared(kind)

@@ -1,11 +1,12 @@
 import ApusPrimitives
 import NIOCore
+import TestTiers
 import Testing
 
 @testable import ApusHTTP
 
 /// Our codec with Python's `h2` and `hpack` as the other side.
-struct HTTP2PythonTests {
+@Suite(.tags(.system)) struct HTTP2PythonTests {
     private static func text(_ fields: [(String, String)]) -> String {
         fields.map { "\(Array($0.utf8).hex):\(Array($1.utf8).hex)" }.joined(separator: " ")
     }

@@ -5,6 +5,7 @@ import ApusTelemetryStore
 import Foundation
 import Logging
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusConsole
@@ -28,7 +29,7 @@ struct OTLPDataModelTests {
         }.sorted()
     }
 
-    @Test func `what the SDK for Python sends with deflate is kept, over HTTP and gRPC`() async throws {
+    @Test(.tags(.system)) func `what the SDK for Python sends with deflate is kept, over HTTP and gRPC`() async throws {
         var settings = ConsoleSettings()
         settings.grpcPort = 0
         try await APIBench.run(settings) { bench in

@@ -2,12 +2,13 @@ import ApusObservability
 import ApusTelemetryStore
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusConsole
 
 struct PrometheusAPITests {
-    @Test func `promtool reads values, ranges, series and labels`() async throws {
+    @Test(.tags(.system)) func `promtool reads values, ranges, series and labels`() async throws {
         try await APIBench.run { bench in
             let end = bench.store.nowUnixNanoseconds / 1_000_000_000 - 1
             let records = (0...2 as ClosedRange<Int64>).map {
@@ -44,7 +45,7 @@ struct PrometheusAPITests {
         }
     }
 
-    @Test func `etcd is scraped, and is down once it has gone`() async throws {
+    @Test(.tags(.system)) func `etcd is scraped, and is down once it has gone`() async throws {
         let etcd = try await EtcdServer(.etcd())
         var settings = ConsoleSettings()
         settings.scrapeTargets = [try #require(ScrapeTarget("etcd=\(etcd.endpoints[0])"))]

@@ -3,10 +3,11 @@ import ApusHosting
 import ApusRPC
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 /// PyPI's jsonrpcclient, jsonrpcserver and openapi-spec-validator, as `scripts/prepare test` installs them.
-@Suite struct PythonTests {
+@Suite(.tags(.system)) struct PythonTests {
     private static func program(_ arguments: String...) -> ForeignProgram {
         let path = ForeignProgram.tests.appending(path: "Services/Peers/RPC/python/jsonrpc_peer.py").path
         return ForeignProgram(["timeout", "60", "python3", path] + arguments)

@@ -3,6 +3,7 @@ import ApusRPC
 import Foundation
 import SwiftProtobuf
 import TestSupport
+import TestTiers
 import Testing
 
 /// The `.proto` of a service, as protoc and grpcio take it.
@@ -67,7 +68,7 @@ import Testing
         var second: Second
     }
 
-    @Test func `types may be called as they like`() async throws {
+    @Test(.tags(.system)) func `types may be called as they like`() async throws {
         let one = RPCService("User") { service in
             service.on(RPCMethod<User, Group>("User.Join")) { Group(line: .init(from: 0, to: 0), user: $0) }
             service.on(RPCMethod<NoContent, [User]?>("User.List")) { _ in nil }
@@ -78,7 +79,8 @@ import Testing
         _ = try await compile([one, other], into: TemporaryDirectory())
     }
 
-    @Test func `protoc reads the text, and grpcio calls all four kinds of method with it`() async throws {
+    @Test(.tags(.system)) func `protoc reads the text, and grpcio calls all four kinds of method with it`() async throws
+    {
         let folder = try TemporaryDirectory()
         let set = try await compile([GRPCNumbers.service], into: folder)
         try await GRPCNumbers.serving { port in
@@ -87,7 +89,7 @@ import Testing
         }
     }
 
-    @Test func `grpcio finds the methods by reflection and calls them`() async throws {
+    @Test(.tags(.system)) func `grpcio finds the methods by reflection and calls them`() async throws {
         try await GRPCNumbers.serving { port in
             let output = try await ForeignProgram(["python3", Self.client, "\(port)"]).run()
             #expect(output == "passed\n")

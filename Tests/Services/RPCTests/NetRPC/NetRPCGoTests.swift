@@ -1,12 +1,13 @@
 import ApusPrimitives
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusRPC
 
 /// Go's own client calls our server, ours calls Go's server.
-@Suite struct NetRPCGoTests {
+@Suite(.tags(.system)) struct NetRPCGoTests {
     @Test(arguments: [("gob", "tcp"), ("gob", "http"), ("json", "tcp")])
     func `a Go client calls our service`(codec: String, transport: String) async throws {
         try await NetRPCBench.withServer { port in

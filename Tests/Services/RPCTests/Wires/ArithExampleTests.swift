@@ -1,5 +1,6 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 /// Examples/Arith, started as a program and called by clients of other languages; and docs/guides/services/rpc.md, whose commands and programs run
@@ -53,7 +54,7 @@ import Testing
         #expect(process.terminationStatus == 0)
     }
 
-    @Test func `every command and program of the page runs`() async throws {
+    @Test(.tags(.system)) func `every command and program of the page runs`() async throws {
         func blocks(_ language: String) throws -> [String] {
             try PageSamples.blocks(of: "docs/guides/services/rpc.md", from: "```\(language)", to: "```")
         }
@@ -83,7 +84,7 @@ import Testing
         #expect(code.prefix(2).joined(separator: "\n").split(separator: "\n").count < 20)
     }
 
-    @Test func `Go and Python call the example`() async throws {
+    @Test(.tags(.system)) func `Go and Python call the example`() async throws {
         let folder = try TemporaryDirectory()
         try await Self.serving { http, rpc in
             for (codec, transport) in [("gob", "tcp"), ("gob", "http"), ("json", "tcp")] {

@@ -2,10 +2,11 @@ import ApusCoordination
 import ApusRPC
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 /// One declaration calls servers in Go and Python on each wire that they have.
-@Suite(.timeLimit(.minutes(6))) struct ForeignServerTests {
+@Suite(.tags(.system), .timeLimit(.minutes(6))) struct ForeignServerTests {
     private let factors = RPCPage.Factors(a: -6, b: 7)
 
     private func call(_ ports: [Int], by wires: [RPCWire]) async throws {

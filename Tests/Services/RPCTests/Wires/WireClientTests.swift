@@ -2,6 +2,7 @@ import ApusCoordination
 import ApusPrimitives
 import ApusRPC
 import TestSupport
+import TestTiers
 import Testing
 
 /// A `ServiceClient` that calls by gRPC and net/rpc instances whose metadata say nothing of wires.
@@ -55,7 +56,7 @@ import Testing
         }
     }
 
-    @Test func `a client calls a service in Go by its name`() async throws {
+    @Test(.tags(.system)) func `a client calls a service in Go by its name`() async throws {
         try await GoProgram.withServer { ports in
             try await ClientBench.run(others: [Self.instance("go", ports[0])]) { bench in
                 // Errors have no kind in net/rpc, so that they open no breaker.

@@ -3,10 +3,12 @@ import ApusResilience
 import Foundation
 import NIOCore
 import TestSupport
+import TestTiers
 import Testing
 
 /// What strangers may send to the ports of a member, with a real process: their own connection ends, and nothing else happens.
-@Suite("Bad input: bytes and connections", .serialized, .timeLimit(.minutes(3))) struct BadInputBytesTests {
+@Suite("Bad input: bytes and connections", .tags(.system, .heavy), .serialized, .timeLimit(.minutes(3)))
+struct BadInputBytesTests {
     private static let frameOfPeers = [UInt8]([0x40, 0, 0, 0, 0, 0, 0, 0]) + Array("ApusRaft".utf8)
     private static let starts: [[UInt8]] = [
         [], RawFrames.preface, RawFrames.preface + RawFrames.settings + RawFrames.settingsAck,
@@ -48,7 +50,7 @@ import Testing
     }
 
     /// Those who say nothing are closed after ten seconds; those who speak HTTP/2 may stay. The peer port keeps 64 of them.
-    @Test("Three thousand idle connections")
+    @Test("Three thousand idle connections", .tags(.prove))
     func idle() async throws {
         raiseFileLimit()
         try await AttackedServer.with("3,200 idle connections", growthMebibytes: 192) { attacked in

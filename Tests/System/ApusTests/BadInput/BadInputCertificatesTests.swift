@@ -7,10 +7,12 @@ import NIOCore
 import NIOSSL
 import SwiftProtobuf
 import TestSupport
+import TestTiers
 import Testing
 
 /// Certificates that are wrong, end to end: who shows one is told so and gets nothing, and others are served.
-@Suite("Bad input: certificates", .serialized, .timeLimit(.minutes(3))) struct BadInputCertificatesTests {
+@Suite("Bad input: certificates", .tags(.system), .serialized, .timeLimit(.minutes(3))) struct BadInputCertificatesTests
+{
     private static let folder = Result { try TemporaryDirectory() }
 
     /// A PEM file.

@@ -5,12 +5,13 @@ import Foundation
 import NIOCore
 import SwiftProtobuf
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusControlPlane
 
 /// Requests that are none, or too much: a clear status, and nothing else happens.
-@Suite("Bad input: requests", .serialized, .timeLimit(.minutes(3))) struct BadInputRequestsTests {
+@Suite("Bad input: requests", .tags(.system), .serialized, .timeLimit(.minutes(3))) struct BadInputRequestsTests {
     /// What can be wrong with the bytes of a message.
     private enum Flaw: CaseIterable {
         case cutVarint, endlessVarint, tagOfZero, lengthBeyondTheEnd, hugeLength, openGroup, strayGroupEnd, badWireType

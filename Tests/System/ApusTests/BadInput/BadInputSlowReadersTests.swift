@@ -5,10 +5,12 @@ import Foundation
 import NIOCore
 import SwiftProtobuf
 import TestSupport
+import TestTiers
 import Testing
 
 /// Clients that ask for much and take nothing of it: what a member holds for all of them together is bounded.
-@Suite("Bad input: slow readers", .serialized, .timeLimit(.minutes(3))) struct BadInputSlowReadersTests {
+@Suite("Bad input: slow readers", .tags(.system, .heavy), .serialized, .timeLimit(.minutes(3)))
+struct BadInputSlowReadersTests {
     /// Windows of gRPC's clients, which open theirs wide.
     private static let opening =
         RawFrames.preface + RawFrames.frame(4, [0, 4] + RawFrames.integer(0x7FFF_FFFF))
@@ -109,7 +111,7 @@ import Testing
     }
 
     /// Forty connections begin 1.9 MiB a hundred times each, and never finish: 7.6 GB of requests.
-    @Test("Requests that never come whole")
+    @Test("Requests that never come whole", .tags(.prove))
     func unfinished() async throws {
         try await AttackedServer.with("requests that never come whole", growthMebibytes: 1_000) { attacked in
             let start = [0] + RawFrames.integer(1_900_000)

@@ -1,9 +1,12 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 /// Replacing etcd with Apus changes one program and nothing around it. docs/operations/migrating-from-etcd.md has the same commands.
-@Suite("Debian's etcd-server with Apus in it", .enabled(if: InstalledPackage.isPossible), .timeLimit(.minutes(3)))
+@Suite(
+    "Debian's etcd-server with Apus in it", .tags(.system), .enabled(if: InstalledPackage.isPossible),
+    .timeLimit(.minutes(3)))
 struct PackageTests {
     @Test("The service is switched to Apus and back, and its data go with it")
     func switchAndBack() async throws {

@@ -2,11 +2,12 @@ import ApusDeployment
 import ApusJSON
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusKubernetes
 
-@Suite(KubernetesCluster()) struct KubernetesTests {
+@Suite(.tags(.system), KubernetesCluster()) struct KubernetesTests {
     typealias Space = KubernetesNamespace
 
     static let web = Space.workload("Deployment", "web", spec: "replicas: 2,")

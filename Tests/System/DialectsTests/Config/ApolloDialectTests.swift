@@ -2,12 +2,13 @@ import ApusConfig
 import ApusCoordination
 import ApusRPC
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusDialects
 
 struct ApolloDialectTests {
-    @Test func `a client from PyPI reads, signs and listens`() async throws {
+    @Test(.tags(.system)) func `a client from PyPI reads, signs and listens`() async throws {
         try await DialectBench.run { bench in
             try await bench.publish("default/order/default/application.properties", "limit=1")
             try await bench.publish(

@@ -1,12 +1,13 @@
 import ApusCoordination
 import ApusRPC
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusDialects
 
 struct SpringDialectTests {
-    @Test func `config-client reads settings, files and secrets`() async throws {
+    @Test(.tags(.system)) func `config-client reads settings, files and secrets`() async throws {
         try await DialectBench.run { bench in
             try await bench.publish("default/application/default/application.yml", "region: eu\nserver.port: 1")
             try await bench.publish(

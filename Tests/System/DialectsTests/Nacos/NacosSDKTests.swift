@@ -3,12 +3,13 @@ import ApusCoordination
 import NIOCore
 import NIOPosix
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusDialects
 
 /// On a clock that stands still, so that nothing expires however slow the machine is.
-struct NacosSDKTests {
+@Suite(.tags(.system)) struct NacosSDKTests {
     @Test func `the current SDK registers, finds, publishes and listens over gRPC`() async throws {
         let (port, folder) = try await (portWithFreePartner(), TemporaryDirectory())
         defer { withExtendedLifetime(folder) {} }

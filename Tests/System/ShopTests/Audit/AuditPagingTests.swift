@@ -5,6 +5,7 @@ import ApusSQL
 import Foundation
 import Logging
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
@@ -15,7 +16,7 @@ struct AuditPagingTests {
         (0..<4).map { "\(prefix)\($0)" }
     }
 
-    @Test(arguments: [false, true])
+    @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]))
     func `pages are bounded, and their size does not change the result`(onServer: Bool) async throws {
         let directory = try TemporaryDirectory()
         defer { withExtendedLifetime(directory) {} }
@@ -57,7 +58,7 @@ struct AuditPagingTests {
         }
     }
 
-    @Test(arguments: StoreEngine.allCases)
+    @Test(.tags(.engines), arguments: StoreEngine.inTier)
     func `a round of the stock auditor reads a bounded number of pages`(engine: StoreEngine) async throws {
         let database = try await engine.database(ShopPart.inventory.migrations)
         try await database.transaction { connection in

@@ -2,6 +2,7 @@ import ApusApp
 import ApusPlacement
 import ApusPrimitives
 import ApusSQL
+import TestTiers
 import Testing
 
 @testable import shop
@@ -60,7 +61,7 @@ import Testing
         }
     }
 
-    @Test(arguments: StoreEngine.allCases)
+    @Test(.tags(.engines), arguments: StoreEngine.inTier)
     func `a batch of cart changes equals the changes one by one`(engine: StoreEngine) async throws {
         let twins = try await Twins(
             engine, CartStore.migrations, tables: ["carts", "cart_lines", "checkouts", "checkout_lines"])
@@ -118,7 +119,7 @@ import Testing
             seen == ["changed", "tooMany", "full", "true", "false", "taken", "empty", "restored", "foreign", "done"])
     }
 
-    @Test(arguments: StoreEngine.allCases, [nil, "a"] as [String?])
+    @Test(.tags(.engines), arguments: StoreEngine.inTier, [nil, "a"] as [String?])
     func `a batch of reservation steps equals the steps one by one`(engine: StoreEngine, site: String?) async throws {
         let twins = try await Twins(
             engine, InventoryStore.migrations + [StockLedger.migration],
@@ -171,7 +172,7 @@ import Testing
             ])
     }
 
-    @Test(arguments: StoreEngine.allCases)
+    @Test(.tags(.engines), arguments: StoreEngine.inTier)
     func `concurrent orders get exactly the stock that there is`(engine: StoreEngine) async throws {
         let store = InventoryStore(database: try await engine.database(InventoryStore.migrations))
         let lines = [Reservation.Line(productID: "first-light-print", quantity: 1)]

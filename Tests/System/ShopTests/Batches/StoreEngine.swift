@@ -2,13 +2,16 @@ import ApusApp
 import ApusPostgres
 import ApusSQL
 import TestSupport
+import TestTiers
 
 @testable import shop
 
 /// The databases that the shop's stores run on.
-enum StoreEngine: CaseIterable {
+enum StoreEngine {
     case sqlite
     case postgres
+
+    static var inTier: [StoreEngine] { Tier.cases([.sqlite], system: [.postgres]) }
 
     /// Returns a new database with the settings of a running shop.
     func database(_ migrations: [SQLMigration]) async throws -> any SQLDatabase {

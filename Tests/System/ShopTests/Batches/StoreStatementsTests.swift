@@ -1,5 +1,6 @@
 import ApusApp
 import ApusSQL
+import TestTiers
 import Testing
 
 @testable import shop
@@ -74,7 +75,7 @@ import Testing
     }
 
     /// It keeps a statement's plan, so a plan that was made for an empty table must suit a large one.
-    @Test func `PostgreSQL scans no table that grows, whether it is new or large`() async throws {
+    @Test(.tags(.system)) func `PostgreSQL scans no table that grows, whether it is new or large`() async throws {
         let database = try await StoreEngine.postgres.database(Self.migrations)
         func scannedTables(_ name: String) async throws -> [String] {
             try await database.transaction { connection in

@@ -1,6 +1,7 @@
 import ApusApp
 import ApusSecurity
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
@@ -13,7 +14,7 @@ extension ProductChange {
 }
 
 struct CatalogEditorTests {
-    @Test(arguments: StoreEngine.allCases)
+    @Test(.tags(.engines), arguments: StoreEngine.inTier)
     func `a large list is applied completely or not at all, and its pages have each product once`(engine: StoreEngine)
         async throws
     {
@@ -41,7 +42,7 @@ struct CatalogEditorTests {
         #expect(ids == Catalogue.entries.map(\.id) + changes.map(\.id))
     }
 
-    @Test(arguments: StoreEngine.allCases)
+    @Test(.tags(.engines), arguments: StoreEngine.inTier)
     func `search ignores case and accents, and has no wildcards`(engine: StoreEngine) async throws {
         let inventory = InventoryService(database: try await engine.database(InventoryStore.migrations))
         try await inventory.editor.apply([
@@ -58,7 +59,7 @@ struct CatalogEditorTests {
         }
     }
 
-    @Test(arguments: StoreEngine.allCases)
+    @Test(.tags(.engines), arguments: StoreEngine.inTier)
     func `an addition counts once for each key, and limits hold`(engine: StoreEngine) async throws {
         let editor = CatalogEditor(database: try await engine.database(InventoryStore.migrations))
         let id = try await editor.create(.init(name: "Café crème, 1 kg", price: 0, stock: 5)).id
@@ -81,7 +82,7 @@ struct CatalogEditorTests {
         #expect(Set(ids.filter(Identifiers.isProductID)).count == texts.count)
     }
 
-    @Test(arguments: StoreEngine.allCases)
+    @Test(.tags(.engines), arguments: StoreEngine.inTier)
     func `sites agree on the later change, and pass it on`(engine: StoreEngine) async throws {
         let clock = MovableClock()
         var sites: [SiteCatalog] = []

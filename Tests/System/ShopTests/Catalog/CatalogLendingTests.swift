@@ -1,13 +1,14 @@
 import ApusPlacement
 import ApusPrimitives
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusApp
 @testable import shop
 
 struct CatalogLendingTests {
-    @Test(arguments: StoreEngine.allCases)
+    @Test(.tags(.engines), arguments: StoreEngine.inTier)
     func `exchanges cover only the products in use, and the others return home`(engine: StoreEngine) async throws {
         try await LendingInventories.run(on: engine, stock: 600) { shop in
             try await shop[1].editor.apply(ProductChange.samples(600))
@@ -31,7 +32,7 @@ struct CatalogLendingTests {
         }
     }
 
-    @Test(arguments: StoreEngine.allCases)
+    @Test(.tags(.engines), arguments: StoreEngine.inTier)
     func `a command sets lent stock exactly, and added units go to the waiting order`(engine: StoreEngine) async throws
     {
         try await LendingInventories.run(on: engine, stock: 600) { shop in

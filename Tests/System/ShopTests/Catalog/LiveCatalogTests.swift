@@ -3,6 +3,7 @@ import ArgumentParser
 import AsyncHTTPClient
 import NIOHTTP1
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
@@ -17,7 +18,7 @@ extension LiveShop {
 }
 
 extension LiveTests {
-    struct LiveCatalogTests {
+    @Suite(.tags(.prove)) struct LiveCatalogTests {
         @Test(.timeLimit(.minutes(5)), arguments: Search.seeds(1, of: 1...20))
         func `the audit passes through any change, whatever is in carts and open orders`(seed: UInt64) async throws {
             let isPartitioned = seed % 2 == 1

@@ -2,13 +2,14 @@ import ApusSQL
 import Foundation
 import Logging
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusApp
 @testable import shop
 
 /// Which order databases have the formats that earlier releases cannot read.
-struct DataUpgradeTests {
+@Suite(.tags(.system)) struct DataUpgradeTests {
     private let folder: TemporaryDirectory
 
     init() throws { folder = try TemporaryDirectory() }

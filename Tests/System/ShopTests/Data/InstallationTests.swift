@@ -3,12 +3,13 @@ import AsyncHTTPClient
 import Foundation
 import NIOHTTP1
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
 
 /// What an operator may do to the data of a shop by mistake.
-struct InstallationTests {
+@Suite(.tags(.system)) struct InstallationTests {
     private let folder: TemporaryDirectory
 
     init() throws { folder = try TemporaryDirectory() }

@@ -2,6 +2,7 @@ import AsyncHTTPClient
 import Foundation
 import NIOHTTP1
 import TestSupport
+import TestTiers
 import Testing
 
 /// The shops of version 0.2.0. They already have their records, so each test starts its shop only once.
@@ -29,7 +30,9 @@ extension ReleasedShopTests {
         try await orderAndAudit(contents, at: shop)
     }
 
-    @Test func `a shop of format 3 sends its queued mails, and the reset link in them works`() async throws {
+    @Test(.tags(.system)) func `a shop of format 3 sends its queued mails, and the reset link in them works`()
+        async throws
+    {
         try await MailServer.run { server in
             let shop = try await open("format-3/shop-data", arguments: Self.publicURL + ["--smtp", server.url])
             try await shop.start()
@@ -57,7 +60,7 @@ extension ReleasedShopTests {
         try await checkPartitioned("format-3/shop-partitions", slots: [86, 85, 85], mails: 57)
     }
 
-    @Test func `a shop of format 3 on PostgreSQL opens whole`() async throws {
+    @Test(.tags(.system)) func `a shop of format 3 on PostgreSQL opens whole`() async throws {
         try await checkPartitioned("format-3/shop-postgres", slots: [128, 128], mails: 57)
     }
 
@@ -65,7 +68,7 @@ extension ReleasedShopTests {
         try await checkPartitioned("format-3/shop-backup", slots: [128, 128], mails: nil)
     }
 
-    @Test func `three sites of format 3 have all buyers, and replicate a new order`() async throws {
+    @Test(.tags(.system)) func `three sites of format 3 have all buyers, and replicate a new order`() async throws {
         let sites: [LiveShop] = try await openSites("format-3/shop-sites")
         let (lisbon, osaka) = (sites[0], sites[2])
         for site in sites { try await site.start() }

@@ -1,4 +1,5 @@
 import TestSupport
+import TestTiers
 import Testing
 
 /// Opens the shops of Tests/System/Released, each with a clock shortly after it was stored.
@@ -16,7 +17,7 @@ import Testing
         try await check(name, mails: mails, arguments: upgrading ? ["--upgrade-data"] : [])
     }
 
-    @Test(arguments: [false, true])
+    @Test(.tags(.system), arguments: [false, true])
     func `a released shop on PostgreSQL opens whole`(upgrading: Bool) async throws {
         try await check("format-2/shop-postgres", mails: 14, arguments: upgrading ? ["--upgrade-data"] : [])
     }
@@ -30,7 +31,7 @@ import Testing
         try await check(name, mails: mails, arguments: ["--partitioned"], afterStart: reshard)
     }
 
-    @Test func `a released shop on PostgreSQL becomes two partitions whole`() async throws {
+    @Test(.tags(.prove)) func `a released shop on PostgreSQL becomes two partitions whole`() async throws {
         try await check("format-2/shop-postgres", mails: 14, arguments: ["--partitioned"], afterStart: reshard)
     }
 

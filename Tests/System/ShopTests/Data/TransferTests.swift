@@ -1,13 +1,14 @@
 import ApusSQL
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusApp
 @testable import shop
 
 /// Moves and restores that go wrong, on a shop that does not run.
-struct TransferTests {
+@Suite(.tags(.system)) struct TransferTests {
     private let folder: TemporaryDirectory
     private let data: String
 

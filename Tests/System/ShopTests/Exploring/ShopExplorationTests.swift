@@ -1,9 +1,10 @@
 import ApusTesting
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
-struct ShopExplorationTests {
+@Suite(.tags(.prove, .alone)) struct ShopExplorationTests {
     @Test func `the shop passes its audit and keeps its promises under faults`() async throws {
         var options: ExplorationOptions = ExplorationOptions(combinations: 8)
         options.seed = Search.seed(1)

@@ -1,12 +1,13 @@
 import AsyncHTTPClient
 import NIOCore
 import NIOHTTP1
+import TestTiers
 import Testing
 
 @testable import shop
 
 extension LiveTests {
-    struct ProductImportRoutesTests {
+    @Suite(.tags(.system)) struct ProductImportRoutesTests {
         @Test(.timeLimit(.minutes(2)))
         func `only a merchant imports, and a dry run changes nothing`() async throws {
             let shop = try await LiveShop()

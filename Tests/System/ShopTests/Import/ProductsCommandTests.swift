@@ -1,9 +1,10 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 extension LiveTests {
-    struct ProductsCommandTests {
+    @Suite(.tags(.system)) struct ProductsCommandTests {
         @Test(.timeLimit(.minutes(2)))
         func `an import is atomic, and repeating it or importing an export changes nothing`() async throws {
             let shop = try await LiveShop()

@@ -2,11 +2,12 @@ import ApusPrimitives
 import AsyncHTTPClient
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
 
-struct ManifestTests {
+@Suite(.tags(.system)) struct ManifestTests {
     @Test(arguments: ["one-node", "production", "partitioned"])
     func `an overlay is valid, and its selectors find their pods`(overlay: String) async throws {
         let versions = Search.isWhole ? ["1.25", "1.28", "1.31", "1.34"] : ["1.31"]
@@ -25,7 +26,7 @@ struct ManifestTests {
     }
 
     /// The slice has the overlay for one node; `make prove` that for production, with all that can happen to it.
-    @Test(.timeLimit(.minutes(20)))
+    @Test(.tags(.prove, .heavy), .timeLimit(.minutes(20)))
     func `no accepted order is lost on the journey of the manifests`() async throws {
         try await journey(of: Search.isWhole ? "production" : "one-node", mailIn: "shop-mail") { cluster, record in
             if Search.isWhole {
@@ -36,7 +37,7 @@ struct ManifestTests {
         }
     }
 
-    @Test(.enabled(if: Search.isWhole), .timeLimit(.minutes(20)))
+    @Test(.tags(.prove, .heavy), .enabled(if: Search.isWhole), .timeLimit(.minutes(20)))
     func `no accepted order is lost while partitions move between pods`() async throws {
         try await journey(of: "partitioned", mailIn: "shop-owner") { cluster, record in
             record.disturb()

@@ -3,13 +3,14 @@ import ApusSecurity
 import AsyncHTTPClient
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
 
 extension LiveTests {
     /// Thousands of bad requests at the gateway and at every service: refused, without a crash, a leak or a wrong entry.
-    struct BadRequestTests {
+    @Suite(.tags(.prove)) struct BadRequestTests {
         static let requests = Search.count(2_000, of: 6_000)
         static let clients = 16
         /// How much more memory the process may hold afterwards than after the first thousand.

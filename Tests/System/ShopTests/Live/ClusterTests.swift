@@ -5,13 +5,14 @@ import AsyncHTTPClient
 import Foundation
 import NIOHTTP1
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
 
 extension LiveTests {
     /// The shop as many processes, each of which dies by `kill -9` while customers order.
-    struct ClusterTests {
+    @Suite(.tags(.prove, .alone)) struct ClusterTests {
         static let customers = 6
 
         @Test(.timeLimit(.minutes(10)), arguments: LiveShop.provedVariants)

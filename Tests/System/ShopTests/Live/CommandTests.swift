@@ -1,13 +1,14 @@
 import ApusSQL
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
 
 extension LiveTests {
     /// What an operator sees when something is not as it should be: a line that names it, and the right exit status.
-    struct CommandTests {
+    @Suite(.tags(.system)) struct CommandTests {
         @Test(.timeLimit(.minutes(2)))
         func aFolderInUseIsRefusedToShopsAndAudits() async throws {
             let shop = try await LiveShop()

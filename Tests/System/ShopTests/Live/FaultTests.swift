@@ -2,6 +2,7 @@ import ApusPrimitives
 import ApusRPC
 import AsyncHTTPClient
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
@@ -9,7 +10,7 @@ import Testing
 extension LiveTests {
     /// A service of the real shop becomes slow, then fails, then is well again: orders degrade as declared, nothing piles up,
     /// nothing is lost, and nobody has to do anything for the recovery.
-    struct FaultTests {
+    @Suite(.tags(.prove)) struct FaultTests {
         static let customers = 8
         /// How much more than under the same load without faults.
         static let allowedThreads = 16

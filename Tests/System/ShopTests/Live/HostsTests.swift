@@ -1,5 +1,6 @@
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusApp
@@ -7,7 +8,7 @@ import Testing
 
 extension LiveTests {
     /// Processes that share nothing but PostgreSQL, a control plane, and a copy of the keys.
-    struct HostsTests {
+    @Suite(.tags(.root)) struct HostsTests {
         private let shop: String
         private let folder: TemporaryDirectory
 

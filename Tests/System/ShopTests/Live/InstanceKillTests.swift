@@ -10,13 +10,14 @@ import NIOCore
 import NIOHTTP1
 import ServiceLifecycle
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
 
 extension LiveTests {
     /// One instance of each service dies under load; whatever was safe to retry is answered as if nothing had happened.
-    struct InstanceKillTests {
+    @Suite(.tags(.prove)) struct InstanceKillTests {
         @Test(.timeLimit(.minutes(3)))
         func theGatewayGoesOnWhenInstancesDie() async throws {
             let folder = try TemporaryDirectory()

@@ -1,6 +1,7 @@
 import ApusPrimitives
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
@@ -10,18 +11,18 @@ extension LiveTests {
     struct KillTests {
         @Test(.timeLimit(.minutes(Search.count(5, of: 30))), arguments: LiveShop.provedVariants)
         func theBooksAreRightAfterManyKills(variant: [String: String]) async throws {
-            try await run(LiveShop(environment: variant), kills: Search.count(6, of: 36))
+            try await run(LiveShop(environment: variant), kills: Search.count(2, of: 36))
         }
 
         /// The slice has each variant once: the first on SQLite, and the others here.
         @Test(
-            .timeLimit(.minutes(Search.count(10, of: 60))),
+            .tags(.system), .timeLimit(.minutes(Search.count(10, of: 60))),
             arguments: LiveShop.variants.dropFirst(Search.count(1, of: 0)))
         func `the books are right on PostgreSQL, which is killed too`(variant: [String: String]) async throws {
             let server = try await PostgresServer()
             try await run(
                 LiveShop(environment: variant.merging(["SHOP_DATABASE": server.url()]) { $1 }),
-                kills: Search.count(6, of: 72), server: server)
+                kills: Search.count(2, of: 72), server: server)
         }
 
         private func run(_ shop: LiveShop, kills: Int, server: PostgresServer? = nil) async throws {
@@ -37,7 +38,7 @@ extension LiveTests {
                     }
                 }
                 #expect(record.retries > kills)
-                try await eventually { !record.loggedOut.isEmpty && record.accepted.count > 6 * kills }
+                try await eventually { !record.loggedOut.isEmpty && record.accepted.count > max(36, 6 * kills) }
             }
             // What the cards say must have come true often enough to mean something.
             #expect(outcomes["approves confirmed", default: 0] > kills)

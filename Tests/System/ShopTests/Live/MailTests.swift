@@ -2,12 +2,13 @@ import AsyncHTTPClient
 import Foundation
 import NIOHTTP1
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
 
 extension LiveTests {
-    struct MailTests {
+    @Suite(.tags(.system)) struct MailTests {
         @Test(.timeLimit(.minutes(10)))
         func `orders go on while RabbitMQ refuses the shop, and their mails follow, also from a backup`() async throws {
             let (url, folder) = (try await RabbitServer.shared().url, try TemporaryDirectory())

@@ -3,12 +3,13 @@ import AsyncHTTPClient
 import Foundation
 import NIOHTTP1
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
 
 extension LiveTests {
-    struct MergingCartsTests {
+    @Suite(.tags(.prove)) struct MergingCartsTests {
         @Test(.timeLimit(.minutes(5)))
         func `two shops share carts through a kill, a move to PostgreSQL, an order and a restore`() async throws {
             let (ports, folder) = (try await freePorts(2).map { "127.0.0.1:\($0)" }, try TemporaryDirectory())

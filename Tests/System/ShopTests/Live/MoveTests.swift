@@ -5,13 +5,14 @@ import AsyncHTTPClient
 import Foundation
 import NIOHTTP1
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
 
 extension LiveTests {
-    struct MoveTests {
-        @Test(.timeLimit(.minutes(5)))
+    @Suite(.tags(.system)) struct MoveTests {
+        @Test(.tags(.prove), .timeLimit(.minutes(5)))
         func `a shop moves to PostgreSQL and back, and is backed up on both, while orders come in`() async throws {
             let (server, backups) = (try await PostgresServer.shared, try TemporaryDirectory())
             let (url, shop) = (try await server.newDatabase(), try await LiveShop())

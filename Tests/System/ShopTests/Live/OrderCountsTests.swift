@@ -5,6 +5,7 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusDeployment
@@ -16,7 +17,7 @@ extension LiveTests {
     /// The size of a batch depends on how many callers arrive during a commit, and a debug build on a busy machine is
     /// many times slower than a release. So the disk and the scheduler's times are slowed down too. `make bench-orders` prints
     /// the counts of the release build on the real disk.
-    struct OrderCountsTests {
+    @Suite(.tags(.prove, .alone)) struct OrderCountsTests {
         private static let buyers = 512
         private static let mailsPerOrder = 2
         private static let concurrentSignUps: Int = 4

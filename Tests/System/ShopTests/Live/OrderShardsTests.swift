@@ -7,12 +7,13 @@ import Foundation
 import Logging
 import NIOHTTP1
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
 
 extension LiveTests {
-    struct OrderShardsTests {
+    @Suite(.tags(.prove)) struct OrderShardsTests {
         @Test(.timeLimit(.minutes(5)))
         func `a shop of the first release turns to shards, keeps its orders, and is backed up and moved`() async throws
         {

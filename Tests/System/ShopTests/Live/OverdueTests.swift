@@ -4,12 +4,13 @@ import ApusSQL
 import AsyncHTTPClient
 import NIOHTTP1
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
 
 extension LiveTests {
-    struct OverdueTests {
+    @Suite(.tags(.system)) struct OverdueTests {
         @Test func `an operator ends an order whose stock cannot be confirmed`() async throws {
             let shop = try await LiveShop()
             try await shop.start()

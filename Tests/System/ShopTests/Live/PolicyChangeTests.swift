@@ -1,13 +1,14 @@
 import ApusRPC
 import AsyncHTTPClient
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
 
 extension LiveTests {
     /// Policies of the real shop are changed through the config center, and it behaves otherwise without a restart.
-    struct PolicyChangeTests {
+    @Suite(.tags(.system)) struct PolicyChangeTests {
         @Test(.timeLimit(.minutes(2)))
         func policiesChangeWhileTheShopRuns() async throws {
             let shop = try await LiveShop()

@@ -1,12 +1,13 @@
 import ApusApp
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
 
 extension LiveTests {
-    struct PoolerTests {
+    @Suite(.tags(.prove)) struct PoolerTests {
         /// With `moves`, the shop begins on SQLite, and its data ends there.
         @Test(.timeLimit(.minutes(5)), arguments: Search.isWhole ? [false, true] : [false])
         func `a shop takes orders through PgBouncer, and is audited, backed up and restored`(moves: Bool) async throws {

@@ -4,6 +4,7 @@ import ApusSQL
 import AsyncHTTPClient
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
@@ -25,7 +26,9 @@ extension LiveTests {
             #expect(report.booksAgree == true && report.audit?.breaches == [] && report.faults == [])
         }
 
-        @Test func `orders queue up to a bound, within limits that change while the shop runs`() async throws {
+        @Test(.tags(.prove)) func `orders queue up to a bound, within limits that change while the shop runs`()
+            async throws
+        {
             let shop = try await LiveShop()
             try await shop.start()
             let boss = try Operator(of: shop, client: .shared)

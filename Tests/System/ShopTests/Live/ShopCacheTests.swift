@@ -2,12 +2,13 @@ import AsyncHTTPClient
 import Foundation
 import NIOHTTP1
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
 
 extension LiveTests {
-    struct ShopCacheTests {
+    @Suite(.tags(.system)) struct ShopCacheTests {
         @Test(.timeLimit(.minutes(5)), arguments: [true, false])
         func `with caches a buyer sees each change at once, also while Redis is away and after its return`(
             onRedis: Bool

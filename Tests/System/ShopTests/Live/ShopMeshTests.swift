@@ -2,12 +2,13 @@ import AsyncHTTPClient
 import Foundation
 import NIOHTTP1
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
 
 extension LiveTests {
-    struct ShopMeshTests {
+    @Suite(.tags(.system)) struct ShopMeshTests {
         private func buy(as name: String, at url: String) async throws -> Customer {
             let buyer = try await Customer(name, client: .shared, url: url)
             #expect(try await buyer.add("nest-box", quantity: 1).status == 200)

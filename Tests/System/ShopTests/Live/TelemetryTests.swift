@@ -1,12 +1,13 @@
 import AsyncHTTPClient
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
 
 extension LiveTests {
-    struct TelemetryTests {
+    @Suite(.tags(.system)) struct TelemetryTests {
         /// etcd's own names, which its dashboards and rules use.
         private static let keptNames = ["etcd_debugging_mvcc_", "etcd_server_health_"]
 

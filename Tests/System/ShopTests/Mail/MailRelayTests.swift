@@ -3,11 +3,12 @@ import ApusMail
 import ApusPrimitives
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
 
-struct MailRelayTests {
+@Suite(.tags(.system)) struct MailRelayTests {
     private let data: TemporaryDirectory
     private let log: Locked<[String]> = Locked([])
 

@@ -7,13 +7,18 @@ import ArgumentParser
 import Foundation
 import Logging
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusApp
 @testable import shop
 
 struct GrantStoreTests {
-    enum Engine: CaseIterable { case sqlite, postgreSQL }
+    enum Engine {
+        case sqlite, postgreSQL
+
+        static var inTier: [Engine] { Tier.cases([.sqlite], system: [.postgreSQL]) }
+    }
 
     /// Two instances with connections of their own, on a database that had a session before the migration "oauth".
     struct Pair {
@@ -89,7 +94,7 @@ struct GrantStoreTests {
         }
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `new credentials end grants, codes and logins under way, but no later login`(engine: Engine) async throws {
         try await Pair.run(on: engine) { pair in
             let sessions: SessionIssuer = pair.services[0].sessions
@@ -107,7 +112,7 @@ struct GrantStoreTests {
         }
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a session from before the migration goes on, and is no grant`(engine: Engine) async throws {
         try await Pair.run(on: engine) { pair in
             #expect(try await pair.caller(pair.earlier.accessToken).scopes == nil)
@@ -117,7 +122,7 @@ struct GrantStoreTests {
         }
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a code or refresh token sent to two instances at once works once, and its grant ends`(engine: Engine)
         async throws
     {

@@ -1,10 +1,11 @@
 import AsyncHTTPClient
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 extension LiveTests {
-    struct OAuthFlowTests {
+    @Suite(.tags(.system)) struct OAuthFlowTests {
         @Test(.timeLimit(.minutes(10)))
         func `authlib, oauthlib and Chromium complete every flow, on the first release's files and on PostgreSQL`()
             async throws

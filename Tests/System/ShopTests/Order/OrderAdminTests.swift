@@ -4,6 +4,7 @@ import AsyncHTTPClient
 import Foundation
 import NIOHTTP1
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
@@ -36,7 +37,7 @@ struct OrderSearchTests {
 }
 
 extension LiveTests {
-    struct OrderAdminTests {
+    @Suite(.tags(.system)) struct OrderAdminTests {
         @Test(
             .timeLimit(.minutes(3)),
             arguments: [["--partitioned"], ["--order-shards", "3"], []].prefix(Search.count(1, of: 3)))

@@ -3,6 +3,7 @@ import ApusMessaging
 import ApusPrimitives
 import ApusRPC
 import ApusSQL
+import TestTiers
 import Testing
 
 @testable import shop
@@ -55,7 +56,7 @@ struct OrderBatchTests {
             currency: "EUR", lines: lines, createdAt: Int64(number) * 2_000)
     }
 
-    @Test(arguments: StoreEngine.allCases)
+    @Test(.tags(.engines), arguments: StoreEngine.inTier)
     func `a batch of orders equals the orders one by one`(engine: StoreEngine) async throws {
         let store = OrderStore(database: try await engine.database(OrderStore.migrations + [Outbox.batchMigration]))
         var (random, model, seen, number) = (SeededRandom(seed: 1), Model(), Set<String>(), 0)

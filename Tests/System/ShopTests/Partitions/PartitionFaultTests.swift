@@ -3,10 +3,11 @@ import ApusRPC
 import AsyncHTTPClient
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 extension LiveTests {
-    struct PartitionFaultTests {
+    @Suite(.tags(.prove, .heavy)) struct PartitionFaultTests {
         @Test(.timeLimit(.minutes(15)), arguments: Search.seeds(1, of: 1...4))
         func `a sale sells exactly its stock through faults and reshardings`(seed: UInt64) async throws {
             var servers: [PostgresServer] = []

@@ -2,12 +2,13 @@ import ApusApp
 import ApusSQL
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
 
 extension LiveTests {
-    struct PartitionOperationsTests {
+    @Suite(.tags(.prove, .heavy)) struct PartitionOperationsTests {
         @Test(.timeLimit(.minutes(5)))
         func `a partitioned shop is audited, backed up and moved under load, and restored`() async throws {
             let shop = try await LiveShop(arguments: ["--partitioned"])

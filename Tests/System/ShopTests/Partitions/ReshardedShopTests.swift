@@ -13,12 +13,13 @@ import NIOCore
 import NIOHTTP1
 import ServiceLifecycle
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
 
 extension LiveTests {
-    struct ReshardedShopTests {
+    @Suite(.tags(.system)) struct ReshardedShopTests {
         private typealias Buyer = (customer: Customer, orderID: String)
         private static let card: String = "4242424242424242"
 

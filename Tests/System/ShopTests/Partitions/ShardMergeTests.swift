@@ -2,6 +2,7 @@ import ApusPostgres
 import ApusSQL
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusApp
@@ -10,7 +11,7 @@ import Testing
 struct ShardMergeTests {
     private let logger: Logger = Logger(label: "test")
 
-    @Test(arguments: [false, true])
+    @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]))
     func `an interrupted merge is completed, and locks out a process on the shards`(onServer: Bool) async throws {
         let directory = try TemporaryDirectory()
         var settings = RunSettings()

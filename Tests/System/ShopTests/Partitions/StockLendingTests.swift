@@ -3,6 +3,7 @@ import ApusPrimitives
 import ApusRPC
 import ApusSQL
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusApp
@@ -11,7 +12,7 @@ import Testing
 struct StockLendingTests {
     private let product: String = LendingInventories.product
 
-    @Test(arguments: StoreEngine.allCases)
+    @Test(.tags(.engines), arguments: StoreEngine.inTier)
     func `plentiful stock is sold locally, and restocking and prices cover all partitions`(engine: StoreEngine)
         async throws
     {
@@ -28,7 +29,7 @@ struct StockLendingTests {
         }
     }
 
-    @Test(arguments: StoreEngine.allCases)
+    @Test(.tags(.engines), arguments: StoreEngine.inTier)
     func `a flash sale sells exactly the stock`(engine: StoreEngine) async throws {
         try await LendingInventories.run(on: engine, stock: 60) { shop in
             try await withThrowingDiscardingTaskGroup { tasks in
@@ -100,7 +101,7 @@ struct StockLendingTests {
         }
     }
 
-    @Test(arguments: StoreEngine.allCases)
+    @Test(.tags(.engines), arguments: StoreEngine.inTier)
     func `a moving reservation counts once, and a removed partition leaves nothing behind`(engine: StoreEngine)
         async throws
     {

@@ -1,6 +1,7 @@
 import ApusPrimitives
 import ApusSQL
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusApp
@@ -67,7 +68,7 @@ struct PaymentBatchTests {
         }
     }
 
-    @Test(arguments: [false, true])
+    @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]))
     func `batches give the outcomes and tables of their inputs run one by one`(onPostgres: Bool) async throws {
         let folder = try TemporaryDirectory()
         let place = onPostgres ? try await PostgresServer.shared.newDatabase() : folder.path

@@ -2,12 +2,13 @@ import ApusSQL
 import AsyncHTTPClient
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import shop
 
 extension LiveTests {
-    struct LiveRetentionTests {
+    @Suite(.tags(.system)) struct LiveRetentionTests {
         private static let variants: [[String: String]] = [["SHOP_PARTITIONED": "1"]] + LiveShop.variants
 
         @Test(.timeLimit(.minutes(5)), arguments: variants.prefix(Search.count(1, of: variants.count)))

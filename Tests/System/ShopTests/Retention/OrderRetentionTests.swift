@@ -1,6 +1,7 @@
 import ApusApp
 import ApusSQL
 import ArgumentParser
+import TestTiers
 import Testing
 
 @testable import shop
@@ -17,7 +18,7 @@ import Testing
         }
     }
 
-    @Test(arguments: StoreEngine.allCases)
+    @Test(.tags(.engines), arguments: StoreEngine.inTier)
     func `an interrupted removal is completed, and late calls change nothing`(engine: StoreEngine) async throws {
         let shop = try await RetainingShop(engine)
         let id = try await shop.sell()
@@ -88,7 +89,7 @@ import Testing
         #expect(try await shop.counts() == [3, 2 + WorkingRecords.maxLines, 3])
     }
 
-    @Test(arguments: StoreEngine.allCases, [false, true])
+    @Test(.tags(.engines), arguments: StoreEngine.inTier, [false, true])
     func `a refund returns the units once`(engine: StoreEngine, isRemoved: Bool) async throws {
         let shop = try await RetainingShop(engine)
         let id = try await shop.sell()

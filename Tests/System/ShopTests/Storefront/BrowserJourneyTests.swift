@@ -1,10 +1,11 @@
 import AsyncHTTPClient
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 extension LiveTests {
-    struct BrowserJourneyTests {
+    @Suite(.tags(.system, .heavy)) struct BrowserJourneyTests {
         @Test(.timeLimit(.minutes(10)))
         func `a buyer and a merchant use every page in Chromium, with and without JavaScript`() async throws {
             try await MailServer.run(.startTLS) { server in

@@ -5,6 +5,7 @@ import ApusPrimitives
 import ApusRuntime
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusGateway
@@ -39,7 +40,8 @@ import Testing
         await kept.close()
     }
 
-    @Test func `a certificate is issued, renewed under load and reused after a restart, while other names fail`()
+    @Test(.tags(.system))
+    func `a certificate is issued, renewed under load and reused after a restart, while other names fail`()
         async throws
     {
         let (pebble, shop) = try await (Pebble(), Backend("shop"))

@@ -2,6 +2,7 @@ import ApusHTTP
 import Foundation
 import NIOCore
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusGateway
@@ -23,7 +24,9 @@ import Testing
             "secrets/\(secret)", certificate: TestCertificates.server, key: TestCertificates.serverKey)
     }
 
-    @Test func `each client gets a certificate that it can verify, and ECDSA if it can verify both`() async throws {
+    @Test(.tags(.system)) func `each client gets a certificate that it can verify, and ECDSA if it can verify both`()
+        async throws
+    {
         let directory = try directory()
         try await ForeignProgram([
             "openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/O=with-rsa", "-addext",

@@ -10,6 +10,7 @@ import NIOCore
 import NIOSSL
 import ServiceLifecycle
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusGateway
@@ -145,7 +146,7 @@ import Testing
         try await running
     }
 
-    @Test func `passthrough, termination and HTTPS share a port`() async throws {
+    @Test(.tags(.system)) func `passthrough, termination and HTTPS share a port`() async throws {
         let directory = try TemporaryDirectory()
         try directory.saveSecret("s", certificate: TestCertificates.client, key: TestCertificates.clientKey)
         let (vault, db) = try await (TCPBackend("vault", usesTLS: true), TCPBackend("db"))

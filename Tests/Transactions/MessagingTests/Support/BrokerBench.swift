@@ -3,14 +3,15 @@ import ApusRabbitMQ
 import ApusResilience
 import Logging
 import TestSupport
+import TestTiers
 import Testing
 
-enum Engine: CaseIterable {
+enum Engine {
     case embedded, remote, rabbitMQ
     /// Three nodes of the newest RabbitMQ. One is killed after the test's declarations, or is still down from an earlier test.
     case rabbitCluster
 
-    static let allCases = [embedded, remote, rabbitMQ] + clustered
+    static var inTier: [Engine] { Tier.cases([embedded, remote], system: [rabbitMQ] + clustered) }
     static let clustered = Search.isWhole ? [rabbitCluster] : []
     static let replayable = [embedded, remote]
 

@@ -1,6 +1,7 @@
 import ApusPrimitives
 import ApusSQL
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusTransactions
@@ -21,7 +22,7 @@ struct SagaBatchTests {
         return outputs
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `sagas that start and end together share their commits`(engine: Engine) async throws {
         let (sagas, count) = (try await WatchedSagas(engine), 200)
         let (isOpen, returned, ended) = (Locked(false), Locked(0), Locked(0))
@@ -51,7 +52,7 @@ struct SagaBatchTests {
         #expect(Set(states) == Set((0..<count).map { "s\($0) \($0 + 1)" }))
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a batched start creates, rejects or fails each input by itself`(engine: Engine) async throws {
         let sagas = try await WatchedSagas(engine)
         let (saga, largest) = (sagas.bench.world.saga(["a"]), Locked(0))
@@ -86,7 +87,7 @@ struct SagaBatchTests {
         #expect(largest.withLock { $0 } > 1)
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `enqueue throws for a duplicate ID inside the caller's transaction`(engine: Engine) async throws {
         let sagas = try await WatchedSagas(engine)
         let (coordinator, saga) = (sagas.bench.coordinator(on: sagas.database), sagas.bench.world.saga())
@@ -102,7 +103,7 @@ struct SagaBatchTests {
         }
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `progress is JSON until the migration, and open sagas of both formats finish`(engine: Engine) async throws {
         let sagas = try await WatchedSagas(engine, isCompact: false)
         let (isOpen, begun) = (Locked(false), Locked(0))

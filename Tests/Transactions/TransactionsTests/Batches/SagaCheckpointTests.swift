@@ -1,6 +1,7 @@
 import ApusPrimitives
 import ApusSQL
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusTransactions
@@ -25,7 +26,7 @@ struct SagaCheckpointTests {
         return saga
     }
 
-    @Test(arguments: Engine.allCases, [SagaCheckpoints.everyStep, .decisions])
+    @Test(.tags(.engines), arguments: Engine.inTier, [SagaCheckpoints.everyStep, .decisions])
     func `a saga commits its start, its decision and its end, or every step`(
         engine: Engine, checkpoints: SagaCheckpoints
     ) async throws {
@@ -53,7 +54,7 @@ struct SagaCheckpointTests {
         #expect(sagas.bench.world.calls.map(\.key) == ["s/a", "s/b", "s/a/compensate"])
     }
 
-    @Test(arguments: Engine.allCases, [true, false])
+    @Test(.tags(.engines), arguments: Engine.inTier, [true, false])
     func `a resumed saga that fails compensates every marked step`(engine: Engine, isCompact: Bool) async throws {
         let sagas = try await WatchedSagas(engine, isCompact: isCompact)
         let (first, second) = (sagas.bench.world, World())
@@ -70,7 +71,7 @@ struct SagaCheckpointTests {
         #expect(second.calls.map(\.key).sorted() == ["s/a", "s/a/compensate", "s/b/cancel", "s/c/compensate"])
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `the progress of a slow saga is shown from memory, and saved at a poll with its marks`(engine: Engine)
         async throws
     {

@@ -2,6 +2,7 @@ import ApusPrimitives
 import ApusResilience
 import ApusSQL
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusTransactions
@@ -10,7 +11,7 @@ import Testing
 struct SagaWritesTests {
     private static let twice = RetryPolicy(maxAttempts: 2, baseDelay: .zero)
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `classify gets the original error of a write`(engine: Engine) async throws {
         let sagas = try await WatchedSagas(engine)
         let errors = Locked<[any Error]>([])
@@ -37,7 +38,7 @@ struct SagaWritesTests {
         #expect((seen.last as? SQLError)?.code == .uniqueViolation)
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `writes are stored in order with the success of their attempt, and not with a failure`(engine: Engine)
         async throws
     {
@@ -63,7 +64,7 @@ struct SagaWritesTests {
         #expect(try await sagas.notes() == ["attempt 2, changed"])
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a write that throws fails its own step, and no other saga of the commit`(engine: Engine) async throws {
         let (sagas, count) = (try await WatchedSagas(engine), 12)
         let (isOpen, returned, largest) = (Locked(false), Locked(0), Locked(0))
@@ -99,7 +100,7 @@ struct SagaWritesTests {
         #expect(largest.withLock { $0 } > 1)
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a coordinator that has lost its claim writes nothing`(engine: Engine) async throws {
         let sagas = try await WatchedSagas(engine)
         let step = SagaStep<Int>("a") { _, context in
@@ -115,7 +116,7 @@ struct SagaWritesTests {
         #expect(try await sagas.notes() == [])
     }
 
-    @Test(arguments: Engine.allCases, ["a", "b"])
+    @Test(.tags(.engines), arguments: Engine.inTier, ["a", "b"])
     func `writes are not repeated when the response to their commit is lost`(engine: Engine, losing: String)
         async throws
     {

@@ -2,6 +2,7 @@ import ApusPrimitives
 import ApusResilience
 import ApusSQL
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusTransactions
@@ -52,7 +53,7 @@ struct SagaGateTests {
         #expect(gate.counts.withLock { $0.passes } == 1)
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `copies are left alone until they arrive`(engine: Engine) async throws {
         let bench = try await Bench()
         let database = try await engine.open()

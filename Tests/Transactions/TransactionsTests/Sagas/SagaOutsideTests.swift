@@ -3,6 +3,7 @@ import ApusResilience
 import ApusSQL
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusTransactions
@@ -26,7 +27,7 @@ struct SagaOutsideTests {
         await #expect(throws: SagaError.self) { try await body() }?.code
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a signal arrives, whether it is sent before, while or after the saga begins to wait`(engine: Engine)
         async throws
     {
@@ -54,7 +55,7 @@ struct SagaOutsideTests {
         #expect(try await database.query("SELECT 1 FROM apus_saga_signals WHERE saga_id = 's'").isEmpty)
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a signal between the look and the release makes the saga due`(engine: Engine) async throws {
         let bench = try await Bench()
         let (coordinator, now) = (bench.coordinator(on: try await engine.open()), bench.now)
@@ -131,7 +132,7 @@ struct SagaOutsideTests {
         #expect(seen.withLock { $0.sorted() } == expected.sorted())
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a compensation that cannot end is reported once, retried and resolved by hand`(engine: Engine) async throws {
         let (bench, database, alerts) = (try await Bench(), try await engine.open(), Locked([String]()))
         let coordinator = bench.coordinator(on: database) { settings in
@@ -180,7 +181,7 @@ struct SagaOutsideTests {
         #expect(alerts.withLock { $0 } == ["s charge broken"])
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `sagas that the first release left in mid-flight resume`(engine: Engine) async throws {
         let (bench, database) = (try await Bench(), try await engine.open([SagaCoordinator.migrations[0]]))
         for (id, phases) in [

@@ -3,6 +3,7 @@ import ApusResilience
 import ApusSQL
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusTransactions
@@ -23,7 +24,7 @@ struct SagaRunsTests {
         func watch(for coordinator: SagaCoordinator) {}
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `failed attempts outlast the success, and a repeated retry counts once`(engine: Engine) async throws {
         let bench = try await Bench()
         let migrations: [SQLMigration] = SagaCoordinator.migrations + [SagaCoordinator.compactMigration]
@@ -58,7 +59,7 @@ struct SagaRunsTests {
         #expect(all.map(\.first) == [1, 14, 15, 16, 17, 18, 19, 20])
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a cancelled saga compensates what may have run, and a compensation can be resolved`(engine: Engine)
         async throws
     {
@@ -114,7 +115,7 @@ struct SagaRunsTests {
         #expect(record.possibleActions(plans: ["a/confirm": plan]).map(\.kind) == [.retry, .resolve])
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `a signal is checked, and a stuck saga is resumed`(engine: Engine) async throws {
         let database: any SQLDatabase = try await engine.open()
         let coordinator: SagaCoordinator = try await Bench().coordinator(on: database)
@@ -138,7 +139,7 @@ struct SagaRunsTests {
         #expect(try await coordinator.run(withID: "s")?.interventions.count == 2)
     }
 
-    @Test(arguments: Engine.allCases)
+    @Test(.tags(.engines), arguments: Engine.inTier)
     func `the pages of two databases have every saga once, and a search takes its text literally`(engine: Engine)
         async throws
     {

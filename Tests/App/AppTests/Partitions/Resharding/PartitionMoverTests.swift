@@ -3,12 +3,13 @@ import ApusKV
 import ApusPrimitives
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusApp
 
 struct PartitionMoverTests {
-    @Test(arguments: [false, true].prefix(Search.count(1, of: 2)))
+    @Test(.tags(.system), arguments: [false, true].prefix(Search.count(1, of: 2)))
     func `nothing is lost or duplicated from one partition to three to two`(onServer: Bool) async throws {
         let bank = try await PartitionedBank(onServer: onServer)
         // The files also get a partition on PostgreSQL, so that rows move between the engines.

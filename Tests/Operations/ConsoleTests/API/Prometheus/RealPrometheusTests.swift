@@ -2,11 +2,12 @@ import ApusPromQL
 import ApusTelemetryStore
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusConsole
 
-struct RealPrometheusTests {
+@Suite(.tags(.system)) struct RealPrometheusTests {
     private static let queries: [String] = [
         "{job=~'.+'}", "{job='text'}[1m]", "rate(clock[1m])", "sum by (job) (count_over_time(up[1m]))", "fleeting",
         "histogram_quantile(0.5, size_bucket)", "timestamp(stamped)", "max_over_time(clock[10s:1s])",

@@ -1,0 +1,24 @@
+public import Testing
+
+/// The tags with which a test or a suite tells `scripts/test` when and how to run it. A test has the tags of its suites too.
+/// Without a tier, it is part of `make test`, where it can start only the programs that `make run` needs.
+extension Tag {
+    /// Runs in `make test-system`, which has the servers and clients that `scripts/prepare test` installs.
+    @Tag public static var system: Self
+
+    /// Runs in `make test` and in `make test-system`, each time with the arguments that `Tier.cases` selects.
+    @Tag public static var engines: Self
+
+    /// Runs in `make test-system` if that is started as root, as in CI, and otherwise only in `make prove`.
+    @Tag public static var root: Self
+
+    /// Runs only in `make prove`.
+    @Tag public static var prove: Self
+
+    /// Kills processes, counts memory or keeps a core busy. It gets a process of its own, and at most two such processes run
+    /// at a time.
+    @Tag public static var heavy: Self
+
+    /// Gets a process of its own, and no other test runs beside it. It fills the cores, or fails when it is starved.
+    @Tag public static var alone: Self
+}
