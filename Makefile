@@ -35,8 +35,8 @@ EDGE_SECONDS ?= 600
 # How long the thread sanitizer watches.
 TSAN_SECONDS ?= 20
 
-# scripts/prepare installs the Python packages and programs of tests and benchmarks here.
-export PATH := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/apus/python/venv/bin:$(PATH)
+# Tests and benchmarks use the Python packages and programs that scripts/prepare installs.
+export PATH := $(shell scripts/prepare --path)
 
 # The package that benchmarks measure.
 UNPACKED = $(or $(PACKAGE),.build/unpacked)

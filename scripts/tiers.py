@@ -110,8 +110,7 @@ def filter_for(chosen: list[Test], bundle: list[Test]) -> str:
 
 def full_path() -> str:
     """Returns a PATH with everything that scripts/prepare installs."""
-    cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
-    return f"{cache}/apus/python/venv/bin:{os.environ['PATH']}:/usr/sbin"
+    return subprocess.check_output([Path(__file__).with_name("prepare"), "--path"], text=True).rstrip("\n")
 
 
 def environment_of(tier: str | None, directory: str) -> dict[str, str]:

@@ -49,7 +49,7 @@ struct ProveTests {
     @Test func `the searches that only compute run from a release build`() async throws {
         let (_, output) = try await repository.shell(
             """
-            mkdir -p .build-prove/release; echo 'exit 0' > scripts/prepare
+            mkdir -p .build-prove/release; echo 'exit 0' >> scripts/prepare
             cp apusPackageTests.xctest .build-prove/release
             echo 'echo "build $APUS_ONLY $*"' > scripts/build; chmod -R +x .
             scripts/prove data; cat .build/calls

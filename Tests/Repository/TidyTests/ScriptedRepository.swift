@@ -18,7 +18,7 @@ struct ScriptedRepository {
             printf '#!/bin/sh\\npwd\\n' > bin/swift; touch bin/server
             echo 'echo "simulate $*"; echo "replay: simulate --seed 9"; exit 1' > Tests/Simulation/scripts/simulate
             echo 'echo "sites $*"' > Tests/System/Packaging/sites.py
-            echo 'exit 1' > scripts/prepare
+            printf '#!/bin/sh\\n[ "$1" = --path ] && echo "$PATH"\\n' > scripts/prepare
             echo 'Search.seeds' > Tests/ControlPlane/RaftTests/S.swift; echo .build > .gitignore
             chmod -R +x .; git init; git add .
             git -c user.name=Ada -c user.email=ada@example.com -c commit.gpgsign=false commit -m start
