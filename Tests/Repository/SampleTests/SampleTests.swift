@@ -17,23 +17,20 @@ struct SampleTests {
     ]
     private static let manifest: String = "// swift-tools-version: 6.2\nimport PackageDescription\n"
 
-    private func checker(_ pages: [String]) -> ForeignProgram {
-        let build = Bundle.main.bundleURL.path
-        return ForeignProgram(["scripts/check-samples", "--build", build] + pages, in: ForeignProgram.repository)
-    }
-
-    @Test func `the samples of every page compile outside the package`() async throws {
-        try await checker(["README.md", "docs/"]).run()
-    }
-
-    @Test func `a faulty sample is reported with its page and line`() async throws {
+    /// One run checks both, because the script needs several seconds to evaluate the package's manifest.
+    @Test func `the samples of every page compile outside the package, and a faulty one is reported with its line`()
+        async throws
+    {
         let directory = try TemporaryDirectory()
         for (index, fault) in Self.faults.enumerated() {
             let page = "# Page\n\n```swift\n\(fault.code)\n```\n"
             try page.write(toFile: directory.file("\(index).md"), atomically: false, encoding: .utf8)
         }
-        let (status, output) = try await checker([directory.path]).outcome()
-        #expect(status == 1)
+        let words: [String] = [
+            "scripts/check-samples", "--build", Bundle.main.bundleURL.path, "README.md", "docs/", directory.path,
+        ]
+        let (status, output) = try await ForeignProgram(words, in: ForeignProgram.repository).outcome()
+        #expect(status == 1 && output.contains("check-samples: \(Self.faults.count) of "), "\(output)")
         for (index, fault) in Self.faults.enumerated() {
             let position = "/\(index).md:\(3 + fault.code.split(separator: "\n").count):"
             let errors = output.split(separator: "\n").filter { $0.contains(position) }

@@ -43,11 +43,17 @@ import Testing
             for ((name, peer), port) in zip(peers, ports) {
                 let command =
                     "apus server --name \(name) --data-dir apus-data/\(name) --listen-peer-urls http://127.0.0.1:\(peer) "
-                    + "--listen-client-urls http://127.0.0.1:\(port) --advertise-client-urls http://127.0.0.1:\(port)"
+                    + "--listen-client-urls http://127.0.0.1:\(port) --advertise-client-urls http://127.0.0.1:\(port) "
+                    + "--bcrypt-cost 4"
                 members.append(try await start(command, until: "client http"))
             }
-            // A login is slow, so only the second start is examined.
+            // A login with a released hash is slow, so only the second start is examined.
             if isLast {
+                // Once a released hash has admitted its user, a cheaper one of the same password replaces it.
+                try await expect("\(ctl) ada:pw get key/ --prefix", "key/")
+                for (user, password) in [("root", "secret"), ("ada", "pw")] {
+                    try await expect("echo \(password) | \(ctl) root:secret user passwd \(user) --no-interactive")
+                }
                 try await expect("\(ctl) root:secret get '' --prefix -w json", "\"count\":61", "\"revision\":174")
                 try await expect("\(ctl) root:secret get ключ/世界", "ключ/世界")
                 try await expect("\(ctl) root:secret get leased -w json", "\"lease\":")
@@ -55,7 +61,6 @@ import Testing
                     "\(ctl) root:secret lease timetolive $(\(ctl) root:secret lease list | tail -1)", "900000s")
                 try await expect("\(ctl) root:secret get leased --rev 60")
                 try await expect("! \(ctl) root:secret get leased --rev 59", "compacted")
-                try await expect("\(ctl) ada:pw get key/ --prefix", "key/")
                 try await expect("! \(ctl) ada:pw get leased", "permission denied")
             }
             for member in members { try await member.end(SIGKILL) }

@@ -22,7 +22,7 @@ import Testing
 
     /// A server with keys, a lease, a user and a history, and a snapshot of it in its folder.
     private func sample(_ program: EtcdProgram) async throws -> (server: EtcdServer, snapshot: String) {
-        let server = try await EtcdServer(program)
+        let server = try await EtcdServer(program, flags: ["--bcrypt-cost", "4"])
         for words in [
             "put a 1", "put a 2", "put b old", "del b", "put c 3", "lease grant 600", "role add reader",
             "role grant-permission reader read a", "user add ann:secret", "user grant-role ann reader", "put a 3",

@@ -7,7 +7,7 @@ import Testing
 
 @testable import ApusKubernetes
 
-extension KubernetesTests {
+extension ConformanceTests.KubernetesTests {
     @Test func `a pod uses its service account, whose token may change`() async throws {
         try await Space.run { space in
             let environment = [

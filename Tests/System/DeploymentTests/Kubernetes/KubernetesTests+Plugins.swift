@@ -6,7 +6,7 @@ import Testing
 
 @testable import ApusKubernetes
 
-extension KubernetesTests {
+extension ConformanceTests.KubernetesTests {
     @Test func `a plugin runs again only when its token has expired or is rejected`() async throws {
         try await Space.run { space in
             let token = try await space.token()
