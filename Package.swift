@@ -688,7 +688,7 @@ house.tests(
 )
 
 house.enter("Tests/ControlPlane")
-house.tests("Raft", on: ["Primitives", "Raft"], except: ["Transcripts"])
+house.tests("Raft", on: ["Primitives", "Raft"], support: ["TestSupport"], except: ["Transcripts"])
 house.tests(
     "RaftSimulation", on: ["simulate", "Primitives", "Raft"], support: ["RaftSimulation", "TestSupport", "TestTiers"],
     except: ["Mutations"])

@@ -21,17 +21,22 @@ struct Forgetful: Component {
 }
 
 struct BankExplorationTests {
-    private let options: ExplorationOptions = ExplorationOptions(combinations: Search.count(2, of: 500))
+    private var options: ExplorationOptions {
+        var options: ExplorationOptions = ExplorationOptions(combinations: Search.count(2, of: 500))
+        // Each worker takes seconds to start, which a slice does not repay.
+        if !Search.isWhole { options.workers = 1 }
+        return options
+    }
 
     /// The scenarios with the most points get only one kind of fault outside `make prove`.
-    private var narrowed: ExplorationOptions {
+    private func narrowed(to fault: Fault) -> ExplorationOptions {
         var narrowed: ExplorationOptions = options
-        if !Search.isWhole { narrowed.faults = [.crashAfter] }
+        if !Search.isWhole { narrowed.faults = [fault] }
         return narrowed
     }
 
     @Test func `an approved loan is paid out once and collected once`() async throws {
-        try await Only<Loans>.explore(narrowed) { app in
+        try await Only<Loans>.explore(narrowed(to: .lostResponse)) { app in
             try await app.call(Loans.apply, LoanRequest(id: "1", cents: 5_000), as: "ada")
             try await app.call(Loans.approve, Approval(id: "1"), as: "clerk", scopes: ["clerk"])
             try await app.settled()
@@ -44,7 +49,7 @@ struct BankExplorationTests {
     }
 
     @Test func `a transfer between two databases conserves money and happens once`() async throws {
-        try await Only<Savings>.explore(narrowed) { app in
+        try await Only<Savings>.explore(narrowed(to: .crashAfter)) { app in
             // The second database rejects this one, when the first has prepared it.
             async let overdraft: NoContent? = try? app.call(Savings.move, Transfer(id: "2", cents: -20_000), as: "ada")
             try await app.call(Savings.move, Transfer(id: "1", cents: 2_500), as: "ada")
@@ -66,7 +71,7 @@ struct BankExplorationTests {
     }
 
     @Test func `a payment is in one file, even if the holder of the lock is paused past its lease`() async throws {
-        var options: ExplorationOptions = options
+        var options: ExplorationOptions = narrowed(to: .pause)
         // The pause must also outlast the interval of the job.
         options.delay = .seconds(20)
         try await Only<Clearing>.explore(options) { app in

@@ -1,4 +1,5 @@
 import ApusPrimitives
+import TestSupport
 import Testing
 
 @testable import ApusChannels
@@ -9,7 +10,7 @@ import Testing
     typealias State = BroadcastState<Int, Int, Int>
 
     @Test func anyOrderOfCallsDoesWhatTheModelSays() {
-        schedules(8_000) { random in
+        schedules(Search.count(2_000, of: 8_000)) { random in
             var run = Run()
             for step in 0..<24 { try run.step(step, &random) }
         }

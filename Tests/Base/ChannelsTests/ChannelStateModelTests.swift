@@ -1,4 +1,5 @@
 import ApusPrimitives
+import TestSupport
 import Testing
 
 @testable import ApusChannels
@@ -9,7 +10,7 @@ struct ChannelStateModelTests {
     static let schedules = 36_000
     static let steps = 24
 
-    @Test(arguments: [0, 1, 2, 3])
+    @Test(arguments: 0..<Search.count(1, of: 4))
     func everyScheduleIsThatOfTheModel(_ part: Int) {
         for schedule in 0..<(Self.schedules / 4) {
             let seed = UInt64(part * Self.schedules + schedule)

@@ -11,12 +11,14 @@ struct OptimisedBuildTests {
     @Test func `channels of elements of size zero compile with optimisation`() async throws {
         let build = Bundle.main.bundleURL.path
         let source = ForeignProgram.tests.appending(path: "Base/ChannelsTests/EmptyElements.swift").path
-        try await ForeignProgram([
+        // Whether invalid SIL crashes a later pass depends on the caller, so the whole search verifies it after each pass.
+        // The lifetime verifier also objects to `Channel<Int>`, which compiles correctly.
+        let verification: [String] =
+            Search.isWhole ? ["-Xfrontend", "-sil-verify-all", "-Xllvm", "-dont-abort-on-memory-lifetime-errors"] : []
+        let words: [String] = [
             "swiftc", "-O", "-emit-sil", "-o", "/dev/null", "-swift-version", "6", "-parse-as-library", source,
             "-I", "\(build)/Modules", "-I", "\(build)/CNIOAtomics.build",
-            // Whether invalid SIL crashes a later pass depends on the caller, so verify it after each pass.
-            // The lifetime verifier also objects to `Channel<Int>`, which compiles correctly.
-            "-Xfrontend", "-sil-verify-all", "-Xllvm", "-dont-abort-on-memory-lifetime-errors",
-        ]).run()
+        ]
+        try await ForeignProgram(words + verification).run()
     }
 }

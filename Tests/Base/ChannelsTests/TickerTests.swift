@@ -105,7 +105,7 @@ import Testing
 
     /// Against the list of all moments of one rhythm.
     @Test func anyOrderOfWakingAndResettingKeepsTheRhythm() {
-        schedules(5_000) { random in
+        schedules(Search.count(1_000, of: 5_000)) { random in
             var now = MonotonicTime.zero
             var interval = 1 + random.below(5)
             var state = TickerState(every: .nanoseconds(interval), from: now)

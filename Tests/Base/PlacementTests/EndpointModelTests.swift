@@ -12,7 +12,7 @@ import Testing
         let permits: (CircuitBreaker.Permit, OutlierPermit)
     }
 
-    @Test(arguments: Search.seeds(100, of: 1...2_000))
+    @Test(arguments: Search.seeds(40, of: 1...2_000))
     func `only what the naive one allows is chosen`(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         let configuration = EndpointTable.Configuration(

@@ -1,5 +1,6 @@
 import ApusPlacement
 import ApusPrimitives
+import TestSupport
 import Testing
 
 @Suite struct PowerOfTwoChoicesTests {
@@ -60,7 +61,7 @@ import Testing
         #expect(picks(10, list).allSatisfy { $0 == 0 })
     }
 
-    @Test(arguments: 0..<5) func twoChoicesAreFarBetterThanOne(seed: UInt64) {
+    @Test(arguments: 0..<UInt64(Search.count(2, of: 5))) func twoChoicesAreFarBetterThanOne(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         var balancer = PowerOfTwoChoices<Int>()
         let two = fullest(2_000) { balancer.pick(from: $0, using: &random) }

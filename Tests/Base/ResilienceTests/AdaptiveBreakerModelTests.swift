@@ -1,5 +1,6 @@
 import ApusPrimitives
 import ApusResilience
+import TestSupport
 import Testing
 
 /// The adaptive breaker against its manual, written down plainly, and against faults.
@@ -50,7 +51,7 @@ import Testing
 
     @Test func agreesWithTheModel() {
         var refused = 0
-        for seed in 0..<150 {
+        for seed in 0..<Search.count(40, of: 150) {
             var random = SeededRandom(seed: UInt64(seed))
             let settings = AdaptiveBreaker.Configuration(
                 window: .seconds(Int.random(in: 1...10, using: &random)),

@@ -1,5 +1,6 @@
 import ApusPrimitives
 import ApusResilience
+import TestSupport
 import Testing
 
 /// The detector against its manual, written down plainly: each host is a list of everything that happened to it.
@@ -161,7 +162,8 @@ import Testing
         var ejections = 0
         var returns = 0
         var byRate = 0
-        for seed in 0..<150 {
+        let scale = Search.count(1, of: 5)
+        for seed in 0..<30 * scale {
             var random = SeededRandom(seed: UInt64(seed))
             let settings = OutlierConfiguration(
                 consecutiveFailures: Int.random(in: 1...6, using: &random),
@@ -217,6 +219,8 @@ import Testing
                 }
             }
         }
-        #expect(ejections > 1_000 && returns > 300 && byRate > 50, "\(ejections), \(returns), \(byRate)")
+        #expect(
+            ejections > 200 * scale && returns > 60 * scale && byRate > 10 * scale,
+            "\(ejections), \(returns), \(byRate)")
     }
 }

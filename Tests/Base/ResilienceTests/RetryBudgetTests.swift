@@ -1,6 +1,7 @@
 import ApusPrimitives
 import ApusResilience
 import Foundation
+import TestSupport
 import Testing
 
 @Suite struct RetryBudgetTests {
@@ -107,7 +108,7 @@ import Testing
     /// Every call and every second attempt is kept for ever.
     @Test func agreesWithTheModel() {
         var refused = 0
-        for seed in 0..<300 {
+        for seed in 0..<Search.count(75, of: 300) {
             var random = SeededRandom(seed: UInt64(seed))
             let settings = RetryBudget.Configuration(
                 share: Double(Int.random(in: 0...40, using: &random)) / 64,

@@ -1,4 +1,5 @@
 import ApusPrimitives
+import TestSupport
 import Testing
 
 @testable import ApusResilience
@@ -50,7 +51,7 @@ import Testing
 
     /// Every addition is kept for ever, with its bucket; buckets of 1 to 30 ms, the clock back and forth.
     @Test func agreesWithTheModel() {
-        for seed in 0..<300 {
+        for seed in 0..<Search.count(75, of: 300) {
             var random = SeededRandom(seed: UInt64(seed))
             let buckets = Int.random(in: 1...12, using: &random)
             let step = Int64.random(in: 1...30, using: &random)

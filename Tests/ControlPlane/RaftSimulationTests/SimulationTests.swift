@@ -48,7 +48,7 @@ import Testing
     }
 
     @Test func aTranscriptChangesNothing() {
-        for seed in UInt64(1)...5 {
+        for seed in 1...UInt64(Search.count(2, of: 5)) {
             let plan = FaultPlan(seed: seed)
             let silent = Simulation.run(seed: seed, plan: plan)
             let told = Simulation.run(seed: seed, plan: plan, transcript: true)
@@ -69,12 +69,13 @@ import Testing
     /// Swift seeds its hashes in each process: whoever iterates a dictionary shows here.
     @Test func twoProcessesDoTheSame() async throws {
         let program = try BuiltProgram.url("simulate")
-        let arguments = ["--seeds", "4", "--fingerprint"]
+        let seeds = UInt64(Search.count(2, of: 4))
+        let arguments = ["--seeds", "\(seeds)", "--fingerprint"]
         let first = try await Program.run(program, arguments, within: .seconds(120))
         let second = try await Program.run(program, arguments, within: .seconds(120))
         #expect(first.status == 0)
         #expect(first.output == second.output)
-        let here = (UInt64(1)...4).reduce(0) { $0 ^ Simulation.run(seed: $1).fingerprint }
+        let here = (1...seeds).reduce(0) { $0 ^ Simulation.run(seed: $1).fingerprint }
         #expect(first.output == "\(here)\n")
     }
 
@@ -83,6 +84,8 @@ import Testing
         let seed: UInt64 = 3
         var plan = FaultPlan(seed: seed)
         plan.livenessTime = 1
+        // Shrinking repeats the run once for each kind of fault.
+        plan.safetyTime = 500_000
         let broken = try #require(Simulation.run(seed: seed, plan: plan).broken)
         #expect(broken.rule == .liveness)
         let again = Simulation.run(seed: seed, plan: plan, transcript: true)

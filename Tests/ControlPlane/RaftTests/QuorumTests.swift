@@ -1,4 +1,5 @@
 import ApusPrimitives
+import TestSupport
 import Testing
 
 @testable import ApusRaft
@@ -46,7 +47,7 @@ import Testing
 
     @Test func ofAJointConfigurationBothHalvesAgree() {
         var random = SeededRandom(seed: 2)
-        for _ in 0..<30_000 {
+        for _ in 0..<Search.count(6_000, of: 30_000) {
             let configuration = Self.configuration(using: &random)
             var values: [NodeID: UInt64] = [:]
             for id in configuration.members { values[id] = UInt64.random(in: 0...9, using: &random) }
@@ -83,7 +84,7 @@ import Testing
     /// Any two majorities of neighbouring configurations share a voter: what makes changing members safe.
     @Test func neighbouringConfigurationsHaveNoMajoritiesApart() throws {
         var random = SeededRandom(seed: 4)
-        for _ in 0..<5_000 {
+        for _ in 0..<Search.count(1_000, of: 5_000) {
             let voters = (1...5).filter { _ in Bool.random(using: &random) }.map { NodeID($0) }
             guard !voters.isEmpty else { continue }
             let old = Configuration(voters: voters)

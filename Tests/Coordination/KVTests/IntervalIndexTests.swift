@@ -1,10 +1,11 @@
 import ApusPrimitives
+import TestSupport
 import Testing
 
 @testable import ApusKV
 
 @Suite struct IntervalIndexTests {
-    @Test(arguments: 1...3 as ClosedRange<UInt64>)
+    @Test(arguments: 1...UInt64(Search.count(1, of: 3)))
     func findsWhatASearchThroughAllFinds(seed: UInt64) {
         var trace = RandomTrace(seed: seed)
         var index = IntervalIndex()

@@ -7,7 +7,7 @@ import Testing
 @Suite struct OracleTests {
     private static let operationsPerSeed = 10_000
 
-    @Test(arguments: 1...UInt64(Search.count(2, of: 7)))
+    @Test(arguments: 1...UInt64(Search.count(1, of: 7)))
     func agreesWithTheNaiveStore(seed: UInt64) throws {
         var run = Run(seed: seed)
         for step in 1...Self.operationsPerSeed {

@@ -1,5 +1,6 @@
 import ApusKV
 import ApusPrimitives
+import TestSupport
 import Testing
 
 /// Every watcher sees exactly the history filtered by its request, in order and in whole revisions, or is told the
@@ -13,7 +14,7 @@ import Testing
         var upTo: Revision
     }
 
-    @Test(arguments: 1...6 as ClosedRange<UInt64>)
+    @Test(arguments: 1...UInt64(Search.count(2, of: 6)))
     func everyWatcherSeesItsHistoryOrIsTold(seed: UInt64) throws {
         var trace = RandomTrace(seed: seed)
         var store = KVStore()

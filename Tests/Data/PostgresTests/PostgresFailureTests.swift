@@ -29,7 +29,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [false, true])
+    @Test(arguments: [true, false].prefix(Search.count(1, of: 2)))
     func `kills, restarts and cut connections lose and double nothing`(writesTakeTurns: Bool) async throws {
         // The engine must not go along with it.
         let server = try await PostgresServer(["synchronous_commit = off"])

@@ -8,7 +8,10 @@ let quiet = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
 
 /// A deployment and a protocol.
 struct Wire: Sendable, CustomStringConvertible {
-    static let all = RedisDeployment.Kind.allCases.flatMap { [Wire(kind: $0, version: 2), Wire(kind: $0, version: 3)] }
+    /// The slice has every deployment, but both protocols only on a single server.
+    static let all = RedisDeployment.Kind.allCases
+        .flatMap { [Wire(kind: $0, version: 2), Wire(kind: $0, version: 3)] }
+        .filter { Search.isWhole || $0.kind == .alone || $0.version == 3 }
 
     let kind: RedisDeployment.Kind
     let version: Int

@@ -1,6 +1,7 @@
 import ApusCoordination
 import ApusKV
 import ApusPrimitives
+import TestSupport
 
 extension CoordinationConformance {
     static let watches: [Check] = [
@@ -81,9 +82,11 @@ extension CoordinationConformance {
         },
         Check("a consumer that is far behind gets everything from history") { subject in
             let watch = try await subject.store.watch(subject.range)
-            for index in 0..<3_000 { try await subject.put("k", "\(index)") }
+            // More than the 1,000 events of a watcher's backlog.
+            let count: Int = Search.count(1_200, of: 3_000)
+            for index in 0..<count { try await subject.put("k", "\(index)") }
             var events = EventReader(watch)
-            try expectEqual(try await events.next(3_000).map(\.kv.value.text), (0..<3_000).map { "\($0)" })
+            try expectEqual(try await events.next(count).map(\.kv.value.text), (0..<count).map { "\($0)" })
         },
         Check("a watch from what was compacted is told so") { subject in
             let first = try await subject.put("a", "1")

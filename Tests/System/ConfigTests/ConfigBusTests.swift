@@ -21,7 +21,7 @@ import Testing
                 + arguments)
     }
 
-    @Test func `a change reaches 100 running hosts, ten of which see only RabbitMQ`() async throws {
+    @Test func `a change reaches all running hosts, a tenth of which see only RabbitMQ`() async throws {
         let server = try await EtcdServer(.apus())
         let store = try EtcdStore(server.endpoints, settings: .patient)
         let bench = try await ConfigBench(store: store)
@@ -29,8 +29,10 @@ import Testing
         var services: [any Service] = [
             store, broker, bench.manager, ConfigBusRelay(bench.manager, broker: broker, logger: bench.logger),
         ]
-        let hosts = try (0..<100).map { index in
-            let own = try index < 10 ? nil : EtcdStore(server.endpoints, settings: .patient, logger: bench.logger)
+        let count = Search.count(20, of: 100)
+        let hosts = try (0..<count).map { index in
+            let own =
+                try index < count / 10 ? nil : EtcdStore(server.endpoints, settings: .patient, logger: bench.logger)
             var host = ServiceHost(
                 "order", store: own, settings: HostSettings(environment: ["APUS_LEASE_TTL_SECONDS": "600"]),
                 logger: bench.logger
@@ -60,7 +62,9 @@ import Testing
             }
             guard Search.isWhole else { return }
             times.sort()
-            print("a change reached 100 hosts in \(times[times.count / 2]) (median), \(times[times.count - 1]) at most")
+            print(
+                "a change reached \(count) hosts in \(times[times.count / 2]) (median), \(times[times.count - 1]) at most"
+            )
             #expect(times.allSatisfy { $0 < .seconds(1) })
         }
     }

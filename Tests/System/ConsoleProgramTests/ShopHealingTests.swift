@@ -4,8 +4,8 @@ import TestTiers
 import Testing
 
 @Suite(.tags(.system)) struct ShopHealingTests {
-    @Test func `a setting that breaks payments is rolled back, and the console tells the story in order`() async throws
-    {
+    @Test(.tags(.prove))
+    func `a setting that breaks payments is rolled back, and the console tells the story in order`() async throws {
         let folder = try TemporaryDirectory()
         let receivers = """
             route: {receiver: people, group_by: [incident, event], group_wait: 0s}

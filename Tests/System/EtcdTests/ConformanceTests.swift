@@ -14,7 +14,7 @@ import Testing
         try await Self.check(EtcdServer(.etcd(), count: members))
     }
 
-    @Test(.timeLimit(.minutes(5)), arguments: [3, 1].prefix(Search.count(1, of: 2)))
+    @Test(.timeLimit(.minutes(5)), arguments: [1, 3].prefix(Search.count(1, of: 2)))
     func apus(members: Int) async throws {
         try await Self.check(EtcdServer(.apus(), count: members))
     }

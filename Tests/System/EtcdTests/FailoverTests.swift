@@ -25,7 +25,7 @@ import Testing
 
     @Test(.timeLimit(.minutes(3)))
     func norWhereTheMembersAreOurs() async throws {
-        try await Self.survive(EtcdServer(.apus(), count: 3), kills: 3)
+        try await Self.survive(EtcdServer(.apus(), count: 3), kills: Search.count(2, of: 3))
     }
 
     /// Writers and watchers, while the member that serves them is killed and started again.

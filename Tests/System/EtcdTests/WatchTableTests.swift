@@ -11,7 +11,7 @@ import Testing
 
 /// The table against a server that is a list of events, with streams that break anywhere.
 @Suite struct WatchTableTests {
-    @Test(arguments: 0..<UInt64(Search.count(10, of: 40)))
+    @Test(arguments: 0..<UInt64(Search.count(5, of: 40)))
     func everyWatchSeesEveryEventOnce(_ seed: UInt64) {
         var world = World(seed: seed)
         for _ in 0..<400 { world.step() }

@@ -8,8 +8,15 @@ import Testing
 @Suite(.serialized) struct TicketsMistakeTests {
     private typealias Mistake = MistakenTickets.Mistake
 
+    /// The slice has only the fault that shows the first mistake, and one worker, because each takes seconds to start.
+    private var options: ExplorationOptions {
+        var options = ExplorationOptions()
+        if !Search.isWhole { (options.faults, options.workers) = ([.lostResponse], 1) }
+        return options
+    }
+
     /// Two buyers want one seat, and the card of a third is declined.
-    private func explore(_ mistake: Mistake?, _ options: ExplorationOptions = ExplorationOptions()) async throws {
+    private func explore(_ mistake: Mistake?, _ options: ExplorationOptions) async throws {
         MistakenTickets.planted.withLock { $0 = mistake }
         try await MistakenTickets.explore(options) { app in
             MistakenTickets.sentOutside.withLock { $0 = 0 }
@@ -32,7 +39,7 @@ import Testing
 
     @Test(arguments: Mistake.allCases.prefix(Search.count(1, of: 10)))
     private func `a planted mistake is found, shrunk and replayed`(_ mistake: Mistake) async throws {
-        let found = try await #require(throws: ExplorationFailure.self) { try await explore(mistake) }
+        let found = try await #require(throws: ExplorationFailure.self) { try await explore(mistake, options) }
         #expect(found.reason.hasPrefix("Expectation failed") && found.faults.count <= 3, "\(found)")
         #expect(found.timeline.contains { $0.contains("INSERT holds (MistakenTickets.swift:") }, "\(found)")
         #expect(found.timeline.contains { $0.hasSuffix("bookings undoes Seats.Hold") }, "\(found)")
@@ -46,9 +53,9 @@ import Testing
     }
 
     @Test func `the program without a mistake passes`() async throws {
-        var options = ExplorationOptions(combinations: Search.count(0, of: 2_000))
+        var options = options
+        options.combinations = Search.count(0, of: 2_000)
         options.seed = Search.seed(1)
-        if !Search.isWhole { options.faults = [.lostResponse] }
         try await explore(nil, options)
     }
 }

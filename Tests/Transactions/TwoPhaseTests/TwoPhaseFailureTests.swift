@@ -133,7 +133,7 @@ import Testing
         #expect(try await bank.transfers() == [[], []])
     }
 
-    @Test(.tags(.root), arguments: [1, 2])
+    @Test(.tags(.root), arguments: [1, 2].prefix(Search.count(1, of: 2)))
     func `a full disk of a database or the log leaves no half transaction`(place: Int) async throws {
         let (mounts, disk) = (try await Namespace(.mount), try TemporaryDirectory())
         defer { withExtendedLifetime(disk) {} }

@@ -243,16 +243,17 @@ import Testing
             Bulkhead.Configuration(maxConcurrent: places, maxWaiting: 0, maxWait: .zero)
         }
         let bulkhead = Bulkhead(configuration: settings(6))
+        let rounds = Search.count(500_000, of: 2_000_000)
         await withTaskGroup { group in
             group.addTask {
-                for _ in 0..<2_000_000 {
+                for _ in 0..<rounds {
                     var taken = 0
                     while taken < 3, bulkhead.tryAcquire() { taken += 1 }
                     for _ in 0..<taken { bulkhead.release() }
                 }
             }
             group.addTask {
-                for round in 0..<2_000_000 { bulkhead.reconfigure(settings(round.isMultiple(of: 2) ? 1 : 6)) }
+                for round in 0..<rounds { bulkhead.reconfigure(settings(round.isMultiple(of: 2) ? 1 : 6)) }
             }
         }
         #expect(bulkhead.running == 0)

@@ -1,4 +1,5 @@
 import ApusPrimitives
+import TestSupport
 import Testing
 
 @testable import ApusResilience
@@ -20,7 +21,8 @@ import Testing
 
     @Test func withoutPartitionsTheSumNeverExceedsTheLimit() {
         var full = 0
-        for seed in 0..<25 as Range<UInt64> {
+        let runs = Search.count(12, of: 25)
+        for seed in 0..<UInt64(runs) {
             let count = 1 + Int(seed % 6)
             var simulation = QuotaSimulation(seed: seed, instances: count, permits: [1, 7, 100][Int(seed % 3)])
             simulation.faults = 200
@@ -40,7 +42,7 @@ import Testing
             #expect(excess <= 0.001, "seed \(seed): \(excess) more than the bound")
         }
         // Most of the time nearly all of it is handed out: a limit of nothing would keep the bound too.
-        #expect(full > 25 * 2_400 * 6 / 10, "\(full) of \(25 * 2_400) steps")
+        #expect(full > runs * 2_400 * 6 / 10, "\(full) of \(runs * 2_400) steps")
     }
 
     @Test func aStoreThatIsAwayForAllKeepsTheLimitAndThenEverybodyHasAnEvenPart() {
@@ -64,7 +66,7 @@ import Testing
     }
 
     @Test func instancesThatAreCutOffAddAtMostAnEvenPartEach() {
-        for seed in 0..<25 as Range<UInt64> {
+        for seed in 0..<UInt64(Search.count(8, of: 25)) {
             let count = 2 + Int(seed % 5)
             var simulation = QuotaSimulation(seed: seed, instances: count, permits: 100)
             simulation.faults = 100

@@ -1,4 +1,5 @@
 import ApusPrimitives
+import TestSupport
 import Testing
 
 @testable import ApusResilience
@@ -46,7 +47,7 @@ import Testing
     /// Calls that give up and others that take their places, with many permits (the window merges its entries) and few.
     @Test(arguments: Algorithm.allCases) func neverMoreThanPromisedInAnyStretchOfTime(_ algorithm: Algorithm) {
         var placesTaken = 0
-        for seed in 0..<60 as Range<UInt64> {
+        for seed in 0..<UInt64(Search.count(20, of: 60)) {
             var random = SeededRandom(seed: seed)
             let permits = [1, 3, 20, 64, 65, 200].randomElement(using: &random)!
             let settings = RateLimiter.Configuration(
@@ -77,7 +78,7 @@ import Testing
             gone = (gone + waiting).sorted { $0.due < $1.due }
             #expect(conforms(gone, settings), "\(algorithm), seed \(seed)")
         }
-        #expect(placesTaken > 50, "\(placesTaken)")
+        #expect(placesTaken > Search.count(15, of: 50), "\(placesTaken)")
     }
 
     private func conforms(_ calls: [Call], _ settings: RateLimiter.Configuration) -> Bool {

@@ -8,7 +8,7 @@ import Testing
 @testable import ApusRedis
 
 struct PythonPeerTests {
-    @Test(.tags(.system), arguments: RedisDeployment.Kind.allCases)
+    @Test(.tags(.system), arguments: RedisDeployment.Kind.allCases.prefix(Search.count(1, of: 3)))
     func `PyPI's redis reads and writes the same keys, locks and limits`(kind: RedisDeployment.Kind) async throws {
         let url = try await RedisDeployment.shared(kind).url
         try await Stage.at(url) { stage in

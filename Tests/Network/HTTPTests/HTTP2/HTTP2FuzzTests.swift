@@ -10,7 +10,7 @@ import Testing
 struct HTTP2FuzzTests {
     /// Each part counts up from its first seed, so `APUS_SEED` replays a failed connection first.
     static let firstSeeds: [UInt64] = Search.seeds(
-        2, among: (0..<8).map { (part: UInt64) -> UInt64 in (part << 32) + 1 })
+        1, among: (0..<8).map { (part: UInt64) -> UInt64 in (part << 32) + 1 })
 
     private static func patient() -> HTTP2Configuration {
         var configuration = HTTP2Configuration()

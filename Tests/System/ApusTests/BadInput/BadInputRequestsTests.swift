@@ -218,7 +218,7 @@ import Testing
 
     @Test(
         "What is too large is refused as etcd 3.5.1 refuses it",
-        arguments: [[], ["--max-request-bytes", "10000", "--max-txn-ops", "3"]])
+        arguments: [["--max-request-bytes", "10000", "--max-txn-ops", "3"], []].prefix(Search.count(1, of: 2)))
     func sizes(flags: [String]) async throws {
         let theirs = try await Self.answers(of: .etcd(), flags: flags)
         let ours = try await Self.answers(of: .apus(), flags: flags)

@@ -9,15 +9,15 @@ import Testing
     init() throws { sample = try SampleDirectory() }
 
     @Test(
-        arguments: [
+        arguments: ([
             ("format-1/shop-data", nil, false), ("format-2/shop-data", 14, false), ("format-2/shop-shards", 38, false),
             ("format-2/shop-backup", nil, false), ("format-2/shop-shards", 38, true),
-        ] as [(String, Int?, Bool)])
+        ] as [(String, Int?, Bool)]).prefix(Search.count(4, of: 5)))
     func `a released shop opens whole`(name: String, mails: Int?, upgrading: Bool) async throws {
         try await check(name, mails: mails, arguments: upgrading ? ["--upgrade-data"] : [])
     }
 
-    @Test(.tags(.system), arguments: [false, true])
+    @Test(.tags(.system), arguments: [true, false].prefix(Search.count(1, of: 2)))
     func `a released shop on PostgreSQL opens whole`(upgrading: Bool) async throws {
         try await check("format-2/shop-postgres", mails: 14, arguments: upgrading ? ["--upgrade-data"] : [])
     }

@@ -46,7 +46,7 @@ extension LiveTests {
             }
         }
 
-        @Test(.timeLimit(.minutes(5)), arguments: ["move", "restore"])
+        @Test(.timeLimit(.minutes(5)), arguments: ["restore", "move"].prefix(Search.count(1, of: 2)))
         func `the data of the first release gets to PostgreSQL whole`(by command: String) async throws {
             let (server, folder) = (try await PostgresServer.shared, try TemporaryDirectory())
             let url = try await server.newDatabase()

@@ -86,7 +86,7 @@ struct OrderStepsTests {
     @Test(arguments: [0, 2, 5, 9])
     func theBooksAreRightWhateverTheNetworkDoes(faultsInTen: Int) async throws {
         var ends: Set<Order.Status> = []
-        for seed in 0..<Search.count(100, of: 400) {
+        for seed in 0..<Search.count(40, of: 400) {
             let run = try await begin(seed: UInt64(seed), faultsInTen: faultsInTen)
             try await drive(run, isTCC: seed.isMultiple(of: 2))
             run.peers.deliverLateCalls()
