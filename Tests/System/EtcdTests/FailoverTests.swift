@@ -23,7 +23,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(3)))
+    @Test(.tags(.prove), .timeLimit(.minutes(3)))
     func norWhereTheMembersAreOurs() async throws {
         try await Self.survive(EtcdServer(.apus(), count: 3), kills: Search.count(2, of: 3))
     }

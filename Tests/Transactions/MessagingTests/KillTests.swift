@@ -10,7 +10,7 @@ import Testing
 
 @Suite(.tags(.system, .heavy), .serialized) struct KillTests {
     /// From an outbox in PostgreSQL to an inbox in SQLite, by two publishers and two consumers.
-    @Test(arguments: Engine.clustered + [.remote, .rabbitMQ])
+    @Test(arguments: ([.remote, .rabbitMQ] + Engine.clustered).prefix(Search.count(1, of: .max)))
     func `whoever is killed, each message has its effect once, and in the order of its key`(engine: Engine) async throws
     {
         let (kills, total) =

@@ -5,7 +5,7 @@ import TestTiers
 import Testing
 
 /// Each step needs a node of the newest RabbitMQ, so they share two.
-@Suite(.tags(.system), .timeLimit(.minutes(15))) struct RabbitNodeTests {
+@Suite(.tags(.prove), .timeLimit(.minutes(15))) struct RabbitNodeTests {
     private let topic = Topic("orders", partitions: 2)
     private let group = ConsumerGroup("mail", topic: "orders")
 

@@ -6,7 +6,7 @@ import TestTiers
 import Testing
 
 @Suite(.tags(.system, .heavy)) struct FailoverTests {
-    @Test(arguments: [RedisDeployment.Kind.sentinel, .cluster])
+    @Test(arguments: [RedisDeployment.Kind.sentinel, .cluster].prefix(Search.count(1, of: 2)))
     func `caches, locks and limits go on through a failover, and then pass every check`(kind: RedisDeployment.Kind)
         async throws
     {

@@ -9,11 +9,11 @@ import Testing
 @testable import shop
 
 extension LiveTests {
-    @Suite(.tags(.system)) struct ShopSitesTests {
+    @Suite(.tags(.prove)) struct ShopSitesTests {
         /// There are ten.
         private static let print = "first-light-print"
 
-        @Test(.tags(.prove), .timeLimit(.minutes(5)))
+        @Test(.timeLimit(.minutes(5)))
         func `a released shop, one on PostgreSQL and one with shards in the mesh are one shop`() async throws {
             let url = try await PostgresServer.shared.newDatabase()
             let sites = try await LiveSites(environments: [
@@ -123,7 +123,7 @@ extension LiveTests {
             #expect(try await sites.audit().contains("order \(lost.id) (confirmed"))
         }
 
-        @Test(.tags(.prove), .timeLimit(.minutes(5)))
+        @Test(.timeLimit(.minutes(5)))
         func `a partitioned site reshards, and after a restore writes off only the order that it lost`() async throws {
             let sites = try await LiveSites(environments: ["a": ["SHOP_PARTITIONED": "1"]])
             try await sites.start()
@@ -160,7 +160,7 @@ extension LiveTests {
             #expect(!losses.isEmpty && losses.allSatisfy { $0.contains(lost.id) })
         }
 
-        @Test(.tags(.prove), .enabled(if: Search.isWhole), .timeLimit(.minutes(5)))
+        @Test(.enabled(if: Search.isWhole), .timeLimit(.minutes(5)))
         func `idle sites fetch nothing, show current carts, and wake up for an order and for a command`() async throws {
             let sites = try await LiveSites()
             try await sites.start()
@@ -186,7 +186,7 @@ extension LiveTests {
         }
 
         /// One order runs at a time, and two slow ones are ahead of it. After the restore the first may wait for its lease; the second holds it up.
-        @Test(.tags(.prove), .timeLimit(.minutes(5)))
+        @Test(.timeLimit(.minutes(5)))
         func `an order that a backup has as waiting, and other sites as confirmed, keeps its pieces`() async throws {
             let sites = try await LiveSites()
             try await sites.start()
