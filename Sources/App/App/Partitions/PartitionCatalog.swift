@@ -3,16 +3,6 @@ import Foundation
 
 /// The partitions of an application, and the assignment of slots to them. The first partition stores it.
 struct PartitionCatalog: Codable, Sendable, Equatable {
-    struct Member: Codable, Sendable, Equatable {
-        let number: Int
-        /// A `DataLocation.secretText`, or nil for the location of the first partition.
-        var address: String?
-
-        func location(first: DataLocation) throws -> DataLocation {
-            try address.map { try DataLocation($0, from: "partition \(number)") } ?? first
-        }
-    }
-
     /// Distinguishes this installation's partitions from those of any other.
     var identity: String = UUID().uuidString
     /// The names of the partitioned components.

@@ -1,5 +1,3 @@
-import ApusText
-
 extension DataLayout {
     private static let pollInterval: Duration = .milliseconds(100)
     private static let pollsPerReport: Int = 10
@@ -27,21 +25,6 @@ extension DataLayout {
             report("Partition \(member.number) was removed. " + (await remains(of: member, in: partitions)))
         }
         report("The resharding is complete. \(result)")
-    }
-
-    /// Returns a table with the location, slots, epoch and progress of each partition, including unreachable ones.
-    ///
-    /// - Throws: `AppError` if the data is not partitioned; `SQLError` if the first partition is unreachable.
-    public func describePartitions(_ settings: DataSettings) async throws -> String {
-        let partitions = try await PartitionSet(existing: self, settings: settings)
-        defer { partitions.control.close() }
-        let rows: [[String]] = try await partitions.catalog.members.mapConcurrently { member in
-            let status = await PartitionObserver(member, of: partitions).status(in: partitions.catalog)
-            let figures: [String] = [status.slots?.description ?? "-", status.epoch?.description ?? "-"]
-            return [String(status.number), status.location] + figures + [status.progress]
-        }
-        let header: [String] = ["PARTITION", "LOCATION", "SLOTS", "EPOCH", "STATE"]
-        return TextTable.lines([header] + rows, textColumns: header.count).joined(separator: "\n")
     }
 
     private func follow(_ catalog: PartitionCatalog, of partitions: PartitionSet, report: (String) -> Void) async throws
