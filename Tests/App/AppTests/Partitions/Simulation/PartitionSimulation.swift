@@ -1,5 +1,3 @@
-import ApusPlacement
-
 @testable import ApusApp
 
 /// A sale during reshardings and faults. The product's cores decide, and the `Simulated…` types model the I/O around them.
@@ -16,7 +14,7 @@ struct PartitionSimulation {
 
     init(seed: UInt64, bug: SimulatedWorld.Bug? = nil) {
         world = SimulatedWorld(seed: seed, bug: bug)
-        cluster = SimulatedCluster(world)
+        cluster = SimulatedCluster(world, failover: SimulatedFailover(seed: seed))
     }
 
     /// Returns the first violation of an invariant.
@@ -46,7 +44,8 @@ struct PartitionSimulation {
         if world.fault(oneIn: 40) { cluster.leases.downUntil = world.now + world.draw(500, 8_000) }
         if world.fault(.drain, oneIn: 30) { world.pick(processes)?.isDraining = true }
         if world.fault(oneIn: 25) { world.pick(processes)?.staleUntil = world.now + world.draw(1_000, 15_000) }
-        guard world.hasFaults, !cluster.catalog.isResharding else { return }
+        cluster.failover.disturb(cluster, then: resume)
+        guard world.hasFaults, !cluster.catalog.isResharding, !cluster.failover.isLagging else { return }
         let others: [Int] = cluster.catalog.members.dropFirst().map(\.number)
         let removed: [Int] = others.filter { _ in world.draw(1, 4) <= others.count }
         let added: Int = others.count > 2 ? 0 : removed.isEmpty ? world.draw(1, 2) : world.draw(0, 1)
@@ -64,9 +63,18 @@ struct PartitionSimulation {
         send(row, id: id) { outcome in
             row.state = outcome == .soldOut || world.fault(oneIn: 2) ? .released : .sold
             send(row, id: id) { _ in
-                world.check(cluster.committed[id] == row, "order \(id) was acknowledged without a commit")
+                let isLost: Bool = cluster.failover.lostOrders.contains(id)
+                world.check(cluster.committed[id] == row || isLost, "order \(id) was acknowledged without a commit")
                 if outcome == .soldOut, row.quantity == 1 { cluster.activeBuyers -= 1 } else { idle(world.draw(0, 30)) }
             }
+        }
+    }
+
+    /// Repeats the last step of the orders that a failover has set back, as their sagas would.
+    private func resume(_ lost: [Int: SimulatedRow]) {
+        for (id, row) in lost.sorted(by: { $0.key < $1.key }) where row.state != .held {
+            cluster.activeBuyers += 1
+            send(row, id: id) { _ in cluster.activeBuyers -= 1 }
         }
     }
 
@@ -87,7 +95,7 @@ struct PartitionSimulation {
     /// Returns the reason why the cluster is not at rest.
     private func unrest(of processes: [SimulatedProcess]) -> String? {
         if world.hasFaults || cluster.catalog.isResharding { return "the resharding does not end" }
-        if cluster.activeBuyers > 0 { return "the sale does not end" }
+        if let reason = cluster.unfinishedSale { return reason }
         let served: [Int] = cluster.registry.filter(\.scope.isAlive).map(\.number).sorted()
         if served != cluster.catalog.members.map(\.number) { return "the running partitions are \(served)" }
         let loads: [Int] = processes.map(\.running.count).sorted()
@@ -95,9 +103,7 @@ struct PartitionSimulation {
     }
 
     private func checkEnd() {
-        let home: StockPool = cluster.storages[0].pool
-        world.check(cluster.sold == cluster.stock, "\(cluster.sold) of \(cluster.stock) units were sold")
-        world.check(home.totalSold == cluster.stock && home.unsold == 0, "the home's totals are wrong")
+        cluster.checkEndOfSale()
         for storage in cluster.storages {
             let slots: [Int] = cluster.catalog.goal.indices.filter { cluster.catalog.goal[$0] == storage.number }
             world.check(

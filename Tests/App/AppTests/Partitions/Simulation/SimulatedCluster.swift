@@ -48,6 +48,7 @@ final class SimulatedCluster {
     let world: SimulatedWorld
     let stock: Int64
     let leases: SimulatedLeases
+    let failover: SimulatedFailover
     var catalog: PartitionCatalog = PartitionCatalog(components: [])
     /// By number, including removed partitions.
     var storages: [SimulatedStorage] = [SimulatedStorage(1)]
@@ -59,8 +60,9 @@ final class SimulatedCluster {
     private(set) var committed: [Int: SimulatedRow] = [:]
     private var units: [SimulatedRow.State: Int64] = [:]
 
-    init(_ world: SimulatedWorld) {
+    init(_ world: SimulatedWorld, failover: SimulatedFailover) {
         self.world = world
+        self.failover = failover
         stock = Int64(world.draw(60, 300))
         leases = SimulatedLeases(world)
         catalog.origin = Array(repeating: 1, count: Self.slotCount)
@@ -70,6 +72,7 @@ final class SimulatedCluster {
     }
 
     var sold: Int64 { units[.sold, default: 0] }
+    var held: Int64 { units[.held, default: 0] }
 
     /// Returns the latest owner that matches. During faults, the caller may only know a former one.
     func route(_ matches: (SimulatedOwner) -> Bool) -> SimulatedOwner? {
@@ -86,11 +89,16 @@ final class SimulatedCluster {
     func write(_ row: SimulatedRow, id: Int, to storage: SimulatedStorage) {
         checkNoOtherServes(row.slot, than: storage)
         world.check(storage.rows[id] == committed[id], "a write of order \(id) was lost, and is repeated")
-        if let old = committed.updateValue(row, forKey: id) { units[old.state, default: 0] -= old.quantity }
-        units[row.state, default: 0] += row.quantity
+        setCommitted(row, id: id)
         storage.rows[id] = row
         storage.log?.append(id)
         if leases.isDown { world.count(.writeDuringOutage) }
+    }
+
+    func setCommitted(_ row: SimulatedRow?, id: Int) {
+        if let old = committed[id] { units[old.state, default: 0] -= old.quantity }
+        if let row { units[row.state, default: 0] += row.quantity }
+        committed[id] = row
     }
 
     func checkServing(_ slot: Int, at storage: SimulatedStorage) {
@@ -98,21 +106,6 @@ final class SimulatedCluster {
         world.check(
             committed.allSatisfy { $0.value.slot != slot || storage.rows[$0.key] == $0.value },
             "partition \(storage.number) lacks a write of slot \(slot)")
-    }
-
-    func checkUnits() {
-        let home: StockPool = storages[0].pool
-        var total: Int64 = sold + units[.held, default: 0] + home.available
-        world.check(home.available >= 0, "the home has oversold")
-        for storage in storages.dropFirst() {
-            let number: Int = storage.number
-            let pool: StockPool = storage.pool
-            let lent: Int64 = home.lent(to: number) - pool.lent(to: number)
-            let returned: Int64 = (pool.reports[number]?.returned ?? 0) - (home.reports[number]?.returned ?? 0)
-            world.check(min(pool.available, lent, returned) >= 0, "partition \(number) has a negative balance")
-            if catalog.members.contains(where: { $0.number == number }) { total += pool.available + lent + returned }
-        }
-        world.check(total == stock, "there are \(total) units instead of \(stock)")
     }
 
     private func checkNoOtherServes(_ slot: Int, than storage: SimulatedStorage) {

@@ -75,6 +75,7 @@ struct SimulatedInventory {
     }
 
     private func apply(_ row: SimulatedRow, id: Int, mayTake: Bool) -> Outcome {
+        var row: SimulatedRow = row
         switch (storage.rows[id]?.state, row.state) {
         case (nil, .held):
             guard mayTake, storage.pool.available >= row.quantity else {
@@ -88,7 +89,10 @@ struct SimulatedInventory {
         case (.held, .released):
             storage.pool.reserved -= row.quantity
             storage.pool.available += row.quantity
-        case (nil, _): break
+        case (nil, _):
+            // Only a failover can lose a reservation, and its order then fails.
+            world.check(row.state == .released || cluster.failover.lostOrders.contains(id), "order \(id) was lost")
+            row.state = .released
         default: return .done
         }
         cluster.write(row, id: id, to: storage)
@@ -102,7 +106,7 @@ struct SimulatedInventory {
             return .unconfirmed
         }
         world.count(.soldOut)
-        world.check(cluster.stock - cluster.sold < quantity, "sold out with \(cluster.stock - cluster.sold) units left")
+        cluster.checkSoldOut(for: quantity)
         return .soldOut
     }
 

@@ -18,6 +18,7 @@ final class SimulatedWorld {
         case expiredLease, fencedCommit, failedTakeover, handover, writeDuringOutage, takeoverDuringMove
         case switchedSlot, movedReservation, finalChange, heldRequest, forwardedRequest, removedPartition
         case loan, returnedLoan, loanForOrder, soldOut
+        case failoverOfHome, failoverOfBorrower, ownerSurvivesFailover
     }
 
     /// Any step can be interrupted, but those of takeovers and moves more often, because they are rare.

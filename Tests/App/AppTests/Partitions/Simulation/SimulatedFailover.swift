@@ -1,0 +1,102 @@
+import ApusPlacement
+
+@testable import ApusApp
+
+/// The fault "one database loses its last commits": a standby that lags takes the place of a partition's server.
+///
+/// It strikes once in every third seed, between two reshardings. An owner whose epoch is lost stops immediately, so the model has no
+/// paused owner whose epoch is issued again.
+final class SimulatedFailover {
+    /// The contents of a partition's server at one moment. Partition 1's server also has the catalog.
+    private struct Snapshot {
+        let fences: [(epoch: Int, writers: [Int])]
+        let slots: [Int: SlotState]
+        let pool: StockPool
+        let rows: [Int: SimulatedRow]
+        let log: [Int]?
+        let cursors: [Int: Int]
+        let queuedUntil: Int
+        let catalog: PartitionCatalog
+
+        init(of storage: SimulatedStorage, catalog: PartitionCatalog) {
+            fences = [storage.control, storage.inventory].map { ($0.epoch, $0.writers) }
+            slots = storage.slots
+            pool = storage.pool
+            rows = storage.rows
+            log = storage.log
+            cursors = storage.cursors
+            queuedUntil = storage.queuedUntil
+            self.catalog = catalog
+        }
+
+        func restore(_ storage: SimulatedStorage, in cluster: SimulatedCluster) {
+            for (fence, saved) in zip([storage.control, storage.inventory], fences) {
+                fence.epoch = saved.epoch
+                fence.writers = saved.writers
+            }
+            storage.slots = slots
+            storage.pool = pool
+            storage.rows = rows
+            storage.log = log
+            storage.cursors = cursors
+            storage.queuedUntil = queuedUntil
+            if storage.number == 1 { cluster.catalog = catalog }
+        }
+    }
+
+    private static let maxLag: Int = 12_000
+
+    /// The partition whose server has failed over.
+    private(set) var victim: Int?
+    /// The orders of which a commit was lost.
+    private(set) var lostOrders: Set<Int> = []
+    /// Whether a standby has begun to lag, and is not promoted yet.
+    private(set) var isLagging: Bool = false
+    private let isEnabled: Bool
+
+    init(seed: UInt64) {
+        isEnabled = seed.isMultiple(of: 3)
+    }
+
+    /// Call it once a second. `then` runs after the failover, with the last version of each row that has lost a commit.
+    func disturb(_ cluster: SimulatedCluster, then: @escaping ([Int: SimulatedRow]) -> Void) {
+        let world: SimulatedWorld = cluster.world
+        let members: [Int] = cluster.catalog.members.map(\.number)
+        guard isEnabled, victim == nil, !isLagging, !cluster.catalog.isResharding, members.count > 1,
+            world.now + Self.maxLag < SimulatedWorld.faultsEnd,
+            let number = world.draw(0, 1) == 0 ? 1 : world.pick(Array(members.dropFirst()))
+        else { return }
+        isLagging = true
+        let storage: SimulatedStorage = cluster.storages[number - 1]
+        let snapshot = Snapshot(of: storage, catalog: cluster.catalog)
+        world.after(world.draw(100, Self.maxLag)) { [self] in
+            isLagging = false
+            victim = number
+            world.count(number == 1 ? .failoverOfHome : .failoverOfBorrower)
+            let lost: [Int: SimulatedRow] = promote(snapshot, of: storage, in: cluster)
+            lostOrders = Set(lost.keys)
+            then(lost)
+        }
+    }
+
+    private func promote(_ snapshot: Snapshot, of storage: SimulatedStorage, in cluster: SimulatedCluster)
+        -> [Int: SimulatedRow]
+    {
+        // A version that another server has too is not lost.
+        let lost: [Int: SimulatedRow] = storage.rows.filter { id, row in
+            snapshot.rows[id] != row && cluster.committed[id] == row
+                && cluster.storages.allSatisfy { $0 === storage || $0.rows[id] != row }
+        }
+        snapshot.restore(storage, in: cluster)
+        for id in lost.keys { cluster.setCommitted(storage.rows[id], id: id) }
+        let restarts: Bool = cluster.world.draw(0, 1) == 0
+        for owner in cluster.registry where owner.storage === storage && owner.scope.isAlive {
+            if restarts || owner.epoch > storage.control.epoch {
+                owner.process.stop(owner)
+            } else {
+                cluster.world.count(.ownerSurvivesFailover)
+            }
+        }
+        return lost
+    }
+}
