@@ -39,13 +39,17 @@ struct PartitionPlacement: Sendable {
         if try copy.tables(connection).contains(PartitionFence.table) {
             try connection.execute("UPDATE apus_partition SET identity = \(identity)")
         }
+        guard copy.isControl else { return }
+        // The old addresses may have passwords, which must not stay in free pages.
+        if !copy.isOnServer { _ = try connection.query("PRAGMA secure_delete = ON") }
+        if try copy.tables(connection).contains(PartitionSnapshot.catalogTable) {
+            try connection.execute("DELETE FROM \(raw: PartitionSnapshot.catalogTable)")
+        }
         guard copy.hasCatalog, var catalog = try PartitionCatalog.read(connection) else { return }
         catalog.identity = identity
         for index in catalog.members.indices {
             catalog.members[index].address = locations[catalog.members[index].number]?.secretText
         }
-        // The old addresses may have passwords, which must not stay in free pages.
-        if !copy.isOnServer { _ = try connection.query("PRAGMA secure_delete = ON") }
         try catalog.write(connection)
     }
 }

@@ -50,8 +50,8 @@ public final class ComponentDatabase: SQLDatabase {
         let body = Self.bindingCaller(body)
         guard let fence else { return try await following { try await $0.transaction(body) } }
         return try await following { database in
-            try await database.transaction { connection in
-                try fence.check(connection)
+            try await database.transaction { [location] connection in
+                try fence.check(at: location, connection)
                 return try body(connection)
             }
         }

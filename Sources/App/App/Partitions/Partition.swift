@@ -28,6 +28,7 @@ public final class Partition: Sendable {
     /// What its hosts put into the registry. As `ServiceClientSettings.partition`, it keeps calls within the partition.
     public let announcement: PartitionAnnouncement
     let state: Locked<State>
+    let logger: Logger
 
     init(
         _ number: Int, of set: PartitionSet, fence: PartitionFence, stored: [StoredDatabase], slots: [Int: SlotState],
@@ -38,6 +39,7 @@ public final class Partition: Sendable {
         self.set = set
         self.fence = fence
         self.stored = stored
+        self.logger = logger
         control = opened[0]
         databases = Dictionary(uniqueKeysWithValues: zip(stored.map(\.schema.name), opened))
         announcement = PartitionAnnouncement(
@@ -55,7 +57,9 @@ public final class Partition: Sendable {
     public var isBeingRemoved: Bool { !self.set.catalog.goal.contains(number) }
 
     /// Whether it is being removed and serves no key any more, so that it must return whatever it has borrowed.
-    public var isVacated: Bool { isBeingRemoved && !slots.values.contains(where: \.isServed) }
+    ///
+    /// Once it is true, no cancellation brings a key back.
+    public var isVacated: Bool { isBeingRemoved && !slots.values.contains(where: \.isAnnounced) }
 
     /// Whether slots are moving in or out. The tables then also have rows of keys that the partition does not serve.
     public var isMoving: Bool { slots.values.contains { $0 != .owned } }
@@ -146,12 +150,19 @@ public final class Partition: Sendable {
     }
 
     /// Commits the state of some slots, and then acts on it. After an error the stored state is in doubt, so the owner restarts.
-    func store(_ new: SlotState?, of slots: Set<Int>) async throws {
+    ///
+    /// - Parameter extra: runs in the same transaction.
+    func store(
+        _ new: SlotState?, of slots: Set<Int>, extra: @escaping @Sendable (any SQLConnection) throws -> Void = { _ in }
+    ) async throws {
         guard !slots.isEmpty else { return }
         do {
             // A cancelled caller must not leave the slots frozen.
             try await Task.detached { [control] in
-                try await control.transaction { try SlotState.write(new, of: slots, $0) }
+                try await control.transaction { connection in
+                    try SlotState.write(new, of: slots, connection)
+                    try extra(connection)
+                }
             }.value
         } catch {
             fence.lost.send()

@@ -3,6 +3,8 @@ import Foundation
 
 /// The partitions of an application, and the assignment of slots to them. The first partition stores it.
 struct PartitionCatalog: Codable, Sendable, Equatable {
+    static let table: String = "apus_partition_catalog"
+
     /// Distinguishes this installation's partitions from those of any other.
     var identity: String = UUID().uuidString
     /// The names of the partitioned components.
@@ -17,14 +19,18 @@ struct PartitionCatalog: Codable, Sendable, Equatable {
     var origin: [Int] = Array(repeating: 1, count: PartitionRoute.slotCount)
     /// The partition of each slot after it.
     var goal: [Int] = Array(repeating: 1, count: PartitionRoute.slotCount)
+    /// The version in which the latest resharding began; nil if release 0.2.0 has written the catalog since.
+    var startVersion: Int?
+    /// Nil unless the current resharding was cancelled.
+    var cancellation: Cancellation?
 
-    var isResharding: Bool { origin != goal }
+    var isResharding: Bool { origin != goal || cancellation != nil }
 
     /// Returns nil if the data is not partitioned yet.
-    static func read(_ connection: any SQLConnection) throws -> PartitionCatalog? {
-        guard let text: String = try connection.queryValue("SELECT catalog FROM apus_partition_catalog") else {
-            return nil
-        }
+    static func read(_ connection: any SQLConnection) throws -> PartitionCatalog? { try read(from: table, connection) }
+
+    static func read(from table: String, _ connection: any SQLConnection) throws -> PartitionCatalog? {
+        guard let text: String = try connection.queryValue("SELECT catalog FROM \(raw: table)") else { return nil }
         guard let catalog = try? JSONDecoder().decode(Self.self, from: Data(text.utf8)),
             catalog.origin.count == PartitionRoute.slotCount, catalog.goal.count == PartitionRoute.slotCount
         else { throw SQLError(.corrupt, "the catalog of the partitions is damaged") }
@@ -37,9 +43,17 @@ struct PartitionCatalog: Codable, Sendable, Equatable {
         guard try Self.read(connection)?.version ?? version == version else { return false }
         var next = self
         next.version += 1
-        let text = String(decoding: try JSONEncoder().encode(next), as: UTF8.self)
-        try connection.execute("DELETE FROM apus_partition_catalog")
-        try connection.execute("INSERT INTO apus_partition_catalog (catalog) VALUES (\(text))")
+        try next.replace(in: Self.table, connection)
         return true
+    }
+
+    /// Returns whether this is a later version of the same installation's catalog.
+    func succeeds(_ other: PartitionCatalog) -> Bool { identity == other.identity && version > other.version }
+
+    /// Stores this version unchanged, whatever the table has.
+    func replace(in table: String, _ connection: any SQLConnection) throws {
+        let text = String(decoding: try JSONEncoder().encode(self), as: UTF8.self)
+        try connection.execute("DELETE FROM \(raw: table)")
+        try connection.execute("INSERT INTO \(raw: table) (catalog) VALUES (\(text))")
     }
 }

@@ -74,12 +74,18 @@ final class PartitionSet: Sendable {
         }
     }
 
-    /// Reads the catalog again.
+    /// Remembers a catalog that a partition has stored, if it is newer than the known one.
+    func learn(_ copy: PartitionCatalog) { known.withLock { if copy.succeeds($0) { $0 = copy } } }
+
+    /// Reads the catalog again. If the first partition has lost versions that this process knows, it gets the latest back.
     @discardableResult
     func refresh() async throws -> PartitionCatalog {
-        let found = try await control.read { try PartitionCatalog.read($0) }
+        let before: PartitionCatalog = catalog
+        guard let found = try await control.read({ try PartitionCatalog.read($0) }) else { return catalog }
+        if before.succeeds(found) { try await giveBack(before) }
         return known.withLock { known in
-            if let found, found.version > known.version { known = found }
+            // A lost version may have been written again with another content.
+            if found.version > known.version || found.version == known.version && known == before { known = found }
             return known
         }
     }

@@ -9,7 +9,7 @@ struct SlotGate: Sendable {
         case wait(Duration)
         /// Another partition has the slot; nil if it is not known which.
         case redirect(Int?)
-        /// The slot's move has stalled.
+        /// The slot is stopped, or its move has stalled.
         case reject
     }
 
@@ -30,6 +30,7 @@ struct SlotGate: Sendable {
     /// - Parameter isForwarded: whether another partition has sent the work here.
     mutating func enter(_ slot: Int, isForwarded: Bool, waited: Duration) -> Decision {
         guard let state = states[slot] else { return .redirect(nil) }
+        guard state != .stopped else { return .reject }
         if frozen.contains(slot) || state.phase == .arriving && isForwarded {
             return waited < Self.maxWait ? .wait(Self.maxWait - waited) : .reject
         }

@@ -7,9 +7,10 @@ struct ReshardCommand: AsyncParsableCommand {
         abstract: "Add or remove partitions while the shop runs.",
         discussion: """
             The shop must have been started with --partitioned. Its processes move the buyers, and this command prints \
-            their progress. If it is interrupted, they continue; run it without --add, --remove and --to to resume.
+            their progress. If it is interrupted, they continue; run it without --add, --remove and --to to resume. \
+            --cancel ends a resharding where it is, also if a new server is lost.
 
-            Exit status: 0 if all buyers have moved; 1 if not (one line says why); 64 for an invalid flag.
+            Exit status: 0 if all buyers have moved, or the cancellation is complete; 1 if not (one line says why); 64 for an invalid flag.
             """)
 
     @OptionGroup var change: ReshardOptions

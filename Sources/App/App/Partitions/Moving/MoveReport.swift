@@ -1,13 +1,16 @@
 import ApusRuntime
 import Foundation
 
-/// The progress that an owner stores in its control database during a resharding. Only the commands read it.
+/// The progress that an owner stores in its control database during a resharding. It is first written when
+/// the owner has ended all work on earlier versions of the catalog.
 struct MoveReport: Codable, Sendable {
     static let interval: Duration = .milliseconds(500)
     private static let maxAgeMilliseconds: Int64 = 10_000
 
     /// The version of the catalog.
     let version: Int
+    /// Nil from an owner of release 0.2.0, which knows neither cancellations nor generations.
+    var format: Int? = 2
     var writtenAtMilliseconds: Int64 = 0
     /// The number of IDs that this owner has scanned at its sources.
     var scanned: Int = 0

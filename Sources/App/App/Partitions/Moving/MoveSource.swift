@@ -49,6 +49,8 @@ actor MoveSource {
 
     private func handle(_ request: MoveRequest, _ transfer: SlotTransfer) async throws -> MoveRequest.Response {
         try partition.checkLocation()
+        if transfer.isSourceBehind(partition.slots, on: request) { throw partition.restartForRepair() }
+        try await offerAgain(transfer.askedAgain(partition.slots, on: request), transfer)
         let leaving: Set<Int> = transfer.becomingLeaving(partition.slots)
         if !leaving.isEmpty {
             try await checkObstacles()
@@ -58,7 +60,12 @@ actor MoveSource {
         try await partition.store(transfer.state(.gone), of: transfer.becomingGone(partition.slots, on: request))
 
         var response = MoveRequest.Response()
-        if request.release.isEmpty { response.published = try await published(of: request.arrived) }
+        if request.release.isEmpty {
+            // The target never mentions published slots again, and begins to rely on the log, so no former owner may respond.
+            try await partition.verify()
+            response.published = try await published(of: request.arrived)
+            response.lost = transfer.lost(partition.slots, on: request)
+        }
         let frozen = try await freeze(transfer.becomingLeft(partition.slots, on: request), delay: request.delay)
         response.left = frozen.union(transfer.slots(.left, in: partition.slots))
         guard !response.left.isEmpty else { return response }
@@ -67,6 +74,14 @@ actor MoveSource {
         try await partition.store(transfer.state(.left), of: frozen)
         _ = try await barrier
         return response
+    }
+
+    /// Releases slots once more to a target that has lost the commits with which it took them.
+    private func offerAgain(_ slots: Set<Int>, _ transfer: SlotTransfer) async throws {
+        guard !slots.isEmpty else { return }
+        let states: [Int: SlotState] = try await partition.set.snapshot(of: transfer.target).states
+        let missing: Set<Int> = slots.intersection(transfer.slots(.arriving, in: states))
+        try await partition.store(transfer.state(.left), of: missing, reporting: .recopied)
     }
 
     private func freeze(_ slots: Set<Int>, delay: Duration) async throws -> Set<Int> {
@@ -98,8 +113,6 @@ actor MoveSource {
 
     private func published(of slots: Set<Int>) async throws -> Set<Int> {
         guard !slots.isEmpty else { return [] }
-        // The target never mentions these slots again, so a former owner must not respond for one that still has them as `left`.
-        try await partition.verify()
         let current: [ClosedRange<Int64>?] = try await partition.outboxPositions()
         for slot in slots where outboxes[slot] == nil { outboxes[slot] = current }
         return slots.filter { slot in

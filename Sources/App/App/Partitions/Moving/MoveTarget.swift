@@ -2,12 +2,17 @@
 struct MoveTarget {
     /// With no more log entries than this in a round, the copy is close enough for a switch.
     private static let closeLag: Int = 20
+    /// The interval of the requests while a cancellation is being decided.
+    private static let haltedInterval: Duration = .milliseconds(200)
 
     private let partition: Partition
     private let transfer: SlotTransfer
+    private let startVersion: Int
     private let send: (MoveRequest) async throws -> MoveRequest.Response
     private var opened: [StoredDatabase] = []
     private var copies: [ComponentCopy] = []
+    /// The value of `readHistory` before the source last confirmed that it logs changes.
+    private var history: String = ""
     /// Whether the source logs changes, and no slot is known to wait for a request.
     private var isInSync: Bool = false
     private var pace: ReleasePace = ReleasePace()
@@ -15,11 +20,12 @@ struct MoveTarget {
     private(set) var scanned: Int = 0
 
     init(
-        _ partition: Partition, _ transfer: SlotTransfer,
+        _ partition: Partition, _ transfer: SlotTransfer, startVersion: Int?,
         send: @escaping (MoveRequest) async throws -> MoveRequest.Response
     ) {
         self.partition = partition
         self.transfer = transfer
+        self.startVersion = startVersion ?? 0
         self.send = send
     }
 
@@ -30,10 +36,23 @@ struct MoveTarget {
     mutating func step() async throws {
         scanned = 0
         do {
-            try await partition.store(transfer.state(.arriving), of: transfer.becomingArriving(partition.slots))
-            if !isInSync || arriving.isEmpty { try await synchronize(transfer.request(partition.slots)) }
+            let new: Set<Int> = transfer.becomingArriving(partition.slots)
+            if !new.isEmpty { try await discardCopy() }
+            try await partition.store(transfer.state(.arriving), of: new)
+            if !isInSync, !arriving.isEmpty {
+                let current: String = try await readHistory()
+                if current != history { copies = [] }
+                history = current
+            }
+            if !isInSync || arriving.isEmpty || transfer.isHalted {
+                try await synchronize(transfer.request(partition.slots))
+            }
+            if transfer.isHalted { return try await Task.sleep(for: Self.haltedInterval) }
             guard !arriving.isEmpty else {
                 if isFinished { return }
+                if transfer.slots(.arrived, in: partition.slots).isEmpty {
+                    throw AppError("some are stopped; see `\(partition.set.layout.application) partitions`")
+                }
                 throw AppError("partition \(transfer.source) has not yet published the events in its outbox")
             }
             guard try await catchUp() else { return }
@@ -72,6 +91,7 @@ struct MoveTarget {
     private mutating func synchronize(_ request: MoveRequest) async throws {
         let response: MoveRequest.Response = try await send(request)
         if !request.release.isEmpty { pace.record(response) }
+        try await partition.stop(transfer.becomingStopped(partition.slots, on: response))
         let released: Set<Int> = transfer.becomingArrived(partition.slots, on: response)
         do {
             try await take(released)
@@ -90,13 +110,55 @@ struct MoveTarget {
     private mutating func take(_ released: Set<Int>) async throws {
         guard !released.isEmpty else { return }
         try await open().mapConcurrently { [arriving] in try await $0.complete(released, arriving: arriving) }
-        try await partition.store(transfer.state(.arrived), of: released)
+        guard try await readHistory() == history else {
+            throw AppError("the server of partition \(transfer.source) has restarted, so the copy begins again")
+        }
+        try await partition.store(transfer.state(.arrived), of: released, generation: transfer.version)
+    }
+
+    /// Returns a text that changes whenever the source's log may have lost entries that the copy has applied.
+    private mutating func readHistory() async throws -> String {
+        if opened.isEmpty { opened = try await partition.set.open(transfer.source, for: .maintenance) }
+        var servers: [StoredDatabase] = []
+        for stored in opened where !servers.contains(where: { $0.location == stored.location }) {
+            servers.append(stored)
+        }
+        var parts: [String] = [String(startVersion)]
+        for stored in servers { parts.append(String(try await PartitionFence.start(of: stored) ?? 0)) }
+        return parts.joined(separator: " ")
+    }
+
+    /// Begins the copy again unless it was made from `history`. One that release 0.2.0 has begun is taken on trust.
+    private mutating func checkHistory() async throws {
+        let stored: String? = try await partition.control
+            .query("SELECT history FROM apus_partition_sources WHERE source = \(transfer.source)").first?.decode(at: 0)
+        guard stored != history else { return }
+        if stored != nil { try await discardCopy() }
+        try await store(history: history)
+    }
+
+    private mutating func discardCopy() async throws {
+        copies = []
+        // No history is empty, so an interrupted attempt is repeated.
+        if !arriving.isEmpty { try await store(history: "") }
+        try await partition.discardCopies(of: arriving)
+        try await partition.forEachComponent { [source = transfer.source] in
+            try await $1.execute("DELETE FROM apus_partition_cursors WHERE source = \(source)")
+        }
+        try await partition.control.execute("DELETE FROM apus_partition_sources WHERE source = \(transfer.source)")
+    }
+
+    private func store(history: String) async throws {
+        try await partition.control.execute(
+            """
+            INSERT INTO apus_partition_sources (source, history) VALUES (\(transfer.source), \(history))
+            ON CONFLICT (source) DO UPDATE SET history = excluded.history
+            """)
     }
 
     private mutating func open() async throws -> [ComponentCopy] {
         guard copies.isEmpty else { return copies }
-        close()
-        opened = try await partition.set.open(transfer.source, for: .maintenance)
+        try await checkHistory()
         let source = try await PartitionRows(opened)
         let target = try await PartitionRows(partition.stored, of: partition)
         copies = try await Array(zip(source.components, target.components)).mapConcurrently { [transfer] in

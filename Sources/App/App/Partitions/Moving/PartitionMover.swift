@@ -1,3 +1,4 @@
+import ApusPrimitives
 import ServiceLifecycle
 
 /// Carries out the reshardings in the catalog for one partition, while this process owns it.
@@ -18,10 +19,11 @@ struct PartitionMover: Sendable {
                     id TEXT NOT NULL, name TEXT NOT NULL, slot BIGINT NOT NULL, PRIMARY KEY (id, name))
                 """,
                 "CREATE TABLE apus_partition_progress (report TEXT NOT NULL)",
-            ])
+            ]),
+        PartitionSnapshot.migration,
     ]
 
-    /// How often the catalog in memory is checked for a resharding.
+    /// How often the catalog in memory is checked for a change.
     private static let interval: Duration = .milliseconds(200)
 
     private let partition: Partition
@@ -31,12 +33,14 @@ struct PartitionMover: Sendable {
         self.partition = partition
         let logger: Logger = context.logger
         let source = MoveSource(partition, registry: context.store)
+        let done: Locked<PartitionCatalog?> = Locked(nil)
         let work = PeriodicWork(name: "resharding", pause: { Self.interval }, logger: logger) {
-            guard partition.set.catalog.isResharding else { return }
+            var catalog: PartitionCatalog = partition.set.catalog
+            guard done.withLock({ $0 != catalog }) else { return }
             // The copy in memory may be older than the slots that this owner has taken over.
-            let catalog: PartitionCatalog = try await partition.set.refresh()
-            guard catalog.isResharding else { return }
+            if catalog.isResharding || partition.isMoving { catalog = try await partition.set.refresh() }
             try await Resharding(catalog, at: partition, source: source, client: client, logger: logger).run()
+            done.withLock { [catalog] in $0 = catalog }
         }
         context.serve(Self.method) { await source.respond(to: $0) }
         context.run([work, PartitionMetrics(partition: partition)])

@@ -27,32 +27,53 @@ struct Resharding: Sendable {
         report = Locked(MoveReport(version: catalog.version))
     }
 
-    /// Returns when the catalog has a later version, and all work on this one has ended.
+    /// Returns when the catalog has changed and all work on this version has ended, or if this version needs no work.
     func run() async throws {
+        // The first partition can then get this version back for as long as any state depends on it.
+        try await partition.control.transaction { try catalog.replace(in: PartitionSnapshot.catalogTable, $0) }
+        try await partition.checkSlots(in: catalog)
+        guard catalog.isResharding || !strays.isEmpty else { return }
+        if catalog.isHalted {
+            let command: String = "\(partition.set.layout.application) reshard --cancel"
+            report.withLock { $0.problems["continue"] = "the resharding is halted until `\(command)` completes" }
+        }
         try await source.begin(catalog)
         try await withThrowingTaskGroup(of: Void.self) { tasks in
             defer { tasks.cancelAll() }
             tasks.addTask { try await work() }
+            for target in catalog.targets(of: partition.number) { tasks.addTask { try await compare(with: target) } }
             tasks.addTask {
-                while true {
+                while catalog.isResharding {
                     let current: MoveReport = report.withLock { $0 }
                     try? await partition.control.transaction { try current.write($0) }
                     try await Task.sleep(for: MoveReport.interval)
                 }
             }
-            try await wait { partition.set.catalog.version != catalog.version }
+            try await wait { partition.set.catalog != catalog }
         }
     }
 
+    private var strays: StraySlots { StraySlots(of: partition.number, partition.slots, in: catalog) }
+
     private func work() async throws {
+        try await partition.store(.owned, of: strays.kept, generation: catalog.version)
+        try await retrying("delete outdated rows") { try await partition.drop(strays.gone) }
+        // Requests wait for the slots that have left their source, so these do not wait for the deletion.
+        async let discarded: Void = retrying("delete the copies of a cancelled move") {
+            let copied: Set<Int> = strays.copied
+            try await partition.discardCopies(of: copied)
+            try await partition.store(nil, of: copied)
+        }
         let sources: Set<Int> = Set(catalog.movingSlots(to: partition.number).map { catalog.origin[$0] })
         try await Array(sources).mapConcurrently { try await pull(from: $0) }
+        try await discarded
+        guard !catalog.isHalted else { return }
         let given: Set<Int> = catalog.movingSlots(from: partition.number)
         try await wait { SlotTransfer.haveGone(given, partition.slots) }
         try await retrying("clean up") { try await cleanUp(given) }
         if !catalog.goal.contains(partition.number) { try await retrying("remove the partition", checkRemoval) }
         await source.finish()
-        guard partition.number == 1 else { return }
+        guard partition.number == 1, catalog.isResharding else { return }
         for number in catalog.participants where number != 1 {
             try await wait {
                 try await retrying("ask partition \(number) for its progress") {
@@ -63,8 +84,16 @@ struct Resharding: Sendable {
         try await retrying("end the resharding", end)
     }
 
+    /// A target that has finished sends no request, and may have been unreachable at this owner's takeover.
+    private func compare(with number: Int) async throws {
+        try await retrying("read the slots of partition \(number)") {
+            try await partition.checkSlots(in: catalog, others: [number: partition.set.snapshot(of: number)])
+        }
+    }
+
     private func pull(from number: Int) async throws {
-        var target = MoveTarget(partition, SlotTransfer(from: number, to: partition.number, in: catalog)) {
+        let transfer = SlotTransfer(from: number, to: partition.number, in: catalog)
+        var target = MoveTarget(partition, transfer, startVersion: catalog.startVersion) {
             try await send($0, to: number)
         }
         defer { target.close() }
@@ -75,13 +104,10 @@ struct Resharding: Sendable {
     }
 
     private func cleanUp(_ given: Set<Int>) async throws {
-        let gone: Set<Int> = given.intersection(partition.slots.keys)
-        if !gone.isEmpty {
-            try await ChangeCapture.set(isOn: false, in: partition)
-            try await partition.purge("apus_partition_changes", by: "sequence")
-            try await PartitionRows(partition.stored, of: partition).delete(gone)
-            try await partition.store(nil, of: gone)
-        }
+        // The source of a cancelled move has a log even if no slot has gone.
+        try await ChangeCapture.set(isOn: false, in: partition)
+        try await partition.purge("apus_partition_changes", by: "sequence")
+        try await partition.drop(given.intersection(partition.slots.keys))
         try await partition.purge("apus_partition_copies", by: "id")
         try await partition.purge("apus_partition_cursors", by: "source")
     }
@@ -102,7 +128,8 @@ struct Resharding: Sendable {
         var next: PartitionCatalog = catalog
         next.endResharding()
         if try await partition.control.transaction({ [next] in try next.write($0) }) {
-            logger.notice("the resharding is complete", metadata: ["partitions": "\(next.members.map(\.number))"])
+            let outcome: String = catalog.cancellation == nil ? "complete" : "cancelled"
+            logger.notice("the resharding is \(outcome)", metadata: ["partitions": "\(next.members.map(\.number))"])
         }
         try await partition.set.refresh()
     }

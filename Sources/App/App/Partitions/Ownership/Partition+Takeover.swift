@@ -17,19 +17,26 @@ extension Partition {
         let databases = try await set.open(number, for: .serving)
         do {
             var highest: Int64 = 0
+            var servers: [(location: DataLocation, start: Int64)] = []
             for stored in databases {
+                if !servers.contains(where: { $0.location == stored.location }),
+                    let start = try await PartitionFence.start(of: stored)
+                {
+                    servers.append((stored.location, start))
+                }
                 try await set.record.check(stored)
                 highest = max(highest, try await stored.fenceRow()?.epoch ?? 0)
             }
             try await confirm()
             let start = ContinuousClock.now
-            let fence = PartitionFence(epoch: highest + 1)
-            for stored in databases { try await raise(fence, in: stored) }
+            let fence = PartitionFence(epoch: highest + 1, servers: servers)
+            for stored in databases { try await evictingOwner(of: stored) { try fence.raise($0) } }
             for stored in databases { try await stored.migrate() }
             let slots = try await databases[0].database.read { try SlotState.read($0) }
             let partition = Partition(number, of: set, fence: fence, stored: databases, slots: slots, logger: logger)
             // The process may have paused since it raised the epoch.
             partition.state.withLock { $0.verified = start }
+            try await partition.repair()
             return partition
         } catch {
             for stored in databases { stored.close() }
@@ -37,18 +44,31 @@ extension Partition {
         }
     }
 
-    /// Checks that no other process has taken the partition over.
+    /// Checks that no other process has taken the partition over, and that its server has not failed over.
     func verify() async throws {
         let start = ContinuousClock.now
-        let stored: Int64? = try await control.query("SELECT owner_epoch FROM apus_partition").first?.decode(at: 0)
-        guard stored == epoch else {
+        let condition: SQLQuery = fence.violation(at: control.location)
+        guard try await !control.query("SELECT 1 FROM apus_partition WHERE NOT (\(condition))").isEmpty else {
             fence.lost.send()
             throw PartitionFence.error
         }
         state.withLock { $0.verified = max($0.verified, start) }
     }
 
-    private static func raise(_ fence: PartitionFence, in stored: StoredDatabase) async throws {
+    /// Makes any owner restart, and commits `body` at the same time. It is for commands, which hold no lease.
+    static func fenceOutOwner(
+        of control: StoredDatabase, _ body: @escaping @Sendable (any SQLConnection) throws -> Void = { _ in }
+    ) async throws {
+        try await evictingOwner(of: control) { connection in
+            try connection.execute("UPDATE apus_partition SET owner_epoch = owner_epoch + 1")
+            try body(connection)
+        }
+    }
+
+    /// Runs a transaction, for which a paused owner cannot make it wait.
+    private static func evictingOwner(
+        of stored: StoredDatabase, _ body: @escaping @Sendable (any SQLConnection) throws -> Void
+    ) async throws {
         try await withThrowingTaskGroup(of: Void.self) { tasks in
             defer { tasks.cancelAll() }
             // A paused owner keeps the write lock of a transaction that it has begun. Backups have another application name.
@@ -64,7 +84,7 @@ extension Partition {
                         """)
                 }
             }
-            try await stored.database.transaction { try fence.raise($0) }
+            try await stored.database.transaction(body)
         }
     }
 }

@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusPostgres
 import ApusPrimitives
 import ArgumentParser
 import ServiceLifecycle
@@ -22,7 +23,7 @@ final class PartitionedBank: Sendable {
     /// All that `reshard` has reported.
     var output: String { state.withLock { $0.output } }
 
-    init(onServer: Bool, isPartitioned: Bool = true) async throws {
+    init(onServer: Bool, isPartitioned: Bool = true, database: String? = nil) async throws {
         var accounts = DatabaseSchema(
             "accounts",
             creating: [
@@ -43,6 +44,7 @@ final class PartitionedBank: Sendable {
         receipts.partitioning?.migrations = Outbox.migrations
         var fixture = try await DataFixture([accounts, receipts], onServer: onServer)
         fixture.settings.isPartitioned = isPartitioned
+        if let database { fixture.settings.database = try PostgresAddress(database) }
         layout = fixture.layout
         settings = fixture.settings
         directory = fixture.directory

@@ -2,50 +2,75 @@ extension DataLayout {
     private static let pollInterval: Duration = .milliseconds(100)
     private static let pollsPerReport: Int = 10
 
-    /// Adds or removes partitions while the application runs, and returns when all slots have moved.
+    /// Adds or removes partitions while the application runs, or cancels that, and returns when all slots are at rest.
     ///
     /// The owners of the partitions do the work, so it continues if this call ends early. Repeating the call is harmless.
     ///
     /// - Parameter report: is called with each line of progress, including the reason of a stall.
-    /// - Throws: `AppError`, `SQLError` or `ValidationError` if the resharding cannot begin; afterwards only `CancellationError`.
+    /// - Throws: `AppError`, `SQLError` or `ValidationError` if the resharding cannot begin or be cancelled. Afterwards
+    ///   `CancellationError`, or `AppError` if another call has cancelled the resharding.
     public func reshard(_ settings: DataSettings, _ options: ReshardOptions, report: (String) -> Void) async throws {
         try options.validate()
         let partitions = try await PartitionSet(existing: self, settings: settings)
         defer { partitions.control.close() }
-        try await ReshardPlanner(partitions).submit(options, report: report)
+        if options.cancel {
+            try await ReshardCanceller(partitions).submit(acceptsLoss: options.acceptLoss, report: report)
+        } else if options.acceptLoss {
+            try await partitions.acceptLosses(report: report)
+            guard partitions.catalog.isResharding else { return report("No slot of a reachable partition is waiting.") }
+        } else {
+            try await ReshardPlanner(partitions, additions: options.add).submit(options, report: report)
+        }
         let catalog: PartitionCatalog = partitions.catalog
-        let result: String =
-            "The partitions are: \(Set(catalog.goal).sorted().map(String.init).joined(separator: ", "))."
-        guard catalog.isResharding else { return report("Nothing to do. \(result)") }
-        report(
-            "Moving \(catalog.movingSlots().count) of \(catalog.goal.count) slots. This continues if the command is "
-                + "interrupted; `\(application) reshard` follows it again.")
-        try await follow(catalog, of: partitions, report: report)
-        for member in catalog.members where !catalog.goal.contains(member.number) {
+        guard catalog.isResharding else { return report("Nothing to do. \(Self.list(catalog.goal))") }
+        let count: String = "\(catalog.movingSlots().count) of \(catalog.goal.count) slots"
+        let work: String =
+            catalog.cancellation?.isDecided == true ? "Undoing all moves except those of \(count)" : "Moving \(count)"
+        report("\(work). This continues if the command is interrupted; `\(application) reshard` follows it again.")
+        let last: PartitionCatalog = try await follow(catalog, of: partitions, report: report)
+        let result: [Int] = partitions.catalog.origin
+        for member in last.members where !result.contains(member.number) {
             report("Partition \(member.number) was removed. " + (await remains(of: member, in: partitions)))
         }
-        report("The resharding is complete. \(result)")
+        guard catalog.cancellation != nil || result == catalog.goal else {
+            throw AppError("another command has cancelled the resharding. \(Self.list(result))")
+        }
+        report("The resharding is \(catalog.cancellation == nil ? "complete" : "cancelled"). \(Self.list(result))")
     }
 
+    private static func list(_ homes: [Int]) -> String {
+        "The partitions are: \(Set(homes).sorted().map(String.init).joined(separator: ", "))."
+    }
+
+    /// Returns the last version of the catalog that was seen before the resharding ended.
     private func follow(_ catalog: PartitionCatalog, of partitions: PartitionSet, report: (String) -> Void) async throws
+        -> PartitionCatalog
     {
+        var last: PartitionCatalog = catalog
         let involved: [Int] = [1] + catalog.participants
-        let observers: [PartitionObserver] = catalog.members.filter { involved.contains($0.number) }
-            .map { PartitionObserver($0, of: partitions) }
+        var observers: [Int: PartitionObserver] = [:]
+        for member in catalog.members where involved.contains(member.number) {
+            observers[member.number] = PartitionObserver(member, of: partitions)
+        }
         var shown: [Int: String] = [:]
         for poll in 1... {
             try await Task.sleep(for: Self.pollInterval)
             // An outage shows in the status of the first partition.
             let refreshed = try? await Deadline.within(.seconds(5)) { try await partitions.refresh() }
             let current: PartitionCatalog = partitions.catalog
-            guard current.origin == catalog.origin, current.goal == catalog.goal else { return }
+            guard current.isResharding, current.startVersion == catalog.startVersion,
+                current.cancellation != nil || current.goal == catalog.goal
+            else { break }
+            last = current
             guard refreshed == nil || poll.isMultiple(of: Self.pollsPerReport) else { continue }
-            let statuses = try await observers.mapConcurrently { await $0.status(in: current) }
+            let statuses = try await observers.filter { current.members.map(\.number).contains($0.key) }
+                .sorted { $0.key < $1.key }.map(\.value).mapConcurrently { await $0.status(in: current) }
             try Task.checkCancellation()
             for status in statuses where shown.updateValue(status.progress, forKey: status.number) != status.progress {
                 report("Partition \(status.number): \(status.progress)")
             }
         }
+        return last
     }
 
     /// Names the databases of a removed partition. They are not dropped, because its last owner may still have them open.

@@ -17,12 +17,26 @@ public struct ReshardOptions: ParsableArguments, Sendable {
             valueName: "count"))
     public var to: Int?
 
+    /// Whether to cancel the resharding in progress. It excludes `add`, `remove` and `to`.
+    @Flag(help: "Cancel the resharding in progress. Slots that have switched stay where they are.")
+    public var cancel: Bool = false
+
+    /// Whether to go on without writes that were lost. It excludes `add`, `remove` and `to`.
+    @Flag(
+        help: ArgumentHelp(
+            "Serve the slots that were stopped after a failover, with the rows that remain.",
+            discussion: "With --cancel: give up an unreachable new partition, and the writes that it has taken."))
+    public var acceptLoss: Bool = false
+
     public init() {}
 
     /// - Throws: `ValidationError` for a number that is out of range, or flags that exclude each other.
     public func validate() throws {
         guard remove.allSatisfy({ $0 > 1 }) else {
             throw ValidationError("--remove: give a number from 2; partition 1 has the catalog, and cannot be removed")
+        }
+        guard !cancel && !acceptLoss || add.isEmpty && remove.isEmpty && to == nil else {
+            throw ValidationError("--cancel and --accept-loss cannot be combined with --add, --remove or --to")
         }
         guard let to else { return }
         guard add.isEmpty, remove.isEmpty else {

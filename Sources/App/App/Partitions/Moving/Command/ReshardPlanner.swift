@@ -5,13 +5,28 @@ import Foundation
 struct ReshardPlanner {
     private let partitions: PartitionSet
     private let catalog: PartitionCatalog
+    private let found: [Int: PartitionSnapshot]
     private let first: DataLocation
     private var layout: DataLayout { partitions.layout }
 
-    init(_ partitions: PartitionSet) {
+    /// Plans on the newest catalog that any partition has, including one at a location in `additions`.
+    ///
+    /// After a failover, the first partition may no longer know of a partition that has slots.
+    init(_ partitions: PartitionSet, additions: [String]) async throws {
         self.partitions = partitions
-        catalog = partitions.catalog
         first = partitions.firstLocation
+        for text in additions {
+            let location = try DataLocation(text, from: "--add")
+            // The checks of `submit` report a location that cannot be used.
+            let numbers: Set<Int> = (try? await Self.numbers(at: location, of: partitions.layout)) ?? []
+            for number in numbers.sorted() where number >= partitions.catalog.nextNumber {
+                if let copy = try? await partitions.snapshot(of: number, at: location).catalog {
+                    partitions.learn(copy)
+                }
+            }
+        }
+        found = try await partitions.survey(partitions.catalog.members.map(\.number))
+        catalog = try await partitions.refresh()
     }
 
     /// Changes nothing if the catalog already has the goal that the flags describe.
@@ -27,7 +42,11 @@ struct ReshardPlanner {
             locations.map(\.secretText) + Array(repeating: nil, count: max(0, count - current.count))
         guard !addresses.isEmpty || !removed.isEmpty else { return }
         guard !catalog.isResharding else {
-            throw AppError("another resharding is in progress; wait for it with `\(layout.application) reshard`")
+            throw AppError(
+                "another resharding is in progress; wait for it with `\(layout.application) reshard`, or add --cancel")
+        }
+        if let number = found.keys.sorted().first(where: { found[$0]?.states.values.contains(.stopped) == true }) {
+            throw AppError("partition \(number) has stopped slots; see `\(layout.application) partitions`")
         }
         guard current.count - removed.count + addresses.count <= PartitionCatalog.maxPartitions else {
             throw AppError.invalid("--add: there can be at most \(PartitionCatalog.maxPartitions) partitions")
@@ -35,7 +54,7 @@ struct ReshardPlanner {
         var next: PartitionCatalog = catalog
         next.beginResharding(adding: addresses, removing: removed)
 
-        // A resharding cannot be cancelled, so all that could block it is checked first.
+        // All that could block the resharding is checked before it begins.
         let models: [StoredDatabase] = try await partitions.open(1, for: .maintenance)
         defer { for stored in models { stored.close() } }
         try await PartitionRows(models).validate()
@@ -87,18 +106,22 @@ struct ReshardPlanner {
         }
     }
 
-    private func checkIsNotForeign(_ location: DataLocation) async throws {
+    /// Returns the numbers of the partitions after which databases at a location are named.
+    private static func numbers(at location: DataLocation, of layout: DataLayout) async throws -> Set<Int> {
         let names: [String]
         if case .directory(let url) = location {
-            try DataDirectory(layout, at: url, setting: "--add")
             names = try DiskFolder(path: url.path).names()
         } else {
             let server = try await StoredDatabase(layout.controlSchema, of: layout, at: location)
             defer { server.close() }
             names = try await server.database.read { try $0.strings("SELECT nspname FROM pg_namespace") }
         }
-        let numbers: [Int] = names.compactMap { $0.firstMatch(of: /[-_]p(\d+)(?:\.db)?$/).flatMap { Int($0.1) } }
-        for number in Set([1] + numbers) {
+        return Set(names.compactMap { $0.firstMatch(of: /[-_]p(\d+)(?:\.db)?$/).flatMap { Int($0.1) } })
+    }
+
+    private func checkIsNotForeign(_ location: DataLocation) async throws {
+        if case .directory(let url) = location { try DataDirectory(layout, at: url, setting: "--add") }
+        for number in try await Self.numbers(at: location, of: layout).union([1]) {
             let schema: DatabaseSchema = layout.partitionedSchemas[0].inPartition(number)
             guard let stored = try await StoredDatabase.existing(schema, of: layout, at: location) else { continue }
             defer { stored.close() }

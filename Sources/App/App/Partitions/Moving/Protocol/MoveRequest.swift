@@ -5,6 +5,8 @@ struct MoveRequest: Codable, Sendable, Equatable {
         var left: Set<Int> = []
         /// Those of `arrived` whose events the source has published.
         var published: Set<Int> = []
+        /// Those of `arriving` whose rows the source no longer has, because the target had confirmed them.
+        var lost: Set<Int>?
         /// Whether the partition is at rest, and may be removed if the plan says so.
         var isFinished: Bool = false
         /// The reason why the request has failed. As an error, it would open the breaker that the component's calls share.
@@ -17,6 +19,8 @@ struct MoveRequest: Codable, Sendable, Equatable {
     var target: Int?
     /// The slots that are `arrived` at the target.
     var arrived: Set<Int> = []
+    /// The slots that are `arriving` at the target; nil from release 0.2.0.
+    var arriving: Set<Int>?
     /// The slots that the source should release if they are idle.
     var release: Set<Int> = []
     /// How long the source may hold new work on these back.

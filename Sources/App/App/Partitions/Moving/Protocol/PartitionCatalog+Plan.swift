@@ -1,8 +1,13 @@
 extension PartitionCatalog {
     static let maxPartitions: Int = 64
 
-    /// The partitions that give or take slots in the current resharding, ascending.
-    var participants: [Int] { Set(zip(origin, goal).filter { $0 != $1 }.flatMap { [$0, $1] }).sorted() }
+    /// The partitions that give or take slots in the current resharding, or did before its cancellation, ascending.
+    var participants: [Int] {
+        Set(movingSlots().flatMap { [origin[$0], goal[$0]] }).union(cancellation?.participants ?? []).sorted()
+    }
+
+    /// Returns the partitions that take slots from a source, ascending.
+    func targets(of source: Int) -> [Int] { Set(movingSlots(from: source).map { goal[$0] }).sorted() }
 
     /// Returns the slots that the current resharding moves from or to a partition.
     func movingSlots(from source: Int? = nil, to target: Int? = nil) -> Set<Int> {
@@ -20,6 +25,7 @@ extension PartitionCatalog {
     ///   - addresses: the `Member.address` of each new partition.
     ///   - removed: must not contain the first partition.
     mutating func beginResharding(adding addresses: [String?], removing removed: Set<Int>) {
+        startVersion = version + 1
         for address in addresses {
             members.append(Member(number: nextNumber, address: address))
             nextNumber += 1
@@ -43,6 +49,7 @@ extension PartitionCatalog {
     /// Ends the resharding, once all `participants` have finished.
     mutating func endResharding() {
         origin = goal
+        cancellation = nil
         members = members.filter { goal.contains($0.number) }
     }
 }

@@ -1,0 +1,107 @@
+/// Cancels the resharding in progress: it halts the sources, and reduces the goal to the slots that have switched.
+///
+/// It needs no running process. The owners undo the other moves afterwards.
+struct ReshardCanceller {
+    /// A partition that has not responded in this time counts as lost.
+    private static let timeout: Duration = .seconds(8)
+    /// An owner that has not halted in this time is fenced out.
+    private static let haltTimeout: Duration = .seconds(3)
+    private static let pollInterval: Duration = .milliseconds(100)
+
+    private let partitions: PartitionSet
+    private var command: String { "\(partitions.layout.application) reshard --cancel" }
+
+    init(_ partitions: PartitionSet) {
+        self.partitions = partitions
+    }
+
+    /// Changes nothing if no resharding is in progress.
+    ///
+    /// - Throws: `AppError` if an unreachable partition has slots. The resharding then stays halted.
+    func submit(acceptsLoss: Bool, report: (String) -> Void) async throws {
+        let halted: PartitionCatalog = try await halt()
+        guard halted.isResharding else { return }
+        let results: [Result<PartitionSnapshot, AppError>] = try await halted.participants.mapConcurrently { number in
+            do {
+                return .success(try await Deadline.within(Self.timeout) { try await read(number, once: halted) })
+            } catch {
+                let reason: String =
+                    error is ResilienceError ? "no response" : (error as? SQLError)?.message ?? "\(error)"
+                return .failure(AppError("partition \(number) is unreachable (\(reason))", cause: error))
+            }
+        }
+        try Task.checkCancellation()
+        var found: [Int: PartitionSnapshot] = [:]
+        var failures: [Int: AppError] = [:]
+        for (number, result) in zip(halted.participants, results) {
+            do { found[number] = try result.get() } catch { failures[number] = error }
+        }
+        var next: PartitionCatalog = halted
+        if let number = next.decideCancellation(found, acceptsLoss: acceptsLoss).first, let failure = failures[number] {
+            var forced: PartitionCatalog = halted
+            throw obstacle(failure, isForcible: forced.decideCancellation(found, acceptsLoss: true).isEmpty)
+        }
+        guard try await write(next) else {
+            throw AppError("another command has changed the partitions meanwhile; run this one again")
+        }
+        for (number, failure) in failures.sorted(by: { $0.key < $1.key }) {
+            report("Partition \(number) was given up without its databases, which are no longer used: \(failure).")
+            let returned: Set<Int> = halted.movingSlots(to: number).filter {
+                found[halted.origin[$0]]?.states[$0].map(next.returns) == true
+            }
+            if !returned.isEmpty { report("Its writes to \(SlotLoss.list(returned)) are lost.") }
+            if halted.origin.contains(number) { report("Any events that it had not published are lost.") }
+        }
+    }
+
+    /// Returns the catalog once it is halted, or once the resharding has ended by itself.
+    private func halt() async throws -> PartitionCatalog {
+        let found: [Int: PartitionSnapshot] = try await partitions.survey(partitions.catalog.members.map(\.number))
+        while true {
+            var catalog: PartitionCatalog = try await partitions.refresh()
+            guard catalog.isResharding else { return catalog }
+            for number in found.keys.sorted() {
+                guard let report = found[number]?.report, report.isRecent, report.format == nil else { continue }
+                throw AppError("the owner of partition \(number) is too old to cancel a resharding; upgrade it first")
+            }
+            if catalog.isHalted { return catalog }
+            catalog.halt()
+            _ = try await write(catalog)
+        }
+    }
+
+    private func write(_ catalog: PartitionCatalog) async throws -> Bool {
+        guard try await partitions.control.transaction({ try catalog.write($0) }) else { return false }
+        partitions.adopt(written: catalog)
+        return true
+    }
+
+    /// Reads a participant. A source is read when no further slot can leave it.
+    private func read(_ number: Int, once halted: PartitionCatalog) async throws -> PartitionSnapshot {
+        let databases: [StoredDatabase] = try await partitions.open(number, for: .maintenance)
+        defer { for stored in databases { stored.close() } }
+        func read() async throws -> PartitionSnapshot {
+            try await databases[0].database.read { try PartitionSnapshot.read($0) }
+        }
+        let start = ContinuousClock.now
+        while ContinuousClock.now - start < Self.haltTimeout {
+            let snapshot: PartitionSnapshot = try await read()
+            if halted.movingSlots(from: number).isEmpty { return snapshot }
+            if let report = snapshot.report, report.format != nil, report.version >= halted.version { return snapshot }
+            try await Task.sleep(for: Self.pollInterval)
+        }
+        // The next owner reads the catalog after its takeover, and so finds it halted.
+        try await Partition.fenceOutOwner(of: databases[0])
+        return try await read()
+    }
+
+    private func obstacle(_ failure: AppError, isForcible: Bool) -> AppError {
+        let lastResort: String =
+            isForcible
+            ? "make sure that it stays down, and add --accept-loss, which discards its writes since those slots switched"
+            : "restore a backup"
+        return AppError(
+            "\(failure), and has slots, or may have; no further slot moves. Bring its databases back, and run "
+                + "`\(command)` again. If its server is lost for good, \(lastResort)", cause: failure.cause)
+    }
+}

@@ -1,0 +1,67 @@
+/// The content of a partition's control database, as a new owner, another partition or a command reads it.
+struct PartitionSnapshot: Sendable {
+    /// The name of the table with the copy of the catalog.
+    static let catalogTable: String = "apus_partition_known_catalog"
+
+    static let migration: SQLMigration = SQLMigration(
+        "1 generations", group: "apus.partition-recovery",
+        statements: [
+            "CREATE TABLE apus_partition_generations (slot BIGINT PRIMARY KEY, generation BIGINT NOT NULL)",
+            "CREATE TABLE apus_partition_known_catalog (catalog TEXT NOT NULL)",
+            "CREATE TABLE apus_partition_sources (source BIGINT PRIMARY KEY, history TEXT NOT NULL)",
+            """
+            CREATE TABLE apus_partition_losses (
+                slot BIGINT NOT NULL, kind TEXT NOT NULL, peer BIGINT NOT NULL, at_ms BIGINT NOT NULL)
+            """,
+            """
+            CREATE TABLE apus_partition_kept_rows (
+                at_ms BIGINT NOT NULL, slot BIGINT NOT NULL, table_name TEXT NOT NULL, content TEXT NOT NULL)
+            """,
+        ])
+
+    var states: [Int: SlotState]
+    /// For each slot, the version of the catalog under which it last arrived here.
+    var generations: [Int: Int] = [:]
+    /// The latest catalog that an owner has acted on.
+    var catalog: PartitionCatalog?
+    var report: MoveReport?
+
+    /// The latest version of the catalog that the states can depend on.
+    var version: Int { max(catalog?.version ?? 0, report?.version ?? 0) }
+
+    /// Returns 0 for a slot that has never moved. Every move raises it.
+    func generation(of slot: Int) -> Int { generations[slot, default: 0] }
+
+    /// Returns whether the partition serves a slot that it has got in the catalog's current resharding.
+    func hasReceived(_ slot: Int, in catalog: PartitionCatalog) -> Bool {
+        states[slot]?.isServed == true && generation(of: slot) >= catalog.startVersion ?? 0
+    }
+
+    static func read(_ connection: any SQLConnection) throws -> PartitionSnapshot {
+        // The states are then at least as new as the report, and at most as new as the rest.
+        let report: MoveReport? = try MoveReport.read(connection)
+        var snapshot = PartitionSnapshot(states: try SlotState.read(connection), report: report)
+        if try migration.isApplied(in: connection) {
+            for row in try connection.query("SELECT slot, generation FROM apus_partition_generations") {
+                snapshot.generations[try row.decode(at: 0)] = try row.decode(at: 1, as: Int.self)
+            }
+            snapshot.catalog = try PartitionCatalog.read(from: catalogTable, connection)
+        }
+        // An owner of version 0.2.0 stores no generations, and may have received any of its slots in its last resharding.
+        if let report, report.format == nil {
+            for (slot, state) in snapshot.states where state.isServed {
+                snapshot.generations[slot] = max(snapshot.generation(of: slot), report.version)
+            }
+        }
+        return snapshot
+    }
+
+    static func write(generations: [Int: Int], _ connection: any SQLConnection) throws {
+        try connection.execute(each: generations) {
+            """
+            INSERT INTO apus_partition_generations (slot, generation) VALUES (\($0.key), \($0.value))
+            ON CONFLICT (slot) DO UPDATE SET generation = excluded.generation
+            """
+        }
+    }
+}
