@@ -128,6 +128,7 @@ final class LibPQ: Sendable {
         getisnull = try function("PQgetisnull")
         getlength = try function("PQgetlength")
         getvalue = try function("PQgetvalue")
+        ExitGuard.install(for: library)
     }
 
     /// Reads and frees an array of `PQconninfoOption`: seven words each, the keyword in the first and the value in the fourth.
@@ -153,6 +154,8 @@ final class LibPQ: Sendable {
     func connect(_ options: [String: String]) -> Handle? {
         let pairs = options.map { (keyword: strdup($0.key), value: strdup($0.value)) }
         defer { for text in pairs.flatMap({ [$0.keyword, $0.value] }) { free(text) } }
-        return connectdbParams(pairs.map { Text($0.keyword) } + [nil], pairs.map { Text($0.value) } + [nil], 0)
+        return ExitGuard.connecting {
+            connectdbParams(pairs.map { Text($0.keyword) } + [nil], pairs.map { Text($0.value) } + [nil], 0)
+        }
     }
 }
