@@ -770,7 +770,7 @@ house.tests(
     "App",
     on: [
         "App", "Config", "Coordination", "Messaging", "Postgres", "Primitives", "RPC", "Runtime", "SQL", "Security",
-        "Testing", "Channels", "KV", "Placement", "Console", "TelemetryStore",
+        "Testing", "Channels", "KV", "Placement", "Console", "TelemetryStore", "Etcd",
     ], support: ["TestSupport", "TestTiers"],
     using: [.argumentParser, .crypto, .httpTypes, .lifecycle, .logging, .nioCore])
 house.tests("Bank", on: ["bank", "Testing"], support: ["TestSupport", "TestTiers"])

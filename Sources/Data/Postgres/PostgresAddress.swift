@@ -10,6 +10,9 @@ public struct PostgresAddress: Sendable, Hashable, CustomStringConvertible {
         case session, transaction
     }
 
+    /// The only key of `options` that libpq does not know.
+    static let passwordVariableKey: String = "password_env"
+
     let options: [String: String]
     /// Nil if each connection has to find out.
     let poolMode: PoolMode?
@@ -22,13 +25,16 @@ public struct PostgresAddress: Sendable, Hashable, CustomStringConvertible {
     /// - Parameter text: as `psql` takes it: `postgres://user:password@host:5432/database?sslmode=verify-full`, or
     ///   `host=… dbname=…`. Of several hosts, the one that accepts writes is used. A URL may also have
     ///   `pool_mode=transaction` or `session`, and the parameters that providers add for other drivers, such as `pgbouncer=true`.
+    ///   With `password_env=NAME`, each connection takes its password from that environment variable.
     /// - Throws: `SQLError`: `misuse` when it does not parse, `cannotOpen` without libpq.
     public init(_ text: String) throws {
         let pq = try LibPQ.shared.get()
         var flaw: UnsafeMutablePointer<CChar>?
         let url: ProviderURL = try ProviderURL(
             text.trimmingCharacters(in: .whitespacesAndNewlines), libraryVersion: pq.libVersion())
-        self.init(options: pq.takeOptions(pq.conninfoParse(url.text, &flaw)), poolMode: url.poolMode)
+        var parsed: [String: String] = pq.takeOptions(pq.conninfoParse(url.text, &flaw))
+        parsed[Self.passwordVariableKey] = url.passwordVariable
+        self.init(options: parsed, poolMode: url.poolMode)
         defer { pq.freemem(flaw) }
         // libpq's other messages quote the whole text, with its password.
         if let flaw,
@@ -67,6 +73,26 @@ public struct PostgresAddress: Sendable, Hashable, CustomStringConvertible {
         PostgresAddress(options: options.filter { $0.key != "password" }, poolMode: poolMode)
     }
 
+    /// Returns this address, which libpq has completed, without the secrets that it has found outside of `given`.
+    package func withSecrets(of given: PostgresAddress) -> PostgresAddress {
+        var kept: [String: String] = options
+        for key in ["password", "passfile", "sslpassword"] { kept[key] = given.options[key] }
+        // The password may have come from the service file.
+        if kept["password"] != options["password"] { kept["service"] = given.options["service"] }
+        return PostgresAddress(options: kept, poolMode: poolMode)
+    }
+
+    /// Returns the address of an established connection, whose options libpq has completed.
+    func completed(with found: [String: String]) -> PostgresAddress {
+        var completed: [String: String] = found
+        completed["service"] = nil
+        if let name = options[Self.passwordVariableKey] {
+            completed[Self.passwordVariableKey] = name
+            completed["password"] = nil
+        }
+        return PostgresAddress(options: completed, poolMode: poolMode)
+    }
+
     public var description: String {
         func part(_ before: String, _ key: String, _ after: String = "") -> String {
             options[key].map { before + $0 + after } ?? ""
@@ -78,13 +104,20 @@ public struct PostgresAddress: Sendable, Hashable, CustomStringConvertible {
     }
 
     /// With limits where libpq would wait for hours for a host that has vanished.
-    func options(isReplica: Bool) -> [String: String] {
+    func options(isReplica: Bool) throws(SQLError) -> [String: String] {
+        var own: [String: String] = options
+        if let name = own.removeValue(forKey: Self.passwordVariableKey) {
+            guard let password = getenv(name) else {
+                throw SQLError(.cannotOpen, "\(self): its password should be in \(name), which this process lacks")
+            }
+            own["password"] = String(cString: password)
+        }
         var defaults = [
             "fallback_application_name": ProcessInfo.processInfo.processName, "tcp_user_timeout": "20000",
             "keepalives_idle": "10", "keepalives_interval": "3", "keepalives_count": "3",
         ]
         if getenv("PGCONNECT_TIMEOUT") == nil { defaults["connect_timeout"] = "5" }
         if getenv("PGTARGETSESSIONATTRS") == nil, !isReplica { defaults["target_session_attrs"] = "primary" }
-        return defaults.merging(options) { $1 }.merging(["client_encoding": "UTF8"]) { $1 }
+        return defaults.merging(own) { $1 }.merging(["client_encoding": "UTF8"]) { $1 }
     }
 }

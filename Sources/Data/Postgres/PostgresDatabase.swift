@@ -60,9 +60,7 @@ public final class PostgresDatabase: SQLDatabase {
         self.pool = pool
         endings = PostgresPool(pool.target)
         do {
-            var options = try await pool.run { $0.pq.takeOptions($0.pq.conninfo($0.handle)) }
-            options["service"] = nil
-            self.address = PostgresAddress(options: options, poolMode: address.poolMode)
+            self.address = address.completed(with: try await pool.run { $0.pq.takeOptions($0.pq.conninfo($0.handle)) })
             replicas = try await PostgresReplicas(of: pool)
         } catch {
             pool.close()

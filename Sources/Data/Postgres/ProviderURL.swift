@@ -17,6 +17,8 @@ struct ProviderURL {
     /// The rest, for libpq. A text that is not a URL is unchanged.
     private(set) var text: String
     private(set) var poolMode: PostgresAddress.PoolMode?
+    /// The name of the environment variable that has the password.
+    private(set) var passwordVariable: String?
 
     /// - Parameter libraryVersion: that of libpq, such as 150004.
     /// - Throws: `SQLError.Code.misuse` for a value that cannot be followed.
@@ -32,6 +34,12 @@ struct ProviderURL {
             case "pool_mode":
                 poolMode = PostgresAddress.PoolMode(rawValue: String(value))
                 if poolMode == nil { throw SQLError(.misuse, "the address's pool_mode must be transaction or session") }
+            case Substring(PostgresAddress.passwordVariableKey):
+                // The value is not quoted, because it may be the password itself.
+                guard value.wholeMatch(of: /[A-Z_][A-Z0-9_]*/) != nil else {
+                    throw SQLError(.misuse, "the address's password_env must be the name of a variable, in capitals")
+                }
+                passwordVariable = String(value)
             case "pgbouncer":
                 // Prisma's "false" also stands for a pooler in transaction mode that supports prepared statements.
                 if value == "true" { poolMode = poolMode ?? .transaction }

@@ -15,16 +15,7 @@ public struct RestoreOptions: ParsableArguments {
     ///
     /// - Throws: `AppError.invalid`, which never quotes the text: it may hold a password.
     public func locations() throws -> [Int: DataLocation] {
-        var locations: [Int: DataLocation] = [:]
-        for text in partition {
-            let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-            guard parts.count == 2, let number = Int(parts[0]) else {
-                throw AppError.invalid("--partition: write NUMBER=LOCATION, such as 2=postgres://db2/name")
-            }
-            guard locations[number] == nil else { throw AppError.invalid("--partition: \(number) is given twice") }
-            locations[number] = try DataLocation(String(parts[1]), from: "--partition")
-        }
-        return locations
+        try DataLocation.byPartition(partition, from: "--partition")
     }
 }
 
@@ -46,6 +37,9 @@ struct PartitionPlacement: Sendable {
             try connection.execute("DELETE FROM \(raw: PartitionSnapshot.catalogTable)")
         }
         guard copy.hasCatalog, var catalog = try PartitionCatalog.read(connection) else { return }
+        if try copy.tables(connection).contains(OwnerRoster.table) {
+            try connection.execute("DELETE FROM apus_partition_processes")
+        }
         catalog.identity = identity
         for index in catalog.members.indices {
             catalog.members[index].address = locations[catalog.members[index].number]?.secretText

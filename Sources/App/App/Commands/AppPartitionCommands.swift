@@ -18,11 +18,16 @@ struct AppReshardCommand<A: App>: AsyncParsableCommand {
 struct AppPartitionsCommand<A: App>: AsyncParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "partitions", abstract: "List the partitions, with their slots and locations.")
+            commandName: "partitions", abstract: "List the partitions with their owners, or change the address of one.")
     }
 
+    @OptionGroup var options: PartitionsOptions
+
     func run() async throws {
-        print(try await A.partitionedLayout().describePartitions(AppEnvironment(of: A.name).data))
+        let layout: DataLayout = try A.partitionedLayout()
+        let settings: DataSettings = try AppEnvironment(of: A.name).data
+        try await layout.setPartitionLocations(settings, to: options.locations()) { print($0) }
+        if options.setLocation.isEmpty { print(try await layout.describePartitions(settings)) }
     }
 }
 

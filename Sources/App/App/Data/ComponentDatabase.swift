@@ -41,6 +41,9 @@ public final class ComponentDatabase: SQLDatabase {
 
     var isFile: Bool { stored.withLock { $0?.isOnServer == false } }
 
+    /// The reason why recent calls have failed, if it lies with the database.
+    var problem: String? { health.problem.map { "\($0) (\(name.dropLast(".db".count)))" } }
+
     public func read<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
         try await following { try await $0.read(Self.bindingCaller(body)) }
     }

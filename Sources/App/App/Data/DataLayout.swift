@@ -14,6 +14,8 @@ public struct DataLayout: Sendable {
         public var keysSetting: String = "APUS_DATA"
         /// The setting that distinguishes instances.
         public var instanceSetting: String = "APUS_INSTANCE"
+        /// The setting for the members of a shared control plane.
+        public var controlPlaneSetting: String = "APUS_ENDPOINTS"
         /// The noun for one installation of the application. It follows the article "a".
         public var deployment: String = "deployment"
         /// The noun for a directory.

@@ -18,7 +18,7 @@ public enum DataLocation: Sendable, Equatable, CustomStringConvertible {
             throw AppError.invalid("\(name): begin a URL with postgres://, and such a path with ./")
         }
         self =
-            text.contains(/^\s*[\w+:]+:\/|\b(?:host|dbname|service)=/)
+            text.contains(/^\s*[\w+:]+:\/|\b(?:host|dbname|service|password)=/)
             ? .server(try Self.address(text, from: name)) : .directory(URL(filePath: text, directoryHint: .isDirectory))
     }
 
@@ -33,6 +33,20 @@ public enum DataLocation: Sendable, Equatable, CustomStringConvertible {
         } catch let error as SQLError {
             throw AppError.invalid("\(name): \(error.message)")
         }
+    }
+
+    /// Parses the values of a flag that have the form `NUMBER=LOCATION`.
+    static func byPartition(_ texts: [String], from flag: String) throws -> [Int: DataLocation] {
+        var locations: [Int: DataLocation] = [:]
+        for text in texts {
+            let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+            guard parts.count == 2, let number = Int(parts[0]) else {
+                throw AppError.invalid("\(flag): write NUMBER=LOCATION, such as 2=postgres://db2/name")
+            }
+            guard locations[number] == nil else { throw AppError.invalid("\(flag): \(number) is given twice") }
+            locations[number] = try DataLocation(String(parts[1]), from: flag)
+        }
+        return locations
     }
 
     /// The text that another process can parse, including the password.

@@ -36,16 +36,18 @@ final class DatabaseHealth: Sendable {
     /// Whether the last integrity check has passed, and no call has met damage since.
     var isVerified: Bool { state.withLock { $0.isVerified } }
 
-    /// The public gateway shows the reason, so it has no path or address.
-    var status: HealthStatus {
+    /// The public gateway shows it, so it has no path or address.
+    var problem: String? {
         state.withLock { state in
-            if state.damage != nil { return .down("the database is damaged") }
+            if state.damage != nil { return "the database is damaged" }
             guard let failure = state.failure, failure.time.duration(to: .now) < Self.failureLifetime else {
-                return .up
+                return nil
             }
-            return .down("the database \(failure.reason)")
+            return "the database \(failure.reason)"
         }
     }
+
+    var status: HealthStatus { problem.map { .down($0) } ?? .up }
 
     /// Returns whether the caller should probe now.
     func beginProbe() -> Bool {

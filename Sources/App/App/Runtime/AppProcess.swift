@@ -28,9 +28,16 @@ public enum AppProcess {
             if status.isSuccess || error is ExitCode { root.exit(withError: error) }
             // The usage is left out, since a service manager shows only the last line.
             let message = (error as? SQLError)?.message ?? root.message(for: error)
-            StandardStream.error.print("\(root.configuration.commandName ?? "error"): \(message)")
+            // The parser quotes an argument that it did not expect, which may be a URL with a password.
+            let line: String = "\(root.configuration.commandName ?? "error"): \(message)"
+            StandardStream.error.print(error is AppError || error is SQLError ? line : hidingPasswords(in: line))
             root.exit(withError: status)
         }
+    }
+
+    static func hidingPasswords(in text: String) -> String {
+        text.replacing(/(:\/\/[^:\/@\s]*:)(?!password@)\S*@/) { "\($0.1)…@" }
+            .replacing(/password=[^&\s']+/, with: "password=…")
     }
 
     /// Runs services and the export of telemetry until SIGTERM or SIGINT, and then stops them in reverse order.

@@ -68,6 +68,7 @@ extension DataLayout {
         terms.databaseSetting = "--database"
         terms.keysSetting = "--keys"
         terms.instanceSetting = "--number"
+        terms.controlPlaneSetting = "SHOP_ENDPOINTS"
         terms.deployment = "shop"
         backsUpMessages = false
         // The registry has the trust domain, which cannot be used without its keys.

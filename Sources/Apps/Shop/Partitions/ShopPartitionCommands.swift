@@ -24,12 +24,17 @@ struct ReshardCommand: AsyncParsableCommand {
 
 struct PartitionsCommand: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "partitions", abstract: "List the partitions of a shop, with their locations and slots.")
+        commandName: "partitions", abstract: "List the partitions with their owners, or change the address of one.")
 
+    @OptionGroup var change: PartitionsOptions
     @OptionGroup var source: DataOptions
 
     func run() async throws {
         let settings: DataSettings = try source.settings().dataSettings
-        ClusterProcess.write(try await reportingFailure { try await DataLayout.shop.describePartitions(settings) })
+        try await reportingFailure {
+            let locations: [Int: DataLocation] = try change.locations()
+            try await DataLayout.shop.setPartitionLocations(settings, to: locations, report: ClusterProcess.write)
+            if locations.isEmpty { ClusterProcess.write(try await DataLayout.shop.describePartitions(settings)) }
+        }
     }
 }

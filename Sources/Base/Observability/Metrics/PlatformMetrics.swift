@@ -75,6 +75,7 @@ enum PlatformMetrics {
         "apus_partition_operations_total": "Operations admitted by a partition, such as requests and saga runs.",
         "apus_partition_slots": "Slots that a partition serves; 0 at a former owner.",
         "apus_partition_switch_wait_seconds": "The longest wait of a key for its slot under the current owner.",
+        "apus_partition_unserved_slots": "Slots of a partition that nobody serves, as far as this process knows.",
         "apus_policy_abandoned_total": "Calls that gave up waiting for admission.",
         "apus_policy_answers_total": "Responses, full or degraded.",
         "apus_policy_attempt_timeouts_total": "Attempts that timed out.",

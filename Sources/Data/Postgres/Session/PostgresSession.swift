@@ -41,7 +41,7 @@ final class PostgresSession {
     /// - Throws: `SQLError`: `unavailable`, or `cannotOpen` for what needs a person.
     init(_ target: PostgresTarget) throws {
         pq = try LibPQ.shared.get()
-        guard let handle = pq.connect(target.address.options(isReplica: target.isReplica)) else {
+        guard let handle = pq.connect(try target.address.options(isReplica: target.isReplica)) else {
             throw SQLError(.unavailable, "no memory for a connection")
         }
         self.handle = handle

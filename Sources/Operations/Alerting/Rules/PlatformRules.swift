@@ -176,6 +176,16 @@ enum PlatformRules {
             labels: {severity: warning}
             annotations:
               summary: "{{ $labels.job }} drops lines of its access log."
+        - name: apus-partitions
+          rules:
+          - alert: PartitionUnserved
+            expr: max by (job, partition) (apus_partition_unserved_slots) > 0
+            for: 1m
+            labels: {severity: critical}
+            annotations:
+              summary: >-
+                Nobody serves {{ $value }} slots of partition {{ $labels.partition }} of {{ $labels.job }}.
+                Its `partitions` command shows the cause.
         - name: apus-control-plane
           rules:
           - alert: NoRaftLeader

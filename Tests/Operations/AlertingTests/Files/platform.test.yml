@@ -181,6 +181,20 @@ tests:
     exp_alerts:
     - exp_labels: {job: order, database: stock, severity: critical}
       exp_annotations: {summary: "A branch in stock has held its locks for 5m 20s."}
+- name: a takeover is no alert, but a partition that one process knows to be unserved is
+  interval: 1m
+  input_series:
+  - {series: 'apus_partition_unserved_slots{job="shop", instance="a", partition="1"}', values: 128 0 0 0}
+  - {series: 'apus_partition_unserved_slots{job="shop", instance="a", partition="2"}', values: 0 0 0 0}
+  - {series: 'apus_partition_unserved_slots{job="shop", instance="b", partition="2"}', values: 0 128 128 0}
+  alert_rule_test:
+  - {eval_time: 1m, alertname: PartitionUnserved}
+  - eval_time: 2m
+    alertname: PartitionUnserved
+    exp_alerts:
+    - exp_labels: {job: shop, partition: "2", severity: critical}
+      exp_annotations: {summary: "Nobody serves 128 slots of partition 2 of shop. Its `partitions` command shows the cause."}
+  - {eval_time: 3m, alertname: PartitionUnserved}
 - name: a group that catches up is left alone
   interval: 1m
   input_series:

@@ -1,6 +1,7 @@
 import ApusCoordination
 import ApusKV
 import ApusPrimitives
+import Foundation
 
 /// The keys of one process below `apus/partitions/APPLICATION/`: `candidates/PROCESS`, and `owners/NUMBER` with its name.
 struct OwnerLeases: Sendable {
@@ -17,6 +18,19 @@ struct OwnerLeases: Sendable {
         prefix = "apus/partitions/\(application)/"
     }
 
+    var isEmbedded: Bool { store is EmbeddedStore }
+
+    /// Returns a random text that is equal for all processes of this control plane.
+    ///
+    /// Its key is beside the prefix, because 0.2.0 would take any further key below it for a candidate.
+    func identity() async throws -> String {
+        let key = Bytes(String(prefix.dropLast()))
+        while true {
+            if let entry = try await store.get(key) { return entry.value.text }
+            _ = try await store.putIfAbsent(key, Bytes(UUID().uuidString))
+        }
+    }
+
     /// Keeps the lease alive. Returns false if it had expired, in which case the process has a new one without keys.
     func renew() async throws -> Bool {
         let known = lease.withLock { $0 }
@@ -28,7 +42,7 @@ struct OwnerLeases: Sendable {
         } else {
             // Names are unique, so these keys are those of an earlier run. So are all keys of an embedded store.
             for entry in try await store.list(prefix: Bytes(prefix)).kvs
-            where entry.value.text == process || store is EmbeddedStore {
+            where entry.value.text == process || isEmbedded {
                 try await delete(entry.key, ifHeldBy: entry.lease)
             }
         }

@@ -1,28 +1,23 @@
 import ApusChannels
 import ApusCoordination
 import ApusPrimitives
+import CoreMetrics
 import ServiceLifecycle
 
 /// Runs this process's share of the partitions. They keep running while the control plane or the catalog is unavailable.
 final class PartitionOwner: Service {
-    private struct State {
-        var plan: OwnerPlan
-        /// For each partition that runs here, the signal that stops it: gracefully with true.
-        var running: [Int: Signal<Bool>] = [:]
-        var lastFailure: MonotonicTime?
-    }
-
     private static let interval: Duration = .milliseconds(300)
     private static let callTimeout: Duration = .seconds(2)
-    /// For this time after a partition has failed here, the process takes only those that no other takes.
-    private static let failurePenalty: Duration = .seconds(10)
     private static let drainTimeout: Duration = .seconds(15)
+    private static let maxReasonLength: Int = 1_000
 
     private let set: PartitionSet
     private let leases: OwnerLeases
+    /// Nil in an exploration, which has one control plane, and in which each heartbeat would be a site for faults.
+    private let presence: OwnerPresence?
     private let logger: Logger
     private let build: @Sendable (Partition) async throws -> [any Service]
-    private let state: Locked<State>
+    private let state: Locked<OwnerState>
     private let time: TimeSource = .continuous
 
     init(
@@ -33,10 +28,35 @@ final class PartitionOwner: Service {
         self.logger = logger
         self.build = build
         leases = OwnerLeases(store: store, application: set.layout.application, process: process)
-        state = Locked(State(plan: OwnerPlan(process: process)))
+        presence =
+            Simulation.world == nil ? OwnerPresence(of: set, leases: leases, process: process, logger: logger) : nil
+        state = Locked(OwnerState(process: process))
     }
 
-    func run() async {
+    /// - Throws: `AppError` if a process that this one cannot see runs the partitions.
+    func run() async throws {
+        do {
+            try await cancelWhenGracefulShutdown { try await self.presence?.join() }
+        } catch is CancellationError {
+            return
+        }
+        try await withThrowingTaskGroup(of: Void.self) { tasks in
+            defer { tasks.cancelAll() }
+            tasks.addTask { await self.ownPartitions() }
+            tasks.addTask { await self.exportState() }
+            if let presence { tasks.addTask { try await presence.run() } }
+            try await tasks.next()
+        }
+        if !Task.isCancelled { await presence?.leave() }
+    }
+
+    /// Returns the number of slots of each partition that nobody serves, as far as this process knows.
+    func unservedSlots() -> [Int: Int] {
+        let catalog: PartitionCatalog = set.catalog
+        return state.withLock { $0.unservedSlots(in: catalog, at: time.now()) }
+    }
+
+    private func ownPartitions() async {
         await withDiscardingTaskGroup { tasks in
             tasks.addTask { [set, logger] in
                 try? await PeriodicWork(
@@ -50,9 +70,9 @@ final class PartitionOwner: Service {
             while !Task.isCancelled, !Task.isShuttingDownGracefully || state.withLock({ !$0.running.isEmpty }) {
                 do {
                     for number in try await Deadline.within(Self.callTimeout, { try await self.step() }) {
-                        let stop = Signal<Bool>()
-                        state.withLock { $0.running[number] = stop }
-                        tasks.addTask { await self.own(number, until: stop) }
+                        let tenure = OwnerState.Tenure(address: address(of: number))
+                        change { $0.running[number] = tenure }
+                        tasks.addTask { await self.own(number, until: tenure.stop) }
                     }
                     outage.end()
                 } catch {
@@ -64,20 +84,60 @@ final class PartitionOwner: Service {
         try? await Deadline.within(Self.callTimeout) { try await self.leases.revoke() }
     }
 
+    private func exportState() async {
+        var exported: [Int: Int] = [:]
+        func export(_ counts: [Int: Int]) {
+            for number in Set(counts.keys).union(exported.keys).sorted() where counts[number] != exported[number] {
+                Gauge(label: "apus_partition_unserved_slots", dimensions: [("partition", String(number))])
+                    .record(counts[number] ?? 0)
+            }
+            exported = counts
+        }
+        while !Task.isCancelled {
+            change { _ in }
+            export(unservedSlots())
+            try? await time.sleep(for: OwnerRoster.interval)
+        }
+        export([:])
+    }
+
+    /// Changes the state, and with it the report of this process.
+    private func change(_ body: (inout OwnerState) -> Void) {
+        state.withLock { state in
+            body(&state)
+            let holdings: [Int: OwnerReport.Holding] = state.holdings(at: time.now())
+            presence?.update { [leases = state.leases] report in
+                report.partitions = holdings
+                report.leases = leases ?? [:]
+            }
+        }
+    }
+
+    private func address(of number: Int) -> String? { set.catalog.members.first { $0.number == number }?.address }
+
     /// Returns the partitions to start.
     private func step() async throws -> [Int] {
         if try await !leases.renew() { state.withLock { $0.plan.lostLease(at: time.now()) } }
         var view = try await leases.read()
         let known = state.withLock { $0 }
+        // The keys of this process may be missing because the control plane was wiped.
+        if !view.candidates.contains(known.plan.process) { try await presence?.identify() }
         let isDraining = Task.isShuttingDownGracefully
-        let isCandidate = !isDraining && known.lastFailure.map { time.now() - $0 > Self.failurePenalty } ?? true
+        let isCandidate = !isDraining && known.lastFailure.map { time.now() - $0 > OwnerState.failurePenalty } ?? true
         if view.candidates.contains(known.plan.process) != isCandidate {
             try await leases.setCandidate(isCandidate)
             view = try await leases.read()
         }
-        let partitions = set.catalog.members.map(\.number)
-        let actions = state.withLock {
-            $0.plan.actions(for: view, partitions: partitions, running: Set(known.running.keys), at: time.now())
+        let members: [PartitionCatalog.Member] = set.catalog.members
+        for member in members {
+            guard let tenure = known.running[member.number], tenure.address != member.address else { continue }
+            // Its next owner opens the new location. Requests cannot drain if the old one is gone.
+            tenure.stop.send(tenure.problem == nil)
+        }
+        let actions = state.withLock { state in
+            state.leases = view.owners
+            return state.plan.actions(
+                for: view, partitions: members.map(\.number), running: Set(known.running.keys), at: time.now())
         }
         var claimed: [Int] = []
         for action in actions {
@@ -85,8 +145,12 @@ final class PartitionOwner: Service {
             case .claim(let number):
                 if !isDraining, try await leases.claim(number), known.running[number] == nil { claimed.append(number) }
             case .release(let number):
-                if let stop = known.running[number] { stop.send(true) } else { try await leases.release(number) }
-            case .abandon(let number): known.running[number]?.send(false)
+                if let tenure = known.running[number] {
+                    tenure.stop.send(true)
+                } else {
+                    try await leases.release(number)
+                }
+            case .abandon(let number): known.running[number]?.stop.send(false)
             }
         }
         return claimed
@@ -97,6 +161,7 @@ final class PartitionOwner: Service {
         logger[metadataKey: "partition"] = "\(number)"
         do {
             let partition = try await Partition.takeOver(number, of: set, logger: logger) {
+                try await presence?.confirm()
                 try await leases.confirm(number)
             }
             let databases = Array(partition.databases.values)
@@ -107,21 +172,41 @@ final class PartitionOwner: Service {
             try? await Deadline.within(Self.callTimeout) { try await self.set.record.advance(databases) }
             logger.notice("this process has stopped the partition")
         } catch {
-            state.withLock { $0.lastFailure = time.now() }
+            state.withLock { state in
+                state.lastFailure = time.now()
+                state.failures[number] = (Self.reason(error), time.now())
+            }
             if !Task.isCancelled { logger.error("cannot run the partition", metadata: ["error": "\(error)"]) }
         }
         try? await Deadline.within(Self.callTimeout) { try await self.leases.release(number) }
-        state.withLock { $0.running[number] = nil }
+        change { $0.running[number] = nil }
+    }
+
+    /// Returns one line of bounded length, for the report.
+    private static func reason(_ error: any Error) -> String {
+        let text: String = (error as? SQLError)?.message ?? "\(error)"
+        return text.prefix(maxReasonLength).split(whereSeparator: \.isNewline).joined(separator: " ")
     }
 
     private func serve(_ partition: Partition, until stop: Signal<Bool>, logger: Logger) async throws {
         let checks: [any Service] = [
             PeriodicWork(name: "checking the epoch", pause: { .seconds(1) }, logger: logger) {
-                try await partition.verify()
+                var failure: String?
+                defer { self.change { $0.running[partition.number]?.failure = failure } }
+                do {
+                    try await partition.verify()
+                } catch {
+                    if !Task.isCancelled { failure = Self.reason(error) }
+                    throw error
+                }
             },
             set.record.maintenance(of: Array(partition.databases.values), logger: logger),
         ]
         let services = ServiceGroup(services: checks + (try await build(partition)), logger: logger)
+        change { state in
+            state.running[partition.number]?.partition = partition
+            state.failures[partition.number] = nil
+        }
         // The checks hold the components, which hold the partition.
         defer { partition.state.withLock { $0.removalChecks = [] } }
         try await withThrowingTaskGroup(of: Void.self) { tasks in

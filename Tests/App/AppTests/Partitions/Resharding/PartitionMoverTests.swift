@@ -72,7 +72,7 @@ struct PartitionMoverTests {
         }
         try FileManager.default.removeItem(at: bank.settings.directory.appending(path: "receipts-p2.db"))
         let table: String = try await bank.layout.describePartitions(bank.settings)
-        #expect(table.contains(/\n1 .* 128 +1 +stable\n2 .* unreachable/))
+        #expect(table.contains(/\n1 .* 128 +1 .*\n2 .* unreachable/))
     }
 
     @Test func `the command rejects what it cannot do`() async throws {

@@ -3,8 +3,8 @@ actor PartitionObserver {
     struct Status: Sendable {
         let number: Int
         let location: String
-        /// The number of slots that it serves. It is nil, like the epoch, if the partition is unreachable.
-        var slots: Int?
+        /// The slots that it serves. It is nil, like the epoch, if the partition is unreachable.
+        var slots: Set<Int>?
         var epoch: Int64?
         var progress: String = ""
     }
@@ -22,12 +22,24 @@ actor PartitionObserver {
 
     deinit { control?.close() }
 
+    /// Returns the status, and adds to its progress why the owner fails, if it does.
     func status(in catalog: PartitionCatalog) async -> Status {
+        var status: Status = await inspect(in: catalog)
+        let roster = OwnerRoster(of: partitions)
+        let reports = try? await Deadline.within(OwnerRoster.interval) { try await roster.reports() }
+        let ownership = PartitionOwnership(of: member.number, in: reports)
+        if status.slots != nil, ownership.isFailure, let cause = ownership.cause { status.progress += "; \(cause)" }
+        return status
+    }
+
+    /// Returns what the partition's own databases say.
+    func inspect(in catalog: PartitionCatalog) async -> Status {
         do {
             return try await Deadline.within(Self.timeout) { try await self.read(catalog) }
         } catch {
             control.take()?.close()
-            let location: DataLocation? = try? member.location(first: partitions.firstLocation)
+            let current: PartitionCatalog.Member = catalog.members.first { $0.number == member.number } ?? member
+            let location: DataLocation? = try? current.location(first: partitions.firstLocation)
             let reason: String = error is ResilienceError ? "no response" : (error as? SQLError)?.message ?? "\(error)"
             return Status(
                 number: member.number, location: location?.description ?? "-", progress: "unreachable: \(reason)")
@@ -39,7 +51,7 @@ actor PartitionObserver {
         return try await stored.database.read { [number = member.number] connection in
             let states: [Int: SlotState] = try SlotState.read(connection)
             return try Status(
-                number: number, location: stored.location.description, slots: states.values.count(where: \.isServed),
+                number: number, location: stored.location.description, slots: Set(states.filter(\.value.isServed).keys),
                 epoch: PartitionFence.read(connection)?.epoch,
                 progress: Self.progress(of: number, in: catalog, states: states, report: MoveReport.read(connection)))
         }

@@ -93,17 +93,8 @@ struct ReshardPlanner {
         return locations
     }
 
-    /// Returns the location as other processes can use it, and a text that all its spellings have in common.
     private func resolve(_ location: DataLocation) async throws -> (location: DataLocation, identity: String) {
-        if case .directory(let url) = location { return (location, url.absoluteURL.resolvingSymlinksInPath().path) }
-        do {
-            let server = try await StoredDatabase(layout.controlSchema, of: layout, at: location)
-            defer { server.close() }
-            let rows = try await server.database.query("SELECT concat(pg_postmaster_start_time(), current_database())")
-            return (server.location, try rows[0].decode(at: 0))
-        } catch let error as SQLError {
-            throw AppError("--add: \(error.message)", cause: error)
-        }
+        try await layout.resolve(location, from: "--add")
     }
 
     /// Returns the numbers of the partitions after which databases at a location are named.

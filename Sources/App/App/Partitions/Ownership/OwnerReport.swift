@@ -1,0 +1,23 @@
+/// What one process that can own partitions stores about itself in the `OwnerRoster`.
+struct OwnerReport: Codable, Sendable, Equatable {
+    /// A partition that the process runs, is taking over, or has just failed to take over.
+    struct Holding: Codable, Sendable, Equatable {
+        /// Nil unless the process runs the partition.
+        var epoch: Int64?
+        /// The reason why the process cannot serve it.
+        var problem: String?
+    }
+
+    /// The name under which it holds leases. It is unique only within one control plane.
+    let process: String
+    let host: String
+    /// Whether its control plane is embedded, so that it can see no other process.
+    let isEmbedded: Bool
+    /// Equal for all processes that share a control plane.
+    var controlPlane: String = ""
+    var partitions: [Int: Holding] = [:]
+    /// The holder of each partition's lease, which may be a process of 0.2.0. Those store no report.
+    var leases: [Int: String] = [:]
+
+    var label: String { "\(process)@\(host)" }
+}
