@@ -40,6 +40,9 @@ public final class PostgresDatabase: SQLDatabase {
         public init() {}
     }
 
+    /// Set it to false for a transaction whose lock timeouts or settings must not affect the others that wait for their turn.
+    @TaskLocal package static var sharesCommits: Bool = true
+
     /// Of the primary, completed with what libpq has found in the environment and in files.
     public let address: PostgresAddress
 
@@ -78,8 +81,9 @@ public final class PostgresDatabase: SQLDatabase {
         _ body: @escaping @Sendable (any SQLConnection) throws -> T
     ) async throws -> T {
         let inTurn = pool.target.settings.writesTakeTurns
+        let shares: Bool = inTurn && Self.sharesCommits
         return try await SQLSpan("transaction", on: "postgresql").around(body) { body in
-            try await pool.run(.init(lane: inTurn ? .turn : .open, writes: true, shares: inTurn)) {
+            try await pool.run(.init(lane: inTurn ? .turn : .open, writes: true, shares: shares)) {
                 try PostgresConnection.lend($0, to: body)
             }
         }

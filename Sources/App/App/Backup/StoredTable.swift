@@ -20,7 +20,7 @@ struct StoredTable: Sendable {
     var columns: [Column]
     private let isOnServer: Bool
     /// The columns by which SQLite pages, which are unique and never NULL.
-    private var pageKey: [String] = []
+    private(set) var pageKey: [String] = []
 
     static func all(in stored: StoredDatabase, _ connection: any SQLConnection) throws -> [StoredTable] {
         try stored.dataTables(connection).map { try StoredTable($0, in: stored, connection) }

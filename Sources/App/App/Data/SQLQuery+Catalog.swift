@@ -16,6 +16,17 @@ extension SQLQuery.StringInterpolation {
     }
 }
 
+extension SQLQuery {
+    init(joining parts: [SQLQuery], with separator: String) {
+        self = parts.dropFirst().reduce(parts.first ?? "") { "\($0)\(verbatim: separator)\($1)" }
+    }
+
+    /// Returns a text as a literal, for DDL, which cannot have parameters.
+    static func literal(_ text: String) -> SQLQuery {
+        "'\(verbatim: text.unicodeScalars.map { $0 == "'" ? "''" : String($0) }.joined())'"
+    }
+}
+
 extension SQLConnection {
     /// Returns the first column of each row.
     func strings(_ statement: SQLQuery) throws -> [String] { try query(statement).map { try $0.decode(at: 0) } }

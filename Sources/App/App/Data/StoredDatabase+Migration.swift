@@ -6,6 +6,7 @@ extension StoredDatabase {
     /// - Throws: `SQLError`.
     public func migrate(adding additions: [SQLMigration] = []) async throws {
         let list = try await database.read { try self.currentMigrations(adding: additions, $0) }
+        if schema.partitioning != nil { await ChangeCapture.endBeforeMigration(of: self) }
         do {
             try await database.migrate(list)
         } catch let error as SQLError where error.code == .unknownMigration {
@@ -26,13 +27,23 @@ extension StoredDatabase {
     /// Returns the migrations that reproduce this database's schema, which may be that of an earlier version.
     func appliedMigrations(_ connection: any SQLConnection) throws -> [SQLMigration] {
         let applied = try history(connection)
-        let known = migrations(with: optionalLists)
-        if let unknown = applied.first(where: { row in !known.contains { $0.historyRow == row } }) {
+        if let unknown = unknownMigration(in: applied) {
             throw AppError(
                 "the schema of \(schema.name) is that of another version (it has the migration "
-                    + "\(unknown.joined(separator: "/"))); use the `\(layout.application)` that last ran on it")
+                    + "\(unknown)); use the `\(layout.application)` that last ran on it")
         }
-        return known.filter { applied.contains($0.historyRow) }
+        return migrations(with: optionalLists).filter { applied.contains($0.historyRow) }
+    }
+
+    /// Returns the first migration of a history that this program does not have, as `GROUP/NAME`.
+    func unknownMigration(in history: [[String]]) -> String? {
+        let known = Set(migrations(with: optionalLists).map(\.historyRow))
+        return history.first { !known.contains($0) }?.joined(separator: "/")
+    }
+
+    /// Returns the first required migration that a history lacks, as `GROUP/NAME`.
+    func missingMigration(in history: [[String]]) -> String? {
+        schema.migrations.first { !history.contains($0.historyRow) }?.historyRow.joined(separator: "/")
     }
 
     /// Returns whether the database has the first migration of `list`.
@@ -53,7 +64,8 @@ extension StoredDatabase {
         return required + lists.joined().filter { seen.insert($0.historyRow).inserted }
     }
 
-    private func history(_ connection: any SQLConnection) throws -> [[String]] {
+    /// Returns the group and the name of each applied migration.
+    func history(_ connection: any SQLConnection) throws -> [[String]] {
         guard try tables(connection).contains("apus_migrations") else { return [] }
         return try connection.query(#"SELECT "group", name FROM apus_migrations ORDER BY 1, position"#).map {
             try [$0.decode(at: 0), $0.decode(at: 1)]

@@ -10,6 +10,13 @@ extension PartitionKey {
             "CREATE INDEX apus_inbox_received ON apus_inbox (received_at_ms)",
         ])
 
+    /// The tables in which libraries keep an application's data. Listing one in `local` accepts that its rows stay behind.
+    private static let keylessTables: [String: String] = [
+        "apus_keys": "the entries of `SQLKeys` have no partition key",
+        "apus_crdt_values": "the values of a `CRDTStore` have no partition key",
+        "apus_two_phase_decisions": "the decisions of a `TwoPhaseCoordinator` have no partition key",
+    ]
+
     var partitioning: DatabaseSchema.Partitioning {
         let key: PartitionedTables.Key = .column("partition_key")
         var partitioning = DatabaseSchema.Partitioning(tables: [
@@ -23,6 +30,8 @@ extension PartitionKey {
         ])
         if let first = tables.first { partitioning.tables.append(PartitionedTables(tables, key: .column(first.id))) }
         partitioning.migrations = [Self.migration]
+        partitioning.immovableTables = Self.keylessTables.filter { !local.contains($0.key) }
+        partitioning.immovableTables["apus_workflows"] = "the runs of a `WorkflowWorker` have no partition key"
         partitioning.obstacle = { sql in
             try sql.strings("SELECT id FROM apus_sagas WHERE ended_at_ms IS NULL AND id NOT LIKE '/%' LIMIT 1").first
                 .map { "the saga '\($0)' has no partition key, and must end first" }

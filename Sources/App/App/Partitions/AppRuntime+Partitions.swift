@@ -24,7 +24,6 @@ extension AppRuntime {
         return PartitionOwner(of: set, store: store, process: process, logger: logger) { partition in
             var runtime = running(partition)
             try await build(&runtime, instances.map { $0.inPartition(partition.number) })
-            try await runtime.mover?.prepare()
             return runtime.hosts
         }
     }

@@ -83,11 +83,7 @@ extension StoredDatabase {
                 return
             }
             try connection.execute("INSERT INTO apus_partition VALUES (\(catalog.identity), \(schema.partition), 0)")
-            // The first partition already has the rows that the migrations have seeded.
-            let groups: [StoredGroup] = schema.partition == 1 ? [] : try StoredGroup.all(in: self, connection)
-            for table in groups.filter(\.isKeyed).flatMap(\.tables).reversed() {
-                try connection.execute("DELETE FROM \(quoted: table.name)")
-            }
+            if schema.partition != 1 { try StoredGroup.deleteSeeds(in: self, connection) }
             try schema.partitioning?.afterCreation?(schema.partition, connection)
         }
     }

@@ -1,5 +1,7 @@
 /// Tables whose rows move between partitions together: all rows with the same ID are copied in one transaction.
 ///
+/// If the ID is the key and there are no hooks, an ID with much data is copied row by row instead. The tables' triggers do not fire.
+///
 ///     PartitionedTables("orders", id: "id", key: .column("user_id"), children: ["order_lines": "order_id"])
 public struct PartitionedTables: Sendable {
     /// The way from a row to its partition key, which must never change.
@@ -23,6 +25,8 @@ public struct PartitionedTables: Sendable {
     public var afterInsert: Hook?
     /// Runs before a move deletes or replaces rows. Some of the IDs may have none.
     public var beforeDelete: Hook?
+    /// Ends the `INSERT` of a row that belongs to no key, for the case that the target has another version of it.
+    var conflictClause: SQLQuery = "ON CONFLICT DO NOTHING"
 
     /// - Parameters:
     ///   - id: an indexed column of text or integers. No two keys may have rows with the same ID.
@@ -50,6 +54,10 @@ extension DatabaseSchema {
         public var afterCreation: (@Sendable (_ partition: Int, any SQLConnection) throws -> Void)?
         /// Runs at the source before the copy and before each switch, and returns a reason to wait, or nil.
         public var obstacle: (@Sendable (any SQLConnection) throws -> String?)?
+        /// The bytes of the rows that a move reads or writes in one transaction.
+        var maxPageBytes: Int = 2 << 20
+        /// The reason why a table keeps slots from moving, by the table's name.
+        var immovableTables: [String: String] = [:]
 
         public init(tables: [PartitionedTables]) {
             self.tables = tables

@@ -32,7 +32,6 @@ public struct AppRuntime: Sendable {
     private(set) var contexts: [ComponentContext] = []
     /// The partition whose instances this runtime has; nil for the runtime of the process.
     public private(set) var partition: Partition?
-    private(set) var mover: PartitionMover?
     let layout: DataLayout
     let settings: RuntimeSettings
     private let resources: Resources
@@ -148,7 +147,7 @@ public struct AppRuntime: Sendable {
         environment.hostSettings.rpcPort = instance.port(at: 1)
         let context = ComponentContext(environment, health: .checking(databases))
         if let partition, instance.component == partition.set.catalog.components.first {
-            mover = PartitionMover(partition, client: moverClient ?? client, in: context)
+            PartitionMover.install(for: partition, client: moverClient ?? client, in: context)
         }
         try await build(context)
         try context.finishBuilding()

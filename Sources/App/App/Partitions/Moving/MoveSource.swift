@@ -52,8 +52,13 @@ actor MoveSource {
         if transfer.isSourceBehind(partition.slots, on: request) { throw partition.restartForRepair() }
         try await offerAgain(transfer.askedAgain(partition.slots, on: request), transfer)
         let leaving: Set<Int> = transfer.becomingLeaving(partition.slots)
-        if !leaving.isEmpty {
-            try await checkObstacles()
+        if !leaving.isEmpty { try await checkObstacles() }
+        // A deploy may change the schema at any time.
+        if !leaving.isEmpty || transfer.needsLog(partition.slots, on: request) {
+            // Release 0.2.0 fires triggers, and compares no schemas.
+            guard request.arriving != nil else {
+                throw AppError("the owner of partition \(transfer.target) runs an earlier release; upgrade it")
+            }
             try await ChangeCapture.set(isOn: true, in: partition)
         }
         try await partition.store(transfer.state(.leaving), of: leaving)

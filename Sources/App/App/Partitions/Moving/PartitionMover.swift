@@ -2,7 +2,7 @@ import ApusPrimitives
 import ServiceLifecycle
 
 /// Carries out the reshardings in the catalog for one partition, while this process owns it.
-struct PartitionMover: Sendable {
+enum PartitionMover {
     static let method: RPCMethod<MoveRequest, MoveRequest.Response> = RPCMethod("ApusPartitions.Move", .idempotent)
 
     static let migrations: [SQLMigration] = [
@@ -26,11 +26,8 @@ struct PartitionMover: Sendable {
     /// How often the catalog in memory is checked for a change.
     private static let interval: Duration = .milliseconds(200)
 
-    private let partition: Partition
-
     /// Declares the method and the services of the mover in `context`.
-    init(_ partition: Partition, client: ServiceClient, in context: ComponentContext) {
-        self.partition = partition
+    static func install(for partition: Partition, client: ServiceClient, in context: ComponentContext) {
         let logger: Logger = context.logger
         let source = MoveSource(partition, registry: context.store)
         let done: Locked<PartitionCatalog?> = Locked(nil)
@@ -44,10 +41,5 @@ struct PartitionMover: Sendable {
         }
         context.serve(Self.method) { await source.respond(to: $0) }
         context.run([work, PartitionMetrics(partition: partition)])
-    }
-
-    /// Installs the triggers that a restored database or a new table lacks. Call it before the partition serves.
-    func prepare() async throws {
-        if SlotTransfer.isLogNeeded(partition.slots) { try await ChangeCapture.set(isOn: true, in: partition) }
     }
 }

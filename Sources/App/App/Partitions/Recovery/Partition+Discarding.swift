@@ -4,14 +4,9 @@ extension Partition {
         guard !slots.isEmpty else { return }
         // The commit of a cancelled copy can outlast its task. An empty transaction takes its turn after it.
         try await forEachComponent { try await $1.transaction { _ in } }
-        let rows = try await PartitionRows(stored, of: self)
-        // The parent of a copied row may not have been copied yet, so only the record of the copy has its slot.
-        for component in rows.components {
-            for group in component.groups.reversed() where group.hasParent {
-                while try await component.database.transaction({ try Self.discardPage(of: group, in: slots, $0) }) {}
-            }
+        for component in try await PartitionRows(stored, of: self).components {
+            try await component.discardCopies(of: slots)
         }
-        try await rows.delete(slots)
     }
 
     /// Deletes the rows of `gone` slots, after setting those of superseded ones aside, and then forgets the slots.
@@ -30,23 +25,6 @@ extension Partition {
         }
         try await rows.delete(slots)
         try await store(nil, of: slots)
-    }
-
-    /// Returns false if no copy was left.
-    private static func discardPage(of group: StoredGroup, in slots: Set<Int>, _ connection: any SQLConnection) throws
-        -> Bool
-    {
-        let ids: [RowID] = try connection.query(
-            """
-            SELECT id FROM apus_partition_copies WHERE name = \(group.name) AND slot IN (\(list: slots))
-            LIMIT \(StoredGroup.pageSize)
-            """
-        ).map { try $0.decode(at: 0) }
-        try group.delete(ids, connection)
-        try connection.execute(each: ids) {
-            "DELETE FROM apus_partition_copies WHERE id = \($0) AND name = \(group.name)"
-        }
-        return !ids.isEmpty
     }
 
     /// Copies the rows of some slots to `apus_partition_kept_rows`, replacing those of an interrupted attempt.
@@ -79,16 +57,16 @@ extension Partition {
     }
 
     /// Returns the expression for `apus_row` as a JSON object. The database builds it, so that large rows need no memory here.
-    private static func json(of table: StoredGroup.Table, isOnServer: Bool) -> SQLQuery {
+    private static func json(of table: MovedTable, isOnServer: Bool) -> SQLQuery {
         if isOnServer { return "CAST(row_to_json(apus_row) AS TEXT)" }
         // `json_object` takes only 63 columns, and no blobs. These are written as PostgreSQL writes them.
-        let members: [SQLQuery] = table.columns.map {
+        let members: [SQLQuery] = table.columns.map(\.name).map {
             """
             (json_quote(\($0)) || ':' || json_quote(CASE typeof(\(quoted: $0))
                 WHEN 'blob' THEN '\\x' || lower(hex(\(quoted: $0))) ELSE \(quoted: $0) END))
             """
         }
-        let list: SQLQuery = members.dropFirst().reduce(members[0]) { "\($0) || ',' || \($1)" }
+        let list = SQLQuery(joining: members, with: " || ',' || ")
         return "'{' || \(list) || '}'"
     }
 }

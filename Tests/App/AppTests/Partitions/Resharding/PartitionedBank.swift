@@ -50,6 +50,15 @@ final class PartitionedBank: Sendable {
         directory = fixture.directory
     }
 
+    /// Runs other schemas than the bank's. Two values with one fixture are two versions of an application.
+    init(_ fixture: DataFixture) {
+        var settings: DataSettings = fixture.settings
+        settings.isPartitioned = true
+        self.settings = settings
+        layout = fixture.layout
+        directory = fixture.directory
+    }
+
     func run(_ body: (AppRuntime) async throws -> Void) async throws {
         let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
         let instances: [ComponentInstance] = layout.schemas.map { ComponentInstance($0.name) }

@@ -63,6 +63,7 @@ struct ReshardPlanner {
         }
         for location in locations { try await checkIsNotForeign(location) }
         for member in next.members.suffix(addresses.count) { try await create(member, like: models) }
+        try await PartitionRows.validate(next, of: partitions)
         // This must not follow a concurrent `move`, which would leave the new partitions behind.
         guard models[0].location.description == first.description,
             try await models[0].database.transaction({ [next] in try next.write($0) })

@@ -91,9 +91,10 @@ struct SlotTransfer: Sendable {
         (Self.haveGone(given, states) ? slots : slots(nil, in: states)).intersection(request.arriving ?? [])
     }
 
-    /// Returns whether a source must keep its log, and the rows that targets read.
-    static func isLogNeeded(_ states: States) -> Bool {
-        states.values.contains { $0.phase == .leaving || $0.phase == .left }
+    /// Returns whether the request is about further slots, and not only about those whose move is decided.
+    func needsLog(_ states: States, on request: MoveRequest) -> Bool {
+        !isHalted && slots(.left, in: states).isEmpty && !slots(.leaving, in: states).isEmpty
+            && (request.arrived.isEmpty || !request.release.isEmpty)
     }
 
     /// Returns whether the targets serve all slots that a source gives, so that it can delete their rows in one scan.

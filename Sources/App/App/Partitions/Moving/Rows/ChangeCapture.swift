@@ -1,123 +1,145 @@
-/// Logs the IDs whose rows change at the source of a move, by triggers that exist only during the move.
+import Foundation
+
+/// Logs what changes at the source of a move, by triggers that exist only during the move.
 ///
-/// Writers take turns, so the sequence numbers have no gaps and are in the order of the commits.
+/// Writers take turns, so the sequence numbers have no gaps and are in the order of the commits. The entry 0 identifies the
+/// triggers. It changes whenever they are installed, because changes may have been missed before, and targets then start again.
 enum ChangeCapture {
     struct Page: Sendable {
         /// The distinct IDs, by the name of their group.
-        var ids: [String: [RowID]] = [:]
+        var ids: [String: Set<RowID>] = [:]
+        /// The changed rows of divisible groups, in the order of their first change.
+        var rows: [String: [RowID: [RowKey]]] = [:]
         /// The sequence number of the last entry that was read.
         var end: Int
     }
 
-    /// Each event, with the versions of the row that it has.
-    private static let events: KeyValuePairs<String, [String]> = [
-        "insert": ["new"], "update": ["old", "new"], "delete": ["old"],
-    ]
+    /// Returns the query for a text that changes if the log may have missed or lost entries, as a promoted standby may have.
+    static func identityQuery(isOnServer: Bool) -> SQLQuery {
+        let run: SQLQuery = isOnServer ? " || '@' || extract(epoch FROM pg_postmaster_start_time())" : ""
+        return "SELECT id\(run) FROM apus_partition_changes WHERE sequence = 0"
+    }
 
-    static func read(after position: Int, limit: Int, in stored: StoredDatabase, _ connection: any SQLConnection) throws
-        -> Page
-    {
+    /// Returns the identity of the log, or nil unless the triggers are those that this program needs for the schema.
+    static func identity(of component: PartitionRows.Component, _ connection: any SQLConnection) throws -> String? {
+        let watched: Set<SQLValue> = Set(try existingTriggers(in: component.stored, connection).map { $0.values[0] })
+        guard component.groups.flatMap(\.tables).allSatisfy({ watched.contains(.text($0.name)) }) else { return nil }
+        return try connection.queryValue(
+            "\(identityQuery(isOnServer: component.stored.isOnServer)) AND name = \(signature(of: component))")
+    }
+
+    /// Returns the sequence number of the last entry.
+    static func end(_ connection: any SQLConnection) throws -> Int {
+        try connection.queryValue("SELECT COALESCE(MAX(sequence), 0) FROM apus_partition_changes") ?? 0
+    }
+
+    static func read(
+        after position: Int, limit: Int, of component: PartitionRows.Component, _ connection: any SQLConnection
+    ) throws -> Page {
         // A plan that was made for the empty log would scan all of it.
-        let settings: [SQLQuery] = stored.isOnServer ? ["SELECT set_config('enable_seqscan', 'off', true)"] : []
+        let settings: [SQLQuery] =
+            component.stored.isOnServer ? ["SELECT set_config('enable_seqscan', 'off', true)"] : []
         let entries: SQLQuery = """
             SELECT name, id, MAX(sequence) FROM apus_partition_changes
-            WHERE sequence > \(position) AND sequence <= \(position + limit) GROUP BY name, id
+            WHERE sequence > \(position) AND sequence <= \(position + limit) GROUP BY name, id ORDER BY MIN(sequence)
             """
+        var tables: [String: (group: String, index: Int)] = [:]
+        for group in component.groups {
+            for (index, table) in group.tables.enumerated() {
+                tables[LogTriggers.entryName(of: table)] = (group.name, index)
+            }
+        }
         var page = Page(end: position)
         for row in try connection.query(each: settings + [entries])[settings.count] {
-            page.ids[try row.decode(at: 0), default: []].append(try row.decode(at: 1))
+            let name: String = try row.decode(at: 0)
             page.end = max(page.end, try row.decode(at: 2))
+            guard let (group, index) = tables[name] else {
+                page.ids[name, default: []].insert(try row.decode(at: 1))
+                continue
+            }
+            let key = RowKey(table: index, values: try RowKey.decode(row.decode(at: 1)))
+            let id = try RowID(key.values[0], in: group)
+            page.ids[group, default: []].insert(id)
+            page.rows[group, default: [:]][id, default: []].append(key)
         }
         return page
     }
 
     /// Turns the log of all databases on or off. Repeating it is harmless.
+    ///
+    /// - Throws: `AppError` if it is to be turned on and the rows cannot move, or if a table is locked.
     static func set(isOn: Bool, in partition: Partition) async throws {
-        try await partition.forEachComponent { stored, database in
-            // Reading the catalog takes many round trips, for which writers must not wait.
-            let changes: [SQLQuery] = try await database.read { try statements(isOn: isOn, stored, $0) }
-            if !changes.isEmpty { try await database.transaction { try $0.execute(each: changes) } }
+        guard isOn else {
+            try await partition.forEachComponent { try await remove(from: $1, of: $0) }
+            return
+        }
+        let rows = try await PartitionRows(partition.stored, of: partition)
+        try await rows.validate()
+        try await rows.components.mapConcurrently { try await install(in: $0) }
+    }
+
+    /// Installs the triggers, or replaces those of another schema or version.
+    static func install(in component: PartitionRows.Component) async throws {
+        // Reading the catalog takes many round trips, for which writers must not wait.
+        let removal: [SQLQuery]? = try await component.read {
+            try identity(of: component, $0) == nil ? self.removal(from: component.stored, $0) : nil
+        }
+        guard let removal else { return }
+        let entry: SQLQuery = """
+            INSERT INTO apus_partition_changes (sequence, name, id) VALUES (0, \(try signature(of: component)), \(UUID().uuidString))
+            """
+        try await run(
+            removal + LogTriggers(of: component.groups).statements, then: [entry], in: component.database,
+            of: component.stored)
+    }
+
+    /// Removes the triggers if migrations are due, because they name columns that a migration may rename or drop.
+    ///
+    /// If it fails, so will a migration that needs the same locks. The owner installs them again when a target asks.
+    static func endBeforeMigration(of stored: StoredDatabase) async {
+        guard let history = try? await stored.database.read({ try stored.history($0) }), !history.isEmpty,
+            stored.missingMigration(in: history) != nil
+        else { return }
+        try? await remove(from: stored.database, of: stored)
+    }
+
+    private static func remove(from database: any SQLDatabase, of stored: StoredDatabase) async throws {
+        let statements: [SQLQuery] = try await database.read { try removal(from: stored, $0) }
+        if !statements.isEmpty { try await run(statements, then: [], in: database, of: stored) }
+    }
+
+    private static func run(
+        _ changes: [SQLQuery], then entries: [SQLQuery], in database: any SQLDatabase, of stored: StoredDatabase
+    ) async throws {
+        let all: [SQLQuery] = changes + ["DELETE FROM apus_partition_changes WHERE sequence = 0"]
+        try await PartitionRows.Component.transactionAlone(in: database, of: stored) {
+            try $0.execute(each: (stored.isOnServer ? [SQLQuery(withoutWaiting: all)] : all) + entries)
         }
     }
 
-    private static func statements(isOn: Bool, _ stored: StoredDatabase, _ connection: any SQLConnection) throws
-        -> [SQLQuery]
+    private static func signature(of component: PartitionRows.Component) throws -> String {
+        try Fingerprint.of(
+            component.history + component.groups.map { $0.shape(withTypes: true) }
+                + [LogTriggers(of: component.groups).statements.map(\.sql)])
+    }
+
+    private static func removal(from stored: StoredDatabase, _ connection: any SQLConnection) throws -> [SQLQuery] {
+        try existingTriggers(in: stored, connection).map { "\(verbatim: try $0.decode(at: 1))" }
+    }
+
+    /// Each row has a table, and a statement that removes triggers from it.
+    private static func existingTriggers(in stored: StoredDatabase, _ connection: any SQLConnection) throws -> [SQLRow]
     {
-        let existing: [SQLRow] = try connection.query(
+        try connection.query(
             stored.isOnServer
                 ? """
-                SELECT DISTINCT relname, format('DROP FUNCTION %s CASCADE', CAST(tgfoid AS regprocedure))
+                SELECT DISTINCT relname, format('DROP FUNCTION IF EXISTS %s CASCADE', CAST(tgfoid AS regprocedure))
                 FROM pg_trigger JOIN pg_class ON pg_class.oid = tgrelid
                 WHERE relnamespace = to_regnamespace(current_schema()) AND starts_with(tgname, 'apus_log_')
                 """
-                : #"SELECT tbl_name, printf('DROP TRIGGER "%w"', name) FROM sqlite_master WHERE type = 'trigger' AND name GLOB 'apus_log_*'"#
-        )
-        var changes: [SQLQuery] = isOn ? [] : try existing.map { "\(verbatim: try $0.decode(at: 1))" }
-        for group in isOn ? try StoredGroup.all(in: stored, connection) : [] {
-            for table in group.tables where !existing.contains(where: { $0.values[0] == .text(table.name) }) {
-                changes += stored.isOnServer ? postgresTriggers(table, of: group) : sqliteTriggers(table, of: group)
-            }
-        }
-        guard stored.isOnServer, !changes.isEmpty else { return changes }
-        // One block takes one round trip. It fails rather than let writers queue behind a backup or a vacuum.
-        let block: String = """
-            DECLARE timeout TEXT := current_setting('lock_timeout');
-            BEGIN
-                PERFORM set_config('lock_timeout', '20ms', true);
-                \(changes.map(\.sql).joined(separator: ";\n"));
-                PERFORM set_config('lock_timeout', timeout, true);
-            END
-            """
-        return ["DO \(literal(block))"]
-    }
-
-    private static func sqliteTriggers(_ table: StoredGroup.Table, of group: StoredGroup) -> [SQLQuery] {
-        events.map { event, versions in
-            let ids: [SQLQuery] = versions.map { "SELECT \(raw: $0).\(quoted: table.id) AS id" }
-            return """
-                CREATE TRIGGER \(quoted: "apus_log_\(event)_\(table.name)") AFTER \(raw: event) ON \(quoted: table.name)
-                BEGIN \(append(ids, of: group, isOnServer: false)); END
-                """
-        }
-    }
-
-    /// These run once for each statement, which may write the rows of a whole batch.
-    private static func postgresTriggers(_ table: StoredGroup.Table, of group: StoredGroup) -> [SQLQuery] {
-        let function: SQLQuery = "\(quoted: "apus_log_\(table.name)")()"
-        var branches: String = ""
-        var triggers: [SQLQuery] = []
-        for (event, versions) in events {
-            let ids: [SQLQuery] = versions.map { "SELECT \(quoted: table.id) AS id FROM apus_\(raw: $0)" }
-            branches +=
-                "IF TG_OP = '\(event.uppercased())' THEN \(append(ids, of: group, isOnServer: true).sql); END IF; "
-            let transitions: String = versions.map { "\($0) TABLE AS apus_\($0)" }.joined(separator: " ")
-            triggers.append(
-                """
-                CREATE TRIGGER apus_log_\(raw: event) AFTER \(raw: event) ON \(quoted: table.name)
-                REFERENCING \(verbatim: transitions) FOR EACH STATEMENT EXECUTE FUNCTION \(function)
+                : """
+                SELECT tbl_name, printf('DROP TRIGGER IF EXISTS "%w"', name) FROM sqlite_master
+                WHERE type = 'trigger' AND name GLOB 'apus_log_*'
                 """)
-        }
-        let creation: SQLQuery = """
-            CREATE OR REPLACE FUNCTION \(function) RETURNS trigger LANGUAGE plpgsql
-            SET search_path FROM CURRENT SET enable_seqscan = off AS \(literal("BEGIN \(branches)RETURN NULL; END"))
-            """
-        return [creation] + triggers
-    }
-
-    private static func append(_ ids: [SQLQuery], of group: StoredGroup, isOnServer: Bool) -> SQLQuery {
-        // On SQLite the column is the rowid, for which NULL means the next one.
-        let sequence: SQLQuery =
-            isOnServer
-            ? "(SELECT COALESCE(MAX(sequence), 0) FROM apus_partition_changes) + row_number() OVER ()" : "NULL"
-        return """
-            INSERT INTO apus_partition_changes (sequence, name, id)
-            SELECT \(sequence), \(literal(group.name)), \(RowID.expression(of: "id", isOnServer: isOnServer))
-            FROM (\(verbatim: ids.map(\.sql).joined(separator: " UNION "))) AS changed WHERE id IS NOT NULL
-            """
-    }
-
-    /// DDL cannot have parameters.
-    private static func literal(_ text: String) -> SQLQuery {
-        "'\(verbatim: text.unicodeScalars.map { $0 == "'" ? "''" : String($0) }.joined())'"
     }
 }

@@ -6,41 +6,61 @@ struct GroupCopy: Sendable {
         let rows: StoredGroup.Rows
     }
 
-    /// The two sides have the same tables and columns, in the same order.
-    private(set) var source: StoredGroup
-    private var target: StoredGroup
+    /// The result of reading the IDs at the front of a list.
+    struct Page: Sendable {
+        var items: [Item] = []
+        /// The IDs that `items` describes completely, including those that have no rows to copy.
+        var covered: [RowID] = []
+        var large: [RowID] = []
+        var rest: [RowID] = []
+    }
 
+    /// The two sides have the same tables and columns, in the same order.
+    let source: StoredGroup
+    private(set) var target: StoredGroup
+    /// For each table.
+    let locators: [RowLocator]
+
+    /// - Parameter component: must have passed `checkSchema`.
     init(_ group: StoredGroup, to component: PartitionRows.Component) throws {
         guard let other = component.groups.first(where: { $0.name == group.name }) else {
             throw AppError("\(component.stored) lacks the table \(group.name)")
         }
         source = group
         target = other
-        target.tables = []
-        for (index, original) in group.tables.enumerated() {
-            guard var copy = other.tables.first(named: original.name, by: \.name) else {
-                throw AppError("\(component.stored) lacks the table \(original.name)")
+        locators = group.tables.indices.map { RowLocator($0, of: group) }
+        for (index, table) in other.tables.enumerated() {
+            target.tables[index].columns = table.indices(of: group.tables[index].columns.map(\.name)).map {
+                table.columns[$0]
             }
-            let matches: [String?] = original.columns.map { name in copy.columns.first(named: name) { $0 } }
-            source.tables[index].columns = zip(original.columns, matches).filter { $1 != nil }.map { $0.0 }
-            copy.columns = matches.compactMap { $0 }
-            target.tables.append(copy)
         }
     }
 
-    /// Reads those of the IDs at the source that belong to the slots or to everybody.
+    /// Returns whether a foreign key of the group refers to the table.
+    func isParent(_ index: Int) -> Bool {
+        target.tables.contains { $0.references.contains { $0.parentIndex == index } }
+    }
+
+    /// Reads a page of those IDs at the source that belong to the slots or to everybody.
     ///
     /// - Parameter inherited: the owners in a group with a parent.
     func read(
         _ ids: [RowID], inherited: [RowID: StoredGroup.Owner]?, of slots: Set<Int>, _ connection: any SQLConnection
     )
-        throws -> [Item]
+        throws -> Page
     {
-        let owners = try inherited ?? source.owners(of: ids, connection)
-        let wanted: [RowID] = ids.filter { owners[$0] == .everybody || owners[$0]?.isAmong(slots) == true }
-        return try zip(wanted, source.rows(of: wanted, connection)).compactMap { id, rows in
-            rows.allSatisfy(\.isEmpty) ? nil : owners[id].map { Item(id: id, owner: $0, rows: rows) }
-        }
+        let front = Array(ids.prefix(StoredGroup.pageSize))
+        let owners = try inherited ?? source.owners(of: front, connection)
+        func isWanted(_ id: RowID) -> Bool { owners[id] == .everybody || owners[id]?.isAmong(slots) == true }
+        let wanted: [RowID] = front.filter(isWanted)
+        let measured: StoredGroup.Page = try source.page(of: wanted, connection)
+        let items: [Item] = try zip(measured.whole, source.rows(of: measured.whole, for: target, connection))
+            .compactMap { id, rows in
+                rows.allSatisfy(\.isEmpty) ? nil : owners[id].map { Item(id: id, owner: $0, rows: rows) }
+            }
+        return Page(
+            items: items, covered: measured.whole + front.filter { !isWanted($0) }, large: measured.large,
+            rest: Array(wanted[(measured.whole.count + measured.large.count)...] + ids[front.count...]))
     }
 
     /// Writes the items at the target. It deletes only earlier copies, and never rows that the target serves.
@@ -54,7 +74,7 @@ struct GroupCopy: Sendable {
     )
         throws
     {
-        let holders = try holders(of: Array(Set(changed + items.map(\.id))), connection)
+        let holders = try target.holders(of: Array(Set(changed + items.map(\.id))), connection)
         var outdated: Set<RowID> = Set(changed.filter { holders[$0]?.isAmong(slots) == true })
         var inserted: [Item] = []
         var occupied: [Item] = []
@@ -67,7 +87,7 @@ struct GroupCopy: Sendable {
             inserted.append(item)
         }
         var lacking: [StoredGroup.Rows] = []
-        for (item, present) in try zip(occupied, target.rows(of: occupied.map(\.id), connection)) {
+        for (item, present) in try zip(occupied, target.rows(of: occupied.map(\.id), for: source, connection)) {
             if item.owner == .everybody {
                 lacking.append(zip(item.rows, present).map { rows, known in rows.filter { !known.contains($0) } })
                 continue
@@ -86,27 +106,13 @@ struct GroupCopy: Sendable {
         }
         try target.delete(Array(outdated), connection)
         try target.insert(inserted.map(\.rows), connection)
-        try target.insert(lacking, ignoringDuplicates: true, connection)
-        if target.hasParent { try record(inserted, replacing: outdated, connection) }
+        try target.insert(lacking, merging: true, connection)
+        if target.hasParent { try record(inserted, connection) }
         if !inserted.isEmpty { try target.declared.afterInsert?(inserted.map(\.id.value), connection) }
     }
 
-    private func holders(of ids: [RowID], _ connection: any SQLConnection) throws -> [RowID: StoredGroup.Owner] {
-        var holders = try target.owners(of: ids, connection)
-        guard target.hasParent else { return holders }
-        let present: [RowID] = Array(holders.keys)
-        let copies: [[SQLRow]] = try connection.query(each: present) {
-            "SELECT slot FROM apus_partition_copies WHERE id = \($0) AND name = \(target.name)"
-        }
-        for (id, rows) in zip(present, copies) where !rows.isEmpty { holders[id] = .slot(try rows[0].decode(at: 0)) }
-        return holders
-    }
-
     /// Records the slots of copies, because their parents are in another database, whose copy may be ahead or behind.
-    private func record(_ items: [Item], replacing outdated: Set<RowID>, _ connection: any SQLConnection) throws {
-        try connection.execute(each: outdated.subtracting(items.map(\.id))) {
-            "DELETE FROM apus_partition_copies WHERE id = \($0) AND name = \(target.name)"
-        }
+    private func record(_ items: [Item], _ connection: any SQLConnection) throws {
         let inserts: [SQLQuery] = items.compactMap { item in
             guard case .slot(let slot) = item.owner else { return nil }
             return """

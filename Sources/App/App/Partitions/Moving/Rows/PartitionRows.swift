@@ -1,21 +1,18 @@
 /// The partitioned tables in all databases of one partition.
 struct PartitionRows: Sendable {
-    struct Component: Sendable {
-        let stored: StoredDatabase
-        /// For an owner it is the fenced database.
-        let database: any SQLDatabase
-        let groups: [StoredGroup]
-    }
-
     /// In the order of the layout.
-    private(set) var components: [Component] = []
+    private(set) var components: [Component]
+}
 
+extension PartitionRows {
     /// - Parameter databases: as `PartitionSet.open` returns them.
     init(_ databases: [StoredDatabase], of owner: Partition? = nil) async throws {
+        self.init(components: [])
         for stored in databases.dropFirst() {
             let database: any SQLDatabase = owner?.database(of: stored.schema.name) ?? stored.database
-            let groups: [StoredGroup] = try await database.read { try StoredGroup.all(in: stored, $0) }
-            components.append(Component(stored: stored, database: database, groups: groups))
+            let isSource: Bool = owner == nil
+            components.append(
+                try await database.read { try Component(stored, database: database, isSource: isSource, $0) })
         }
     }
 
@@ -32,7 +29,9 @@ struct PartitionRows: Sendable {
         for hasParent in [true, false] {
             for component in components {
                 for group in component.groups.reversed() where group.isKeyed && group.hasParent == hasParent {
-                    try await delete(slots, from: group, of: component)
+                    try await component.delete(slots, from: group) {
+                        try await owners(of: $0, in: group, of: component)
+                    }
                 }
             }
         }
@@ -43,7 +42,7 @@ struct PartitionRows: Sendable {
         var lines: [String] = []
         for component in components {
             for group in component.groups where group.isKeyed {
-                let table: StoredGroup.Table = group.tables[0]
+                let table: MovedTable = group.tables[0]
                 let condition: SQLQuery = group.hasParent ? "" : "WHERE \(quoted: table.id) IS NULL"
                 let count: Int = try await component.database
                     .query("SELECT COUNT(*) FROM \(quoted: table.name) \(condition)")[0].decode(at: 0)
@@ -54,44 +53,8 @@ struct PartitionRows: Sendable {
         return lines
     }
 
-    /// Checks that every parent exists, and that replacing the rows of an ID affects no other table.
-    func validate() async throws {
-        for component in components {
-            let references: [SQLRow] = try await component.database.query(
-                component.stored.isOnServer
-                    ? """
-                    SELECT child.relname, parent.relname FROM pg_constraint
-                        JOIN pg_class AS child ON child.oid = conrelid JOIN pg_class AS parent ON parent.oid = confrelid
-                    WHERE contype = 'f' AND parent.relnamespace = to_regnamespace(current_schema())
-                    """
-                    : #"SELECT m.name, k."table" FROM sqlite_master AS m, pragma_foreign_key_list(m.name) AS k WHERE m.type = 'table'"#
-            )
-            for group in component.groups where group.isKeyed {
-                _ = try root(of: group, in: component)
-                for reference in references {
-                    let child: String = try reference.decode(at: 0)
-                    guard let parent = group.tables.first(named: try reference.decode(at: 1), by: \.name),
-                        group.tables.first(named: child, by: \.name) == nil
-                    else { continue }
-                    throw AppError(
-                        "\(child) has a foreign key to the partitioned table \(parent.name); make it one of the `children` "
-                            + "of \(group.name), or drop the foreign key")
-                }
-            }
-        }
-    }
-
-    private func delete(_ slots: Set<Int>, from group: StoredGroup, of component: Component) async throws {
-        var ids: [RowID] = []
-        repeat {
-            ids = try await component.database.read { [last = ids.last] in try group.ids(after: last, $0) }
-            let found = try await owners(of: ids, in: group, of: component)
-            let gone: [RowID] = ids.filter { found[$0]?.isAmong(slots) == true }
-            if !gone.isEmpty { try await component.database.transaction { try group.delete(gone, $0) } }
-        } while ids.count == StoredGroup.pageSize
-    }
-
-    private func root(of group: StoredGroup, in component: Component, visited: [[String]] = []) throws
+    /// Returns the group whose key column decides for this one.
+    func root(of group: StoredGroup, in component: Component, visited: [[String]] = []) throws
         -> (group: StoredGroup, component: Component)
     {
         guard case .parent(let name, let table) = group.declared.key else { return (group, component) }

@@ -1,3 +1,5 @@
+import ApusPlacement
+
 /// The ID of some rows as the mover's tables store it: `i` and an integer, or `t` and a text.
 struct RowID: Sendable, Hashable, SQLBindable, SQLDecodable, CustomStringConvertible {
     /// Bytes, because texts can be equal as strings and differ for a database.
@@ -16,6 +18,9 @@ struct RowID: Sendable, Hashable, SQLBindable, SQLDecodable, CustomStringConvert
     }
 
     var description: String { String(decoding: bytes.dropFirst(), as: UTF8.self) }
+
+    /// The slot of an ID that is a partition key.
+    var slot: Int { PartitionRoute.slot(of: description) }
 
     /// The value in the application's table.
     var value: SQLValue {
