@@ -2,6 +2,9 @@
 ///
 /// In an exchange, a borrower calls `report`, the home calls `accept`, perhaps `lend`, and `grant`, and the borrower calls `receive`.
 /// Store the pool before a message leaves. Messages may then be lost, late or duplicated. All counts must stay below 2^56.
+///
+/// If a partition is restored to an older pool, the next exchanges repair its loans. Units that were taken twice before then become
+/// the home's `deficit`.
 public struct StockPool: Sendable, Equatable {
     /// A borrower's message to the home.
     public struct Report: Codable, Sendable, Equatable {
@@ -15,6 +18,8 @@ public struct StockPool: Sendable, Equatable {
         public var sold: Int64 = 0
         /// Whether the borrower is being removed, and must get nothing more.
         public var isLeaving: Bool = false
+        /// The total of all units that the borrower has received. It is nil in `reports`, and does not affect `version`.
+        public var received: Int64?
 
         public init() {}
     }
@@ -25,6 +30,8 @@ public struct StockPool: Sendable, Equatable {
         public let lent: Int64
         /// The borrower's new `maxShare`.
         public let maxShare: Int64
+        /// The borrower's latest report that the home has. It is nil if there is none, and from release 0.2.0.
+        public package(set) var report: Report?
     }
 
     /// The number of the home partition.
@@ -43,6 +50,9 @@ public struct StockPool: Sendable, Equatable {
     public var sold: Int64 = 0
     /// The most units that a borrower may keep. While it is 0, each order must get its units from the home.
     public var maxShare: Int64 = 0
+    /// The units that the home has lent or sold beyond the supply, because a database has lost commits. Units that reach the
+    /// shelf cover it before any is lent. It is always 0 at a borrower.
+    public var deficit: Int64 = 0
     /// The latest report of each borrower, including removed ones. A borrower has only its own.
     public private(set) var reports: [Int: Report] = [:]
     private var ledger: StockLedger = StockLedger()
@@ -62,6 +72,11 @@ public struct StockPool: Sendable, Equatable {
 
     /// Returns the total of all units that were lent to a borrower, as far as this partition knows.
     public func lent(to borrower: Int) -> Int64 { ledger.given(by: String(Self.home), to: String(borrower)) }
+
+    /// Returns a number that rises with each report, loan and return of a borrower.
+    package func progress(of borrower: Int) -> Int64 {
+        reports[borrower].map { $0.version + $0.returned + lent(to: borrower) } ?? 0
+    }
 
     @discardableResult
     private mutating func record(_ total: Int64, from giver: Int, to taker: Int) -> Int64 {
@@ -94,13 +109,31 @@ extension StockPool {
         if report != reports[partition] { report.version += 1 }
         reports[partition] = report
         record(report.returned, from: partition, to: Self.home)
+        report.received = lent(to: partition)
         return report
     }
 
-    /// Puts the units that are new in the home's response on the shelf.
+    /// Returns whether the home's response shows that this borrower has lost commits.
+    public func isOlder(than grant: Grant) -> Bool {
+        guard let known = grant.report else { return false }
+        let own: Report = reports[partition] ?? Report()
+        return known.returned > own.returned || (known.version >= own.version && known != own)
+    }
+
+    /// Puts the units that are new in the home's response on the shelf, and removes those whose return the borrower has forgotten.
     public mutating func receive(_ grant: Grant) {
         available += record(grant.lent, from: Self.home, to: partition)
         maxShare = grant.maxShare
+        guard isOlder(than: grant), let known = grant.report else { return }
+        var own: Report = reports[partition] ?? Report()
+        // The rest was taken again. The home lends it when it gets the next report, and a later call removes it.
+        let units: Int64 = max(0, min(available, known.returned - own.returned))
+        available -= units
+        own.returned += units
+        own.version = max(own.version, known.version) + 1
+        if own.returned < known.returned { maxShare = 0 }
+        reports[partition] = own
+        record(own.returned, from: partition, to: Self.home)
     }
 }
 
@@ -119,16 +152,43 @@ extension StockPool {
     /// The units that may be available, in transit or reserved anywhere. The product is sold out for an order that needs more.
     ///
     /// Late reports only make it larger, except that a sale which a borrower undoes counts once it is reported.
-    public var unsold: Int64 { available + availableElsewhere + totalReserved }
+    /// It is negative if more units were sold than the supply.
+    public var unsold: Int64 { available + availableElsewhere + totalReserved - deficit }
 
     /// All units, sold or not. It does not depend on the age of the reports.
     public var supply: Int64 { unsold + totalSold }
 
-    /// Puts the units that a borrower has returned on the shelf. It ignores a late or duplicated report.
+    /// Puts the units that a borrower has returned on the shelf. A late or duplicated report changes nothing.
+    ///
+    /// If the borrower has received or taken more than the home has lent, the difference is lent now.
     public mutating func accept(_ report: Report, from borrower: Int) {
-        guard report.version > reports[borrower]?.version ?? 0 else { return }
+        if report.version > reports[borrower]?.version ?? 0 {
+            var stored: Report = report
+            stored.received = nil
+            stored.returned = max(report.returned, reports[borrower]?.returned ?? 0)
+            reports[borrower] = stored
+            available += record(stored.returned, from: borrower, to: Self.home)
+        }
+        guard reports[borrower] != nil else { return }
+        let used: Int64 = lent(to: borrower) - held(by: borrower)
+        deficit += record(max(report.received ?? 0, used), from: Self.home, to: borrower)
+        coverDeficit()
+    }
+
+    /// Puts the available units of a borrower back on the shelf without its report. Use it only for one that will never sell them.
+    public mutating func reclaim(from borrower: Int) {
+        guard var report = reports[borrower] else { return }
+        report.returned += max(0, held(by: borrower))
         reports[borrower] = report
         available += record(report.returned, from: borrower, to: Self.home)
+        coverDeficit()
+    }
+
+    /// Reduces the deficit by the units on the shelf.
+    package mutating func coverDeficit() {
+        let units: Int64 = max(0, min(available, deficit))
+        available -= units
+        deficit -= units
     }
 
     /// Takes units off the shelf for a borrower, which gets them with the next grant.
@@ -136,7 +196,7 @@ extension StockPool {
     /// - Returns: false, with nothing changed, if too few are available, or the borrower is leaving or has never reported.
     @discardableResult
     public mutating func lend(_ units: Int64, to borrower: Int) -> Bool {
-        guard units >= 0, units <= available, reports[borrower]?.isLeaving == false else { return false }
+        guard units >= 0, units <= available - deficit, reports[borrower]?.isLeaving == false else { return false }
         available -= units
         record(lent(to: borrower) + units, from: Self.home, to: borrower)
         return true
@@ -148,17 +208,24 @@ extension StockPool {
     ///   - partitions: their number, including the home.
     ///   - isRecalling: whether all units must come home even if there are plenty, for example because orders are queued.
     public mutating func grant(to borrower: Int, partitions: Int, isRecalling: Bool = false) -> Grant {
+        grant(to: borrower, partitions: partitions, isRecalling: isRecalling, topsUp: true)
+    }
+
+    /// - Parameter topsUp: if false, the borrower keeps its share but gets no more.
+    package mutating func grant(to borrower: Int, partitions: Int, isRecalling: Bool, topsUp: Bool) -> Grant {
+        coverDeficit()
         // The home keeps at least half, from which it tops up the partitions that sell fastest.
         let share = (available + availableElsewhere) / 2 / Int64(max(2, partitions))
         guard !isRecalling, available > 0, share >= Self.minShare, reports[borrower]?.isLeaving == false else {
-            return Grant(lent: lent(to: borrower), maxShare: 0)
+            return Grant(lent: lent(to: borrower), maxShare: 0, report: reports[borrower])
         }
         let held = held(by: borrower)
-        if held <= share / 2 { lend(min(share - held, available / 2), to: borrower) }
-        return Grant(lent: lent(to: borrower), maxShare: 2 * share)
+        if topsUp, held <= share / 2 { lend(min(share - held, available / 2), to: borrower) }
+        return Grant(lent: lent(to: borrower), maxShare: 2 * share, report: reports[borrower])
     }
 
-    private func held(by borrower: Int) -> Int64 {
+    /// Returns the units that are in transit to a borrower or on its shelf, according to its latest report.
+    public func held(by borrower: Int) -> Int64 {
         reports[borrower].map { ledger.share(of: String(borrower)) - $0.reserved - $0.sold } ?? 0
     }
 }

@@ -67,6 +67,53 @@ struct StockPoolTests {
         }
     }
 
+    @Test func `a partition that is set back sells nothing twice after an exchange`() throws {
+        for seed in Search.seeds(30, of: 1...5_000) {
+            var random = SeededRandom(seed: seed)
+            let stock = Int64.random(in: 0...300, using: &random)
+            var pools = pools(stock: stock)
+            func trade(steps: Int) {
+                for _ in 0..<steps {
+                    let index = Int.random(in: 0..<3, using: &random)
+                    let units = min(Int64.random(in: 0...20, using: &random), pools[index].available)
+                    pools[index].available -= units
+                    pools[index].sold += units
+                    guard index > 0, Bool.random(using: &random) else { continue }
+                    if Bool.random(using: &random) { pools[index].maxShare = 0 }
+                    exchange(index, &pools)
+                }
+            }
+            let victim = Int(seed % 3)
+            trade(steps: 5)
+            let old = pools[victim]
+            trade(steps: 15)
+            pools[victim] = old
+            let sellsUnaware = seed.isMultiple(of: 2)
+            if sellsUnaware {
+                pools[victim].sold += pools[victim].available
+                pools[victim].available = 0
+            }
+            for index in [1, 2, 1, 2, 1, 2, 1, 2] { exchange(index, &pools) }
+            let sold = pools.map(\.sold).reduce(0, +)
+            let available = pools.map(\.available).reduce(0, +)
+            try #require(pools.allSatisfy { $0.available >= 0 } && (sellsUnaware || sold <= stock), "seed \(seed)")
+            try #require(available == max(0, stock - sold) && pools[0].deficit == max(0, sold - stock), "seed \(seed)")
+            try #require(pools[0].supply == stock && pools[0].totalSold == sold, "seed \(seed)")
+        }
+    }
+
+    @Test func `reclaimed units leave the shelf of a borrower that reports again`() {
+        var pools = pools(stock: 600)
+        exchange(1, &pools)
+        pools[0].reclaim(from: 2)
+        #expect(pools.map(\.available) == [600, 100, 0])
+        let report = pools[1].report()
+        pools[0].accept(report, from: 2)
+        let grant = pools[0].grant(to: 2, partitions: 3, isRecalling: true)
+        pools[1].receive(grant)
+        #expect(pools.map(\.available) == [600, 0, 0])
+    }
+
     @Test func `a borrower that has left never borrows again`() {
         var pools = pools(stock: 600)
         for isLeaving in [false, true, false] { exchange(1, &pools, isLeaving: isLeaving) }

@@ -43,6 +43,8 @@ public struct StockBatch {
         var units: Units
         /// False only if no claim waits for the product.
         var mayHaveQueue: Bool
+        /// `StockPool.deficit`.
+        let deficit: Int64
         /// The difference between all partitions and this database. Nil until a claim has lacked units.
         var elsewhere: (available: Int64, unsold: Int64)?
 
@@ -76,11 +78,21 @@ public struct StockBatch {
         _ lines: [StockClaim.Line], for claimID: String?, to target: Counter,
         waiting limits: StockQueue.Settings? = nil, now: Int64
     ) throws -> StockError? {
+        // All lines are checked, so that the gate asks for all their products together.
+        let unverified: [StockClaim.Line] = lines.filter {
+            has($0.productID) && table.gate?.admits($0.productID) == false
+        }
+        if let line = unverified.first {
+            return .outOfStock(
+                StockError.Shortage(
+                    productID: line.productID, requested: line.quantity, available: 0, mayPass: true, claimsAhead: 0,
+                    isUnconfirmed: true))
+        }
         var passing: StockError.Shortage?
         var hasQueue = false
         for wanted in lines {
             guard let product = stock[wanted.productID] else { return .unknownProduct(wanted.productID) }
-            let available = product.units.available
+            let available = product.units.available - product.deficit
             let mayPass =
                 try available >= wanted.quantity
                 || available + product.units.reserved + elsewhere(wanted.productID).unsold >= wanted.quantity
@@ -149,15 +161,24 @@ public struct StockBatch {
         guard let pool = try table.pools(of: productID, connection)[productID] else {
             return (0, 0)
         }
-        let found = (pool.availableElsewhere, pool.unsold - product.stored.available - product.stored.reserved)
+        let local: Int64 = product.stored.available + product.stored.reserved - product.deficit
+        let found = (pool.availableElsewhere, pool.unsold - local)
         stock[productID]?.elsewhere = found
         return found
     }
 
     private mutating func readStock(of productIDs: [String]) throws {
+        let mark: StockGate.Mark? = table.gate?.mark
+        let deficit: SQLQuery =
+            table.isLender
+            ? """
+            SELECT COALESCE(MAX(returned), 0) FROM stock_loans
+            WHERE product_id = \(table.name).id AND borrower = \(StockTable.deficitHolder)
+            """ : "0"
         let found = try connection.query(each: productIDs) {
             """
-            SELECT available, reserved, sold, (SELECT MIN(order_id) FROM stock_line WHERE product_id = \(table.name).id) AS head
+            SELECT available, reserved, sold, (SELECT MIN(order_id) FROM stock_line WHERE product_id = \(table.name).id) AS head,
+                (\(deficit)) AS deficit, (\(mark?.query ?? "0")) AS progress
             FROM \(table.name) WHERE id = \($0)
             """
         }
@@ -165,7 +186,9 @@ public struct StockBatch {
             guard let row = rows.first else { continue }
             let units = Units(
                 available: try row.decode(at: 0), reserved: try row.decode(at: 1), sold: try row.decode(at: 2))
-            stock[productID] = Stock(stored: units, units: units, mayHaveQueue: row.values[3] != .null)
+            stock[productID] = Stock(
+                stored: units, units: units, mayHaveQueue: row.values[3] != .null, deficit: try row.decode(at: 4))
+            if let mark { table.gate?.check(mark, stored: try row.decode(at: 5)) }
         }
     }
 

@@ -1,6 +1,7 @@
 import ApusChannels
 import ApusPlacement
 import ApusPrimitives
+import Foundation
 public import ServiceLifecycle
 
 /// Borrows stock from the home partition for one of the others, with one exchange at a time.
@@ -17,6 +18,16 @@ public final class StockBorrower<Product: StockProduct>: Sendable {
         var isEarmarked: Bool = false
     }
 
+    /// The result of the transaction that begins an exchange.
+    private struct Report: Sendable {
+        let pools: [String: StockPool]
+        let messages: [String: StockPool.Report]
+        let revision: Int64
+        let lostChanges: StockExchange.LostChanges?
+        /// The verification round of this partition.
+        let round: Int64
+    }
+
     private struct State {
         /// For each product that claims may take from the shelf, the units that they can reserve before an early top-up.
         var headroom: [String: Int64] = [:]
@@ -25,8 +36,14 @@ public final class StockBorrower<Product: StockProduct>: Sendable {
         var cancelled: [String] = []
         /// The IDs of the claims that were sent since the last response.
         var unanswered: [String] = []
-        /// The stored revision of the catalog; nil until the home has responded.
-        var revision: Int64?
+        var hasResponse: Bool = false
+        /// The verification rounds of the home and of this partition for which all loans were last put into the working set.
+        var homeRound: Int64 = 0
+        var ownRound: Int64 = 0
+        /// The product after which the home's list of this partition's loans continues; nil at its end.
+        var loansAfter: String?
+        /// The home's latest revision of the catalog, while it is behind.
+        var homeRevision: Int64?
         var isFailing: Bool = false
         /// Starts the next exchange early.
         var due: Signal<Void> = Signal()
@@ -63,7 +80,11 @@ public final class StockBorrower<Product: StockProduct>: Sendable {
     private static var maxCancelled: Int { 1_000 }
 
     /// The table for every `StockBatch` of this partition. It notifies the borrower of the products that it must report.
+    ///
+    /// After a takeover or a failover, its batches take no units of a product until the home has responded to its report, or
+    /// 10 seconds have passed. Their shortages are unconfirmed meanwhile.
     public let table: StockTable
+    private let gate: StockGate
     private let workingSet: StockWorkingSet = StockWorkingSet()
     private let number: Int
     private let database: any SQLDatabase
@@ -74,11 +95,16 @@ public final class StockBorrower<Product: StockProduct>: Sendable {
 
     init(
         _ number: Int, table: StockTable, database: any SQLDatabase, needsConfirmation: Bool = false,
+        verificationTimeout: Duration = StockVerification.timeout, logger: Logger = Logger(label: "stock"),
         isLeaving: @escaping @Sendable () -> Bool,
         call: @escaping Call
     ) {
         self.number = number
+        gate = StockGate(
+            peers: { [StockPool.home] }, timeout: verificationTimeout,
+            log: StockLossLog(partition: number, logger: logger))
         var table = table
+        table.gate = gate
         table.workingSet = workingSet
         self.table = table
         self.database = database
@@ -90,8 +116,8 @@ public final class StockBorrower<Product: StockProduct>: Sendable {
 
     /// Creates a partition's borrower, which returns all units before its removal. It is nil in the home, and without partitions.
     ///
-    /// - Parameter needsConfirmation: if true, the stored share is not used before the home's first response. Set it if the home
-    ///   has a `StockSource`, because a restore may have undone the sale of that share.
+    /// - Parameter needsConfirmation: if true, the stored share is not used before the home's first response, however late.
+    ///   Set it if the home has a `StockSource`, because a restore may have undone the sale of that share.
     public convenience init?(
         in partition: Partition?, table: StockTable, database: any SQLDatabase, needsConfirmation: Bool = false,
         call: @escaping Call
@@ -202,9 +228,14 @@ public final class StockBorrower<Product: StockProduct>: Sendable {
         }
     }
 
-    /// Returns whether nothing is left to return.
+    /// Returns whether nothing is left to report or return.
     private func reportAndReceive() async throws -> Bool {
         let isLeaving = isLeaving()
+        let round: Int64 = gate.round
+        if state.withLock({ exchange(&$0.ownRound, with: round) }) != round {
+            workingSet.reload()
+            state.withLock { $0.loansAfter = "" }
+        }
         let (batch, cancelled) = state.withLock { ($0.takeBatch(), exchange(&$0.cancelled, with: [])) }
         let selection = try await workingSet.take(
             demanded: batch.flatMap(\.value.demand.lines).map(\.productID), isLeaving: isLeaving, from: table,
@@ -212,45 +243,46 @@ public final class StockBorrower<Product: StockProduct>: Sendable {
         var unsettled = selection.unshared
         defer { workingSet.add(unsettled) }
         let products = Array(selection.shared.union(selection.unshared))
-        let (earmarked, knownRevision) = state.withLock { ($0.earmarked, $0.revision) }
-        let reported = try await updatePools(of: products) { id, pool in
-            _ = pool.report(keeping: earmarked[id] ?? 0, isLeaving: isLeaving)
-        }
-        var revision = knownRevision
-        if revision == nil {
-            if !needsConfirmation { state.withLock { $0.headroom = Self.headroom(of: reported) } }
-            revision = try await database.read { try Product.storedRevision(in: $0) }
-        }
+        let known: State = state.withLock { $0 }
+        let report: Report = try await prepareReport(of: products, isLeaving: isLeaving, after: known)
+        if !known.hasResponse, !needsConfirmation { state.withLock { $0.headroom = Self.headroom(of: report.pools) } }
 
         let sent: [String] = batch.compactMap(\.value.demand.id)
-        let unanswered: [String] = state.withLock { $0.unanswered }
         state.withLock { $0.unanswered += sent }
         let request = StockExchange.Request(
-            borrower: number, reports: reported.compactMapValues { $0.reports[number] },
-            demands: batch.map(\.value.demand),
-            cancelled: cancelled, catalogVersion: revision, unanswered: unanswered, unshared: Array(selection.unshared))
+            borrower: number, reports: report.messages, demands: batch.map(\.value.demand), cancelled: cancelled,
+            catalogVersion: report.revision, unanswered: known.unanswered, unshared: Array(selection.unshared),
+            verification: .init(round: known.homeRound, isLast: !selection.hasMore, loansAfter: known.loansAfter),
+            lostChanges: report.lostChanges)
         let response = try await Deadline.within(Self.timeout) { [call] in try await call(request) }
 
         // The shelf of a scarce product is closed before earmarked units arrive on it.
         state.withLock { $0.headroom = $0.headroom.filter { response.grants[$0.key]?.maxShare ?? 0 > 0 } }
+        var revision: Int64 = report.revision
         if !response.catalog.isEmpty {
             revision = try await database.transaction { connection in
                 try Product.store(response.catalog, in: connection)
                 return try Product.storedRevision(in: connection)
             }
         }
-        let receive: @Sendable (String, inout StockPool) -> Void = { id, pool in
-            if let grant = response.grants[id] { pool.receive(grant) }
+        let (pools, wasRepaired) = try await receive(response.grants, into: report.pools)
+        let hasForgotten: Bool = try await addForgottenLoans(from: response)
+        let isListed: Bool = state.withLock { $0.loansAfter == nil }
+        gate.record(
+            products, from: StockPool.home, round: report.round,
+            isLast: report.round == round && isListed && !hasForgotten && !selection.hasMore)
+        let homeRound: Int64 = response.round ?? 0
+        if homeRound != known.homeRound { workingSet.reload() }
+        unsettled = unsettled.filter { id in
+            pools[id].map { $0.available > 0 || $0.maxShare > 0 || wasRepaired } ?? false
         }
-        var pools = reported
-        for id in reported.keys { receive(id, &pools[id, default: StockPool(at: number)]) }
-        if pools != reported { pools = try await updatePools(of: products, receive) }
-        unsettled = unsettled.filter { id in pools[id].map { $0.available > 0 || $0.maxShare > 0 } ?? false }
         unsettled.formUnion(response.missing ?? [])
 
         let kept: [String: Int64] = state.withLock { state in
             state.headroom = Self.headroom(of: pools)
-            state.revision = revision
+            state.hasResponse = true
+            state.homeRound = homeRound
+            state.homeRevision = response.latestRevision
             state.isFailing = false
             state.unanswered = []
             for (entry, verdict) in zip(batch, response.verdicts) {
@@ -259,24 +291,93 @@ public final class StockBorrower<Product: StockProduct>: Sendable {
             return state.earmarked
         }
         for (entry, verdict) in zip(batch, response.verdicts) { entry.value.verdict.send(verdict) }
-        // The catalog may have another page.
-        if revision != request.catalogVersion { wake() }
+        // The catalog, the changes that the home has lost or the list of loans may have another page.
+        if revision != report.revision || response.latestRevision != known.homeRevision
+            || (!isListed && response.catalog.isEmpty)
+        {
+            wake()
+        }
+        guard homeRound == known.homeRound, gate.round == round, !wasRepaired, !hasForgotten else { return false }
         return !selection.hasMore && pools.allSatisfy { $0.value.surplus(keeping: kept[$0.key] ?? 0) == 0 }
+    }
+
+    /// Takes the surplus of the products off the shelf, and reads all that a request needs.
+    private func prepareReport(of products: [String], isLeaving: Bool, after known: State) async throws -> Report {
+        let earmarked: [String: Int64] = known.earmarked
+        let homeRevision: Int64? = known.homeRevision
+        return try await gate.transaction(in: database) { [self] connection in
+            var messages: [String: StockPool.Report] = [:]
+            let pools: [String: StockPool] = try table.updatePools(
+                of: products, at: number, borrower: number, connection
+            ) {
+                id, pool in
+                messages[id] = pool.report(keeping: earmarked[id] ?? 0, isLeaving: isLeaving)
+                return pool
+            }
+            let lostChanges: StockExchange.LostChanges? = try homeRevision.map { revision in
+                let json: Data = try JSONEncoder().encode(Product.changes(after: revision, in: connection))
+                return StockExchange.LostChanges(revision: revision, json: String(decoding: json, as: UTF8.self))
+            }
+            return Report(
+                pools: pools, messages: messages, revision: try Product.storedRevision(in: connection),
+                lostChanges: lostChanges, round: gate.round)
+        }
+    }
+
+    /// Stores the grants. Returns the new pools, and whether one was older than the home's view of it.
+    private func receive(_ grants: [String: StockPool.Grant], into reported: [String: StockPool]) async throws
+        -> (pools: [String: StockPool], wasRepaired: Bool)
+    {
+        let receive: @Sendable (String, inout StockPool) -> Void = { id, pool in
+            // Without a grant, the home has lost the product, and with it the supply.
+            if let grant = grants[id] { pool.receive(grant) } else { pool.maxShare = 0 }
+        }
+        var pools = reported
+        for id in reported.keys { receive(id, &pools[id, default: StockPool(at: number)]) }
+        guard pools != reported else { return (pools, false) }
+        let changes: [String: (old: StockPool, new: StockPool)] = try await gate.transaction(in: database) {
+            [self] connection in
+            try table.updatePools(of: Array(reported.keys), at: number, borrower: number, connection) { id, pool in
+                let old: StockPool = pool
+                receive(id, &pool)
+                return (old, pool)
+            }
+        }
+        var wasRepaired: Bool = false
+        for (id, (old, _)) in changes.sorted(by: { $0.key < $1.key }) {
+            if let grant = grants[id], old.isOlder(than: grant), let seen = grant.report {
+                wasRepaired = true
+                gate.log.record(
+                    .report, "this partition has lost changes of stock that the home has seen",
+                    [
+                        "product": "\(id)", "returned": "\(seen.returned - (old.reports[number]?.returned ?? 0))",
+                        "reserved": "\(seen.reserved - old.reserved)", "sold": "\(seen.sold - old.sold)",
+                    ])
+            } else if grants[id] == nil, old.maxShare > 0 {
+                gate.log.record(.product, "stopped selling a product that the home has lost", ["product": "\(id)"])
+            }
+        }
+        return (changes.mapValues(\.new), wasRepaired)
+    }
+
+    /// Adds the loans that only the home knows of to the working set, and returns whether there were any.
+    private func addForgottenLoans(from response: StockExchange.Response<Product>) async throws -> Bool {
+        // Their products may be on a later page of the catalog.
+        guard response.catalog.isEmpty else { return false }
+        let page: [String] = response.loans ?? []
+        var forgotten = Set(page)
+        if !page.isEmpty {
+            forgotten.subtract(
+                try await database.read {
+                    try $0.strings("SELECT product_id FROM stock_loans WHERE product_id IN (\(list: page))")
+                })
+        }
+        workingSet.addToBacklog(forgotten)
+        state.withLock { $0.loansAfter = page.count < StockWorkingSet.maxChanged ? nil : page.last }
+        return !forgotten.isEmpty
     }
 
     private static func headroom(of pools: [String: StockPool]) -> [String: Int64] {
         pools.compactMapValues { $0.maxShare > 0 ? $0.available / 2 : nil }
-    }
-
-    private func updatePools(of products: [String], _ change: @escaping @Sendable (String, inout StockPool) -> Void)
-        async throws -> [String:
-        StockPool]
-    {
-        try await database.transaction { [number, table] connection in
-            try table.updatePools(of: products, at: number, borrower: number, connection) { id, pool -> StockPool? in
-                change(id, &pool)
-                return pool
-            }
-        }
     }
 }

@@ -10,6 +10,24 @@ public enum StockExchange {
         var unknownProduct: String?
     }
 
+    /// A borrower's part in the `StockVerification` of the home, and in its own.
+    struct Verification: Codable, Sendable {
+        /// The `round` of the home's last response, or 0.
+        let round: Int64
+        /// Whether the borrower has reported all its loans since it learned of that round.
+        let isLast: Bool
+        /// Asks for the page of `Response.loans` after this product.
+        let loansAfter: String?
+    }
+
+    /// One page of the changes of products that the home has lost.
+    struct LostChanges: Codable, Sendable {
+        /// The home's `latestRevision`, after which the page begins.
+        let revision: Int64
+        /// An array of products. A request is not generic.
+        let json: String
+    }
+
     /// A borrower's reports and claims. Its method must not be retried, because the home would lend the units again.
     public struct Request: Codable, Sendable {
         let borrower: Int
@@ -24,6 +42,9 @@ public enum StockExchange {
         let unanswered: [String]
         /// The reported products of which the borrower wants no share.
         var unshared: [String]?
+        /// Nil from release 0.2.0.
+        var verification: Verification?
+        var lostChanges: LostChanges?
     }
 
     /// The home's loans and decisions.
@@ -36,8 +57,14 @@ public enum StockExchange {
         let catalogVersion: Int
         /// One page of the changes after the borrower's revision.
         let catalog: [Product]
-        /// The products that the borrower has not reported, although a recall or a queue waits for their units.
+        /// The products that the borrower has not reported, although a recall, a queue or a verification waits for them.
         var missing: [String]?
+        /// The home's `StockVerification.round`. When it changes, the borrower reports all its loans again.
+        var round: Int64?
+        /// A page of the products that the borrower has ever reported, for one that may have forgotten some.
+        var loans: [String]?
+        /// The home's `StockProduct.latestRevision`, if it is lower than the borrower's revision.
+        var latestRevision: Int64?
     }
 
     /// The maximum numbers of demands and of their lines in one request, which keep it below 1 MiB.

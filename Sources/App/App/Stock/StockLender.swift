@@ -5,6 +5,14 @@ import ApusPrimitives
 ///
 /// The parameter `now` of its methods is in milliseconds since 1970.
 public final class StockLender<Product: StockProduct>: Sendable {
+    private struct Outcome: Sendable {
+        var response: StockExchange.Response<Product>
+        /// The queue entries whose claims get their units.
+        let served: [StockQueue.Entry]
+        /// By product: the units that the borrower had without a loan, and the deficit afterwards.
+        let forgotten: [String: (units: Int64, deficit: Int64)]
+    }
+
     /// A borrower that has not reported for so many milliseconds counts as unreachable.
     private static var maxSilence: Int64 { 3_000 }
     /// A claim that has not asked for so many milliseconds leaves the queues. A waiting saga asks at least every 5.1 seconds.
@@ -22,6 +30,8 @@ public final class StockLender<Product: StockProduct>: Sendable {
     private let lastReports: Locked<[Int: Int64]> = Locked([:])
     /// When each queued claim last asked, in milliseconds since 1970.
     private let lastPolls: Locked<[String: Int64]> = Locked([:])
+    /// The highest revision of the catalog whose loss was reported.
+    let lostRevision: Locked<Int64> = Locked(0)
 
     private var database: any SQLDatabase { recall.database }
     private var table: StockTable { recall.table }
@@ -45,9 +55,25 @@ public final class StockLender<Product: StockProduct>: Sendable {
     {
         try validate(request)
         lastReports.withLock { $0[request.borrower] = now }
-        let loan = try await database.transaction { try self.lend(request, limits: limits, now: now, $0) }
+        let gate: StockGate = recall.gate
+        let loan: Outcome = try await gate.transaction(in: database) {
+            try self.lend(request, limits: limits, now: now, $0)
+        }
         lastServed.withLock { $0[request.borrower] = loan.served }
+        // A borrower of release 0.2.0 cannot report all its loans again.
+        gate.record(
+            Array(request.reports.keys) + (request.unshared ?? []), from: request.borrower,
+            round: request.verification?.round ?? gate.round, isLast: request.verification?.isLast ?? true)
+        for (id, loss) in loan.forgotten.sorted(by: { $0.key < $1.key }) {
+            gate.log.record(
+                .loan, "a partition has units that the home has no loan for; they were taken from the home's stock",
+                [
+                    "product": "\(id)", "borrower": "\(request.borrower)", "units": "\(loss.units)",
+                    "deficit": "\(loss.deficit)",
+                ])
+        }
         var response = loan.response
+        response.round = gate.round
         var arriving: [String: Bool] = [:]
         let deadline = Deadline(after: Self.sourceTimeout, from: TimeSource.continuous.now())
         for case (let index, let found?) in response.verdicts.map(\.shortage).enumerated() {
@@ -82,8 +108,9 @@ public final class StockLender<Product: StockProduct>: Sendable {
 
     /// Removes the claims from the queues that have stopped asking. One that asks again gets its position back, by its ID.
     ///
-    /// Call it about once a second.
+    /// Call it about once a second. It also reclaims the units of partitions that were given up, and exports the deficit.
     public func dropAbsentClaims(now: Int64) async throws {
+        try await recall.settle()
         let queued: [String] = try await database.query("SELECT DISTINCT order_id FROM stock_line").map {
             try $0.decode(at: 0)
         }
@@ -104,7 +131,9 @@ public final class StockLender<Product: StockProduct>: Sendable {
         var errors = FieldErrors()
         errors.check(request.borrower > StockPool.home, "borrower", "must be another partition")
         errors.check(
-            request.reports.values.allSatisfy { [$0.returned, $0.reserved, $0.sold].allSatisfy(counts.contains) },
+            request.reports.values.allSatisfy {
+                [$0.version, $0.received ?? 0, $0.returned, $0.reserved, $0.sold].allSatisfy(counts.contains)
+            },
             "reports",
             "must have counts below 2^56")
         errors.check(
@@ -116,16 +145,21 @@ public final class StockLender<Product: StockProduct>: Sendable {
 
     private func lend(
         _ request: StockExchange.Request, limits: StockQueue.Settings, now: Int64, _ connection: any SQLConnection
-    ) throws -> (response: StockExchange.Response<Product>, served: [StockQueue.Entry]) {
+    ) throws -> Outcome {
         let borrower = request.borrower
         let reported = Array(request.reports.keys)
         let unshared = Set(request.unshared ?? [])
+        let latestRevision: Int64? = try restoreCatalog(from: request, connection)
+        var forgotten: [String: (units: Int64, deficit: Int64)] = [:]
         let returned: [String: Int64] = try table.updatePools(
             of: reported, at: StockPool.home, borrower: borrower, connection
         ) {
             id, pool in
             let before = pool.available
+            let lent: Int64 = pool.lent(to: borrower)
             if let report = request.reports[id] { pool.accept(report, from: borrower) }
+            if pool.lent(to: borrower) > lent { forgotten[id] = (pool.lent(to: borrower) - lent, pool.deficit) }
+            if pool.deficit > 0 { recall.deficits.withLock { _ = $0.insert(id) } }
             return pool.available > before ? pool.available - before : nil
         }
         for id in returned.keys { try table.afterReturn?(id, connection) }
@@ -136,7 +170,9 @@ public final class StockLender<Product: StockProduct>: Sendable {
         try queue.insert(lastServed.withLock { $0[borrower] ?? [] }.filter { unanswered.contains($0.claimID) })
         let entries = try queue.entries(of: request.demands.compactMap(\.id))
 
-        let verdicts = try decide(request, limits: limits, now: now, connection)
+        // The process of a partition that was given up may still run.
+        let hasDeparted: Bool = recall.departed().contains(borrower)
+        let verdicts = try decide(request, mayLend: !hasDeparted, limits: limits, now: now, connection)
         var served: [StockQueue.Entry] = []
         var demanded: [String: Int64] = [:]
         for (demand, verdict) in zip(request.demands, verdicts) where verdict.isLent {
@@ -157,23 +193,35 @@ public final class StockLender<Product: StockProduct>: Sendable {
                 guard pool.lend(units, to: borrower) else { throw FieldErrors.fail("borrower", "must not be leaving") }
             }
             let isRecalling =
-                unshared.contains(id) || queued.contains(id) || recall.includes(id) || source?.admits(nil) == false
-            return pool.grant(to: borrower, partitions: partitions, isRecalling: isRecalling)
+                hasDeparted || unshared.contains(id) || queued.contains(id) || recall.includes(id)
+                || source?.admits(nil) == false
+            return pool.grant(
+                to: borrower, partitions: partitions, isRecalling: isRecalling,
+                topsUp: !isRecalling && recall.gate.admits(id))
         }
 
         // A request that arrived after its timeout may have borrowed units of which the borrower knows nothing.
-        let unreported = recall.outstanding.union(queued).subtracting(reported)
-        let missing = unreported.isEmpty ? [] : try table.lentProducts(among: unreported, connection)
+        let unreported = recall.outstanding.union(queued).union(recall.deficits.withLock { $0 }).subtracting(reported)
+        var missing = unreported.isEmpty ? [] : try table.lentProducts(among: unreported, connection)
+        missing.formUnion(recall.gate.wanted(from: borrower).subtracting(reported).subtracting(unshared))
+        let loans: [String]? = try request.verification?.loansAfter.map { last in
+            try connection.strings(
+                """
+                SELECT product_id FROM stock_loans WHERE product_id > \(last) AND borrower = \(borrower)
+                ORDER BY product_id LIMIT \(StockWorkingSet.maxChanged)
+                """)
+        }
         let response = StockExchange.Response<Product>(
             grants: grants, verdicts: verdicts, catalogVersion: 0,
             catalog: try Product.changes(after: request.catalogVersion ?? 0, in: connection),
-            missing: Array(missing.prefix(StockWorkingSet.maxChanged)))
-        return (response, served)
+            missing: Array(missing.prefix(StockWorkingSet.maxChanged)), loans: loans, latestRevision: latestRevision)
+        return Outcome(response: response, served: served, forgotten: forgotten)
     }
 
     /// Treats the demands like the home's own claims, and reserves the units of those that succeed.
     private func decide(
-        _ request: StockExchange.Request, limits: StockQueue.Settings, now: Int64, _ connection: any SQLConnection
+        _ request: StockExchange.Request, mayLend: Bool, limits: StockQueue.Settings, now: Int64,
+        _ connection: any SQLConnection
     ) throws -> [StockExchange.Verdict] {
         let productIDs = Set(request.demands.flatMap(\.lines).map(\.productID))
         var batch = try StockBatch(of: productIDs, in: table, connection)
@@ -182,7 +230,7 @@ public final class StockLender<Product: StockProduct>: Sendable {
             if let unknown = demand.lines.first(where: { !batch.has($0.productID) }) {
                 return .init(unknownProduct: unknown.productID)
             }
-            guard source?.admits(demand.id) != false,
+            guard mayLend, source?.admits(demand.id) != false,
                 demand.lines.allSatisfy({ request.reports[$0.productID] != nil && !recall.includes($0.productID) })
             else { return .init() }
             let error = try batch.take(

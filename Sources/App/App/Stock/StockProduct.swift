@@ -10,4 +10,15 @@ public protocol StockProduct: Codable, Sendable {
 
     /// Returns the revision of the last product that `store` has written to this database, or 0.
     static func storedRevision(in connection: any SQLConnection) throws -> Int64
+
+    /// Returns the highest revision that `changes` can return from this database, or 0. The default returns nil.
+    ///
+    /// With it, a home whose database has lost changes gets them back from a borrower. `changes` must then work in a borrower
+    /// too, and `store` in the home, where it must keep the revisions. Without it, the loss is only reported.
+    static func latestRevision(in connection: any SQLConnection) throws -> Int64?
+}
+
+extension StockProduct {
+    /// Returns nil, so that the home never stores the products of a borrower.
+    public static func latestRevision(in connection: any SQLConnection) throws -> Int64? { nil }
 }

@@ -9,26 +9,46 @@ public final class StockRecall: Sendable {
 
     /// Returns the numbers of all partitions except the home.
     let borrowers: @Sendable () -> [Int]
-    let table: StockTable
+    /// Returns the numbers of the partitions that were removed or given up.
+    let departed: @Sendable () -> [Int]
+    /// The table for every `StockBatch` of the home. After a takeover or a failover, its batches take no units of a product
+    /// until each borrower has reported it, or 10 seconds have passed. Their shortages are unconfirmed meanwhile.
+    public let table: StockTable
+    let gate: StockGate
     let database: any SQLDatabase
     private let sync: @Sendable (Int) async throws -> Void
     /// The number of running recalls of each product.
     private let running: Locked<[String: Int]> = Locked([:])
     private let awaited: Locked<Set<String>> = Locked([])
+    /// The products that may have a deficit.
+    let deficits: Locked<Set<String>> = Locked([])
+    /// The state for which `settle` has last read the loans.
+    let settled: Locked<(round: Int64, departed: [Int])> = Locked((0, []))
 
     /// The recalled products whose units did not return with the first reports.
     var outstanding: Set<String> { awaited.withLock { $0 } }
 
     init(
         table: StockTable, database: any SQLDatabase, borrowers: @escaping @Sendable () -> [Int],
-        sync: @escaping @Sendable (Int) async throws -> Void
+        departed: @escaping @Sendable () -> [Int] = { [] }, verificationTimeout: Duration = StockVerification.timeout,
+        logger: Logger = Logger(label: "stock"), sync: @escaping @Sendable (Int) async throws -> Void
     ) {
+        gate = StockGate(
+            peers: borrowers, timeout: verificationTimeout, log: StockLossLog(partition: StockPool.home, logger: logger)
+        )
         var table = table
+        table.gate = gate
         table.isLender = true
         self.table = table
         self.database = database
         self.borrowers = borrowers
+        self.departed = departed
         self.sync = sync
+    }
+
+    deinit {
+        // The next owner reports the deficit.
+        gate.log.record(deficit: 0)
     }
 
     /// Creates the recall of the home partition. It returns nil in any other partition, and without partitions.
@@ -41,7 +61,11 @@ public final class StockRecall: Sendable {
         guard let partition, partition.number == StockPool.home else { return nil }
         self.init(
             table: table, database: database, borrowers: { partition.members.filter { $0 != StockPool.home } },
-            sync: sync)
+            departed: {
+                // The catalog may be out of date, so a number that it has not issued yet belongs to a new partition.
+                let catalog: PartitionCatalog = partition.set.catalog
+                return (1..<catalog.nextNumber).filter { number in !catalog.members.contains { $0.number == number } }
+            }, sync: sync)
     }
 
     /// Returns the home's pools by product, or only that of `product`. Their totals are as old as the latest reports.
@@ -68,6 +92,8 @@ public final class StockRecall: Sendable {
 
     /// Runs `body` while all available units of the products are on the home's shelf.
     ///
+    /// Units that `body` adds to a product first cover its `StockPool.oversold`.
+    ///
     /// - Throws: `Problem` 503 if a partition does not return its units within 5 seconds, or the error of `body`.
     public func withAllUnits<Value>(of products: Set<String>, _ body: () async throws -> Value) async throws -> Value {
         running.withLock { for id in products { $0[id, default: 0] += 1 } }
@@ -93,9 +119,13 @@ public final class StockRecall: Sendable {
                 for number in borrowers() { tasks.addTask { try await self.sync(number) } }
             }
             // A write transaction, so that it comes after any that began to lend before the recall.
-            let lent = try await database.transaction { try self.table.lentProducts(among: products, $0) }
+            let lent: Set<String> = try await gate.transaction(in: database) { [self] connection in
+                let unverified: Set<String> = products.filter { !gate.admits($0) }
+                return try unverified.union(table.lentProducts(among: products, connection))
+            }
             guard !lent.isEmpty else { return }
             awaited.withLock { $0.formUnion(lent) }
+            for number in departed() { try await reclaim(from: number, among: lent) }
             try await TimeSource.continuous.sleep(for: .milliseconds(20))
         }
     }

@@ -1,6 +1,10 @@
 public import ApusPlacement
 
 extension StockTable {
+    /// The `borrower` of the row in `stock_loans` whose `returned` is the home's deficit. Release 0.2.0 reads such a row as a
+    /// borrower with negative stock, and so computes the same totals.
+    static let deficitHolder: Int = 0
+
     /// `moved_stock` has the units of the claims that moves have inserted, minus those that they have deleted.
     static func loanMigration(group: String) -> SQLMigration {
         SQLMigration(
@@ -68,7 +72,9 @@ extension StockTable {
             pool.available = try row.decode(at: 1)
             pool.reserved = try row.decode(at: 2)
             pool.sold = try row.decode(at: 3)
-            if row.values[4] != .null {
+            if row.values[4] == .integer(Int64(deficitHolder)) {
+                pool.deficit = try row.decode(at: 7)
+            } else if row.values[4] != .null {
                 var report = StockPool.Report()
                 report.version = try row.decode(at: 5)
                 report.returned = try row.decode(at: 7)
@@ -83,7 +89,7 @@ extension StockTable {
         return pools
     }
 
-    /// Calls `body` with the pool of each product, and stores what it changes in the shelf and in the loan of one borrower.
+    /// Calls `body` with the pool of each product, and stores its changes of the shelf, the deficit and the loan of one borrower.
     ///
     /// - Returns: the results of `body` by product, except those that are nil.
     func updatePools<Value>(
@@ -96,7 +102,7 @@ extension StockTable {
         for (id, stored) in try pools(at: partition, among: products, connection) {
             var pool = stored
             results[id] = try body(id, &pool)
-            guard pool != stored, let report = pool.reports[borrower] else { continue }
+            guard pool != stored else { continue }
             let available = pool.available - stored.available
             let reserved = pool.reserved - stored.reserved
             if available != 0 || reserved != 0 {
@@ -105,6 +111,11 @@ extension StockTable {
                     UPDATE \(name) SET available = available + \(available), reserved = reserved + \(reserved),
                         initial = initial + \(available + reserved) WHERE id = \(id)
                     """)
+            }
+            if pool.deficit != stored.deficit { loans += Self.statements(storing: pool.deficit, of: id) }
+            guard let report = pool.reports[borrower] else { continue }
+            if pool.progress(of: borrower) > stored.progress(of: borrower) {
+                gate?.note(StockGate.Mark(productID: id, borrower: borrower, progress: pool.progress(of: borrower)))
             }
             loans.append(
                 """
@@ -119,9 +130,21 @@ extension StockTable {
         try connection.execute(each: shelves + loans)
         return results
     }
+
+    private static func statements(storing deficit: Int64, of product: String) -> [SQLQuery] {
+        let deletion: SQLQuery = "DELETE FROM stock_loans WHERE product_id = \(product) AND borrower = \(deficitHolder)"
+        let insertion: SQLQuery = """
+            INSERT INTO stock_loans (product_id, borrower, version, lent, returned, reserved, sold, is_leaving, max_share)
+            VALUES (\(product), \(deficitHolder), 0, 0, \(deficit), 0, 0, 0, 0)
+            """
+        return deficit > 0 ? [deletion, insertion] : [deletion]
+    }
 }
 
 extension StockPool {
-    /// The units that are available in all partitions, according to the latest reports to the home.
-    public var totalAvailable: Int64 { available + availableElsewhere }
+    /// The units that are available in all partitions, according to the latest reports to the home. It is never negative.
+    public var totalAvailable: Int64 { max(0, available + availableElsewhere - deficit) }
+
+    /// The units that are reserved or sold beyond the supply, according to the latest reports to the home.
+    public var oversold: Int64 { max(0, deficit - available - availableElsewhere) }
 }

@@ -10,6 +10,8 @@ public struct StockTable: Sendable {
     var isLender: Bool
     /// Nil except in `StockBorrower.table`, where each batch adds its products to it.
     var workingSet: StockWorkingSet?
+    /// Nil except in `StockBorrower.table` and `StockRecall.table`.
+    var gate: StockGate?
 
     /// Describes an existing table.
     ///

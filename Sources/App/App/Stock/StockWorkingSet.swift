@@ -17,7 +17,9 @@ final class StockWorkingSet: Sendable {
         /// Oldest first.
         var shared: [String] = []
         var changed: Set<String> = []
-        /// The value of `isLeaving` when all loans were last read; nil before the first exchange.
+        /// The products that are reported only for a verification. They come after the changed ones.
+        var backlog: Set<String> = []
+        /// The value of `isLeaving` when all loans were last read; nil if they must be read.
         var loadedWhileLeaving: Bool?
     }
 
@@ -29,13 +31,19 @@ final class StockWorkingSet: Sendable {
     /// Includes products in a later exchange.
     func add(_ ids: some Sequence<String>) { state.withLock { $0.changed.formUnion(ids) } }
 
+    /// Includes products in a later exchange that has room for them.
+    func addToBacklog(_ ids: some Sequence<String>) { state.withLock { $0.backlog.formUnion(ids) } }
+
+    /// Includes all loans in the next exchanges.
+    func reload() { state.withLock { $0.loadedWhileLeaving = nil } }
+
     /// Removes and returns the products of the next exchange. If that fails, `add` its `unshared` ones again.
     func take(demanded: [String], isLeaving: Bool, from table: StockTable, in database: any SQLDatabase) async throws
         -> Selection
     {
         // An earlier owner may have left any loan unreported, and a partition that leaves must close them all.
         if state.withLock({ $0.loadedWhileLeaving != isLeaving }) {
-            add(
+            addToBacklog(
                 try await database.read {
                     try $0.strings("SELECT product_id FROM stock_loans UNION SELECT product_id FROM moved_stock")
                 })
@@ -50,9 +58,15 @@ final class StockWorkingSet: Sendable {
             state.changed.formUnion(state.shared)
             state.shared = Array((state.shared.filter { !wanted.contains($0) } + wanted).suffix(Self.maxShared))
             state.changed.subtract(state.shared)
-            let unshared = Set(state.changed.prefix(Self.maxChanged)).union(demanded).subtracting(state.shared)
+            state.backlog.subtract(state.shared)
+            var unshared = Set(state.changed.prefix(Self.maxChanged))
+            unshared.formUnion(state.backlog.prefix(Self.maxChanged - unshared.count))
+            unshared = unshared.union(demanded).subtracting(state.shared)
             state.changed.subtract(unshared)
-            return Selection(shared: Set(state.shared), unshared: unshared, hasMore: !state.changed.isEmpty)
+            state.backlog.subtract(unshared)
+            return Selection(
+                shared: Set(state.shared), unshared: unshared, hasMore: !state.changed.isEmpty || !state.backlog.isEmpty
+            )
         }
     }
 }

@@ -38,7 +38,7 @@ final class InventoryService: Sendable {
         self.lender = lender
         self.borrower = borrower
         store = InventoryStore(
-            database: database, site: shares?.site.name, isLender: lender != nil, borrower: borrower,
+            database: database, site: shares?.site.name, recall: lender?.recall, borrower: borrower,
             isMoving: isMoving, gate: gate)
         editor = CatalogEditor(
             database: database, clock: clock, isPartitioned: lender != nil, isSite: shares != nil,

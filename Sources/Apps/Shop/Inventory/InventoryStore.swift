@@ -13,11 +13,12 @@ final class InventoryStore: Sendable {
     let step: SQLBatch<ReservationStep, ReservationOutcome>
 
     init(
-        database: any SQLDatabase, site: String? = nil, isLender: Bool = false, borrower: StockBorrower<Product>? = nil,
+        database: any SQLDatabase, site: String? = nil, recall: StockRecall? = nil,
+        borrower: StockBorrower<Product>? = nil,
         isMoving: @escaping @Sendable () -> Bool = { false }, gate: RetentionGate = RetentionGate()
     ) {
         self.database = database
-        let table = borrower?.table ?? Self.table(site: site, isLender: isLender)
+        let table = borrower?.table ?? recall?.table ?? Self.table(site: site)
         self.table = table
         self.isMoving = isMoving
         self.gate = gate

@@ -120,6 +120,9 @@ enum PlatformMetrics {
         "apus_site_unreplicated_keys": "Keys whose last change no other site has.",
         "apus_sql_commits_total": "Database commits; one commit may serve many callers.",
         "apus_sql_round_trips_total": "Round trips to PostgreSQL.",
+        "apus_stock_deficit_units": "Units that the home partition has lent or sold beyond the supply.",
+        "apus_stock_losses_total":
+            "Losses of stock records that a partition has detected after a failover or a restore.",
         "apus_telemetry_dropped_total": "Spans, log lines and series dropped before they reached a collector.",
         "apus_telemetry_sent_total": "Spans, log lines and series accepted by a collector.",
         "apus_two_phase_duration_seconds": "Duration of two-phase commits.",

@@ -6,27 +6,7 @@ import Testing
 @testable import ApusApp
 
 struct SeatLendingTests {
-    private struct Concert: StockProduct {
-        let id: String
-        let revision: Int64
-
-        static func changes(after revision: Int64, in connection: any SQLConnection) throws -> [Concert] {
-            try connection.query(
-                "SELECT id, version FROM concerts WHERE version > \(revision) ORDER BY version LIMIT 100"
-            )
-            .map { try Concert(id: $0.decode(at: 0), revision: $0.decode(at: 1)) }
-        }
-
-        static func storedRevision(in connection: any SQLConnection) throws -> Int64 {
-            try connection.queryValue("SELECT COALESCE(MAX(version), 0) FROM concerts") ?? 0
-        }
-
-        static func store(_ catalog: [Concert], in connection: any SQLConnection) throws {
-            try connection.execute(each: catalog) {
-                "INSERT INTO concerts VALUES (\($0.id), 0, 0, 0, 0, \($0.revision)) ON CONFLICT DO NOTHING"
-            }
-        }
-    }
+    private typealias Concert = SeatPartitions.Concert
 
     private let table: StockTable = StockTable("concerts")
     private let limits: StockQueue.Settings = StockQueue.Settings(maxLength: 9, timeout: 1_000)
@@ -84,15 +64,7 @@ struct SeatLendingTests {
 
     private func database() async throws -> any SQLDatabase {
         let database = try SQLiteDatabase.inMemory()
-        try await database.migrate(
-            [StockQueue.migration(group: "queue")] + table.partitioning(of: [], group: "loans").migrations)
-        // The table of loans also has a column `version`.
-        try await database.execute(
-            """
-            CREATE TABLE concerts (
-                id TEXT PRIMARY KEY, initial BIGINT, available BIGINT, reserved BIGINT, sold BIGINT, version BIGINT
-            )
-            """)
+        try await SeatPartitions.migrate(database)
         return database
     }
 }

@@ -81,6 +81,33 @@ final class LendingInventories: Sendable {
         _ = try await self[number].release(orderID: order, token: ClaimToken(1))
     }
 
+    /// Runs `body`, and then sets the home's database back to its state before that. It leaves the borrowers unreachable.
+    func losingCommitsOfHome(_ body: () async throws -> Void) async throws {
+        let database = self[1].store.database
+        let tables: [SQLQuery] = ["products", "stock_loans", "reservations", "reservation_lines"]
+        for table in tables { try await database.execute("CREATE TABLE old_\(table) AS SELECT * FROM \(table)") }
+        try await body()
+        conditions.withLock { $0.unreachable = [2, 3] }
+        for number in 2...3 { try await eventually { (try? await self[number].borrower?.sync()) == nil } }
+        try await database.transaction { connection in
+            for table in tables {
+                try connection.execute("DELETE FROM \(table)")
+                try connection.execute("INSERT INTO \(table) SELECT * FROM old_\(table)")
+            }
+        }
+    }
+
+    /// Returns the findings of an audit about the loans, without an exchange before it.
+    func loanFindings() async throws -> [String] {
+        var pools: [Int: [String: StockPool]] = [:]
+        for number in 1...3 {
+            pools[number] = try await self[number].store.database.read {
+                try InventoryStore.table().pools(at: number, $0)
+            }
+        }
+        return PartitionedStock(pools).discrepancies.map(\.description)
+    }
+
     /// Audits each database and their sum, and returns the units that are available, reserved and sold.
     func audit() async throws -> [Int64] {
         try await sync()

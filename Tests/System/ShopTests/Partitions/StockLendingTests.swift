@@ -129,6 +129,54 @@ struct StockLendingTests {
         }
     }
 
+    @Test(.tags(.engines), arguments: StoreEngine.inTier, [true, false])
+    func `a home that loses a new product gets it back, and the audit reports its sales until the stock is set`(
+        engine: StoreEngine, usesCommand: Bool
+    ) async throws {
+        try await LendingInventories.run(on: engine, stock: 600) { shop in
+            try await shop.losingCommitsOfHome {
+                try await shop[1].editor.apply([
+                    ProductChange(id: "kite", name: "Kite", price: 5, stock: .set(600)),
+                    ProductChange(id: product, price: 7),
+                ])
+                try await eventually {
+                    try await shop.sync()
+                    return try await shop[2].products(ids: ["kite"]).first?.available ?? 0 > 0
+                }
+                try #require(try await shop.reserve("A", at: 2, with: [("kite", 3)]) == .held)
+                try await shop.commit("A", at: 2)
+            }
+            #expect(try await shop.loanFindings().contains { $0.contains("never lent to partition 2") })
+            #expect(try await shop.reserve("B", at: 1) == .unconfirmed)
+            shop.conditions.withLock { $0.unreachable = [] }
+            let finding = "product kite: 3 units are reserved or sold beyond the supply; set the stock to accept that"
+            try await eventually {
+                try await shop.sync()
+                let deficit = try await shop[1].lender?.recall.pools(of: "kite")["kite"]?.deficit
+                return try await shop.loanFindings() == [finding] && deficit == 3
+            }
+            #expect(try await shop[1].product(product).price.minorUnits == 7)
+            #expect(try await shop[1].product("kite").available == 0)
+
+            let command = CatalogEditor(database: shop[1].store.database, isPartitioned: true)
+            try await (usesCommand ? command : shop[1].editor).apply([ProductChange(id: "kite", stock: .set(2))])
+            try await shop[1].editor.pendingStock?.applyAll()
+            #expect(try await shop[1].product("kite").available == 2)
+            #expect(try await shop.audit() == [599, 0, 1])
+            #expect(try await shop.reserve("C", at: 3, with: [("kite", 2)]) == .held)
+        }
+    }
+
+    @Test func `the audit counts the units of a partition that was given up as available`() async throws {
+        try await LendingInventories.run(stock: 600) { shop in
+            let database = shop[1].store.database
+            let stock = PartitionedStock([1: try await database.read { try InventoryStore.table().pools($0) }])
+            let rows = try await database.read { try Books.products(in: $0) }.filter { $0.id == product }
+            try #require(rows.allSatisfy { $0.available < 600 })
+            #expect(rows.map(stock.total).map { [$0.initial, $0.available] } == [[600, 600]])
+        }
+    }
+
     @Test func `the share of a site includes what its partitions have borrowed`() async throws {
         try await LendingInventories.run(stock: 60) { shop in
             let database = shop[1].store.database

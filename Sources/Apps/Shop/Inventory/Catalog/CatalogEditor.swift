@@ -69,7 +69,8 @@ struct CatalogEditor: Sendable {
         for (change, difference) in zip(changes, differences) {
             guard let stock = change.stock else { continue }
             let row = rows[change.id]
-            let units = difference.after.available - (difference.before?.available ?? 0)
+            let units =
+                difference.after.available - (difference.before?.available ?? 0) + (row?.writeOff(for: stock) ?? 0)
             let awaitsRecall = pendingStock == nil && row?.isLent == true && stock.needsAllUnits
             if awaitsRecall || row?.pending != nil || (isSite && units != 0) {
                 deferred.append(PendingStock.insertion(of: stock.following(row?.pending), for: change.id))

@@ -9,6 +9,8 @@ struct CatalogRow: Sendable {
     let pending: ProductChange.Stock?
     /// Whether other partitions hold unsold units.
     var isLent: Bool = false
+    /// See `StockPool.oversold`.
+    var oversold: Int64 = 0
 
     /// The product as it will be after the pending change.
     var projected: CatalogProduct {
@@ -18,7 +20,12 @@ struct CatalogRow: Sendable {
     }
 
     /// All units, sold or not.
-    var supply: Int64 { product.available + product.reserved + product.sold }
+    var supply: Int64 { product.available + product.reserved + product.sold - oversold }
+
+    /// Returns the units by which a change must raise the supply, beyond the difference in available units.
+    ///
+    /// Added units first make up for oversold ones, but a merchant who sets the stock states how many are left.
+    func writeOff(for change: ProductChange.Stock?) -> Int64 { if case .set = change { oversold } else { 0 } }
 
     /// Returns those of the products that exist, by ID.
     static func read(_ ids: [String], isPartitioned: Bool, _ connection: any SQLConnection) throws -> [String:
@@ -37,6 +44,7 @@ struct CatalogRow: Sendable {
                 row.product.available = pool.totalAvailable
                 row.product.reserved = pool.totalReserved
                 row.product.sold = pool.totalSold
+                row.oversold = pool.oversold
                 row.isLent = pool.availableElsewhere > 0 || pool.totalReserved != pool.reserved
             }
             rows[row.product.id] = row

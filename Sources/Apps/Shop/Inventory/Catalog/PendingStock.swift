@@ -48,7 +48,8 @@ struct PendingStock: Sendable {
             if let shares { return try await shares.stock.applyPending(ids) }
             try await database.transaction { connection in
                 try connection.execute(each: CatalogRow.read(ids, isPartitioned: true, connection)) { id, row in
-                    InventoryStore.addition(of: row.projected.available - row.product.available, to: id)
+                    InventoryStore.addition(
+                        of: row.projected.available - row.product.available + row.writeOff(for: row.pending), to: id)
                 }
                 try connection.execute(each: ids, Self.deletion)
             }

@@ -30,8 +30,11 @@ enum ProductTable {
 
     /// Returns the first unused revision. It follows the clock, so that a restored database does not use one again.
     static func nextRevision(now: Int64, _ connection: any SQLConnection) throws -> Int64 {
-        let last: Int64 = try connection.queryValue("SELECT COALESCE(MAX(revision), 0) FROM products") ?? 0
-        return max(last + 1, now * 1_000)
+        max(try latestRevision(connection) + 1, now * 1_000)
+    }
+
+    static func latestRevision(_ connection: any SQLConnection) throws -> Int64 {
+        try connection.queryValue("SELECT COALESCE(MAX(revision), 0) FROM products") ?? 0
     }
 
     /// Returns one page of the products that have changed after a revision, oldest first and without stock.

@@ -14,25 +14,24 @@ struct PartitionedStock: Sendable {
     /// Returns the row that a product would have without partitions. Units in transit count as available.
     func total(of homeRow: Books.Product) -> Books.Product {
         guard let pool = home[homeRow.id] else { return homeRow }
-        var available = pool.available
-        var reserved = pool.totalReserved
-        var sold = pool.totalSold
-        for borrower in borrowers.values.compactMap({ $0[homeRow.id] }) {
-            let transit = Self.transit(between: pool, and: borrower)
-            let report = pool.reports[borrower.partition] ?? StockPool.Report()
-            available.add(borrower.available.adding(transit.lent).adding(transit.returned))
-            reserved.add(borrower.reserved.subtracting(report.reserved))
-            sold.add(borrower.sold.subtracting(report.sold))
-        }
+        let (balance, reserved, sold) = counters(of: homeRow.id, pool)
         // A home row that does not add up must show in the total.
         let error = homeRow.initial.subtracting(homeRow.available.adding(homeRow.reserved).adding(homeRow.sold))
+        // Oversold units count as supplied here, because `discrepancies` reports them.
         return Books.Product(
-            id: homeRow.id, initial: pool.supply.adding(error), available: available, reserved: reserved, sold: sold)
+            id: homeRow.id, initial: pool.supply.adding(error).subtracting(min(0, balance)), available: max(0, balance),
+            reserved: reserved, sold: sold)
     }
 
-    /// The units that one partition has received and the other has never sent, as after the restore of only one of them.
+    /// The damage of a database that has lost commits: oversold units, and transfers that the partitions have not repaired yet.
     var discrepancies: [Discrepancy] {
         var found: [Discrepancy] = []
+        for (id, pool) in home {
+            let balance: Int64 = counters(of: id, pool).available
+            guard balance < 0 else { continue }
+            let text = "\(balance.magnitude) units are reserved or sold beyond the supply; set the stock to accept that"
+            found.append(Discrepancy(subject: "product \(id)", text: text))
+        }
         for (number, pools) in borrowers {
             for (id, borrower) in pools {
                 let transit = Self.transit(between: home[id] ?? StockPool(at: StockPool.home), and: borrower)
@@ -43,6 +42,23 @@ struct PartitionedStock: Sendable {
             }
         }
         return found.sorted { $0.description < $1.description }
+    }
+
+    /// Returns the counters of all partitions. `available` is negative if units were oversold.
+    private func counters(of id: String, _ pool: StockPool) -> (available: Int64, reserved: Int64, sold: Int64) {
+        var available = pool.available.subtracting(pool.deficit)
+        var reserved = pool.totalReserved
+        var sold = pool.totalSold
+        for borrower in borrowers.values.compactMap({ $0[id] }) {
+            let transit = Self.transit(between: pool, and: borrower)
+            let report = pool.reports[borrower.partition] ?? StockPool.Report()
+            available.add(borrower.available.adding(transit.lent).adding(transit.returned))
+            reserved.add(borrower.reserved.subtracting(report.reserved))
+            sold.add(borrower.sold.subtracting(report.sold))
+        }
+        // The home reclaims the units of a partition that was given up only while it runs.
+        for number in pool.reports.keys where borrowers[number] == nil { available.add(pool.held(by: number)) }
+        return (available, reserved, sold)
     }
 
     private static func transit(between home: StockPool, and borrower: StockPool) -> (lent: Int64, returned: Int64) {

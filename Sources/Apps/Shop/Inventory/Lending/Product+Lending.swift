@@ -16,6 +16,10 @@ extension Product: StockProduct {
     static func storedRevision(in connection: any SQLConnection) throws -> Int64 {
         try ProductTable.cursor(in: source, connection)
     }
+
+    static func latestRevision(in connection: any SQLConnection) throws -> Int64? {
+        try ProductTable.latestRevision(connection)
+    }
 }
 
 extension StockRecall {

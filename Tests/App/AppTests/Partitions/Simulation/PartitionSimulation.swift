@@ -30,6 +30,10 @@ struct PartitionSimulation {
             disturb(processes)
             let takeovers: Int = cluster.takeovers
             world.advance(by: 1_000)
+            if cluster.needsBuyer {
+                cluster.activeBuyers = 1
+                buy()
+            }
             let reason: String? = takeovers == cluster.takeovers ? unrest(of: processes) : "owners keep changing"
             rest = reason == nil ? rest + 1 : 0
             if let reason { world.check(world.now < SimulatedWorld.faultsEnd + Self.maxRecovery, reason) }
@@ -95,7 +99,7 @@ struct PartitionSimulation {
     /// Returns the reason why the cluster is not at rest.
     private func unrest(of processes: [SimulatedProcess]) -> String? {
         if world.hasFaults || cluster.catalog.isResharding { return "the resharding does not end" }
-        if let reason = cluster.unfinishedSale { return reason }
+        if cluster.activeBuyers > 0 { return "the sale does not end" }
         let served: [Int] = cluster.registry.filter(\.scope.isAlive).map(\.number).sorted()
         if served != cluster.catalog.members.map(\.number) { return "the running partitions are \(served)" }
         let loads: [Int] = processes.map(\.running.count).sorted()

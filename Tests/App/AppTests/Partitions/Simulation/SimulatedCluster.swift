@@ -63,7 +63,8 @@ final class SimulatedCluster {
     init(_ world: SimulatedWorld, failover: SimulatedFailover) {
         self.world = world
         self.failover = failover
-        stock = Int64(world.draw(60, 300))
+        // Shares must still be lent when the failover strikes.
+        stock = Int64(world.draw(60, 300) + (failover.isEnabled ? 200 : 0))
         leases = SimulatedLeases(world)
         catalog.origin = Array(repeating: 1, count: Self.slotCount)
         catalog.goal = catalog.origin

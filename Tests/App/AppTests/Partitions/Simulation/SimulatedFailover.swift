@@ -52,7 +52,13 @@ final class SimulatedFailover {
     private(set) var lostOrders: Set<Int> = []
     /// Whether a standby has begun to lag, and is not promoted yet.
     private(set) var isLagging: Bool = false
-    private let isEnabled: Bool
+    /// The units of the sales that were lost.
+    private(set) var lostSales: Int64 = 0
+    /// Whether the victim could not know of all that it had lost before it sold again.
+    private(set) var mayOversell: Bool = false
+    /// The number of verifications that have begun.
+    var rounds: Int64 = 0
+    let isEnabled: Bool
 
     init(seed: UInt64) {
         isEnabled = seed.isMultiple(of: 3)
@@ -69,15 +75,21 @@ final class SimulatedFailover {
         isLagging = true
         let storage: SimulatedStorage = cluster.storages[number - 1]
         let snapshot = Snapshot(of: storage, catalog: cluster.catalog)
+        // A recall, as for a change of stock, makes returns and new loans part of what is lost.
+        if world.draw(0, 2) > 0 { cluster.storages[0].queuedUntil = world.now + 2_000 }
         world.after(world.draw(100, Self.maxLag)) { [self] in
             isLagging = false
             victim = number
             world.count(number == 1 ? .failoverOfHome : .failoverOfBorrower)
             let lost: [Int: SimulatedRow] = promote(snapshot, of: storage, in: cluster)
             lostOrders = Set(lost.keys)
+            lostSales = lost.values.filter { $0.state == .sold }.reduce(0) { $0 + $1.quantity }
             then(lost)
         }
     }
+
+    /// Records that a partition may sell without knowing all that its peers have seen. It matters only for the victim.
+    func excuseOverselling(at number: Int) { if number == victim { mayOversell = true } }
 
     private func promote(_ snapshot: Snapshot, of storage: SimulatedStorage, in cluster: SimulatedCluster)
         -> [Int: SimulatedRow]

@@ -1,13 +1,15 @@
 import ApusPlacement
+import ApusPrimitives
 
 @testable import ApusApp
 
-/// Follows `StockBorrower`, `StockLender` and the Shop's `InventoryService` for one product, with the real `StockPool`.
+/// Follows `StockBorrower`, `StockLender` and the Shop's `InventoryService` for one product, with the real `StockPool`
+/// and `StockVerification`.
 struct SimulatedInventory {
     enum Outcome { case done, unconfirmed, soldOut }
 
     typealias Reply = (Outcome?) -> Void
-    private typealias Response = (grant: StockPool.Grant, verdicts: [Outcome])
+    private typealias Response = (grant: StockPool.Grant, verdicts: [Outcome], round: Int64)
 
     struct State {
         var hasShare: Bool = false
@@ -16,6 +18,10 @@ struct SimulatedInventory {
         var earmarked: Int64 = 0
         var demands: [(quantity: Int64, reply: Reply)] = []
         var syncs: [(Bool) -> Void] = []
+        var homeRound: Int64 = 0
+        /// This and `mark` follow `StockGate`, which the home has too.
+        var verification: StockVerification = StockVerification(round: 0, peers: [], now: MonotonicTime(nanoseconds: 0))
+        var mark: (borrower: Int, progress: Int64)?
     }
 
     let owner: SimulatedOwner
@@ -24,8 +30,12 @@ struct SimulatedInventory {
     private var cluster: SimulatedCluster { owner.cluster }
     private var storage: SimulatedStorage { owner.storage }
     private var isHome: Bool { owner.number == StockPool.home }
+    private var time: MonotonicTime { MonotonicTime(nanoseconds: Int64(world.now) * 1_000_000) }
+    private var peers: [Int] { isHome ? owner.process.catalog.members.dropFirst().map(\.number) : [StockPool.home] }
 
     func start() {
+        beginVerification()
+        if world.bug == .noVerification { _ = owner.borrower.verification.expire(peers: [], now: time) }
         guard !isHome else { return }
         world.repeating(every: 1_000, in: owner.scope) { again in sync { _ in again() } }
     }
@@ -78,9 +88,11 @@ struct SimulatedInventory {
         var row: SimulatedRow = row
         switch (storage.rows[id]?.state, row.state) {
         case (nil, .held):
-            guard mayTake, storage.pool.available >= row.quantity else {
+            guard isVerified() else { return .unconfirmed }
+            guard mayTake, storage.pool.available - storage.pool.deficit >= row.quantity else {
                 return isHome ? shortage(of: row.quantity) : .unconfirmed
             }
+            cluster.checkTaking(from: storage)
             storage.pool.available -= row.quantity
             storage.pool.reserved += row.quantity
         case (.held, .sold):
@@ -97,6 +109,39 @@ struct SimulatedInventory {
         }
         cluster.write(row, id: id, to: storage)
         return .done
+    }
+
+    private func beginVerification() {
+        cluster.failover.rounds += 1
+        owner.borrower.verification = StockVerification(round: cluster.failover.rounds, peers: peers, now: time)
+        // A process that cannot read the catalog may not know all borrowers.
+        if isHome, owner.process.catalog != cluster.catalog { cluster.failover.excuseOverselling(at: owner.number) }
+    }
+
+    private func checkMark() {
+        guard let mark = owner.borrower.mark, storage.pool.progress(of: mark.borrower) < mark.progress,
+            world.bug != .markNotChecked
+        else { return }
+        owner.borrower.mark = nil
+        beginVerification()
+    }
+
+    private func isVerified() -> Bool {
+        checkMark()
+        if !owner.borrower.verification.expire(peers: peers, now: time).isEmpty {
+            cluster.failover.excuseOverselling(at: owner.number)
+        }
+        return owner.borrower.verification.admits("")
+    }
+
+    /// Follows `StockGate.transaction`.
+    private func changingLoan<Value>(of borrower: Int, _ body: () -> Value) -> Value {
+        checkMark()
+        let before: Int64 = storage.pool.progress(of: borrower)
+        let value: Value = body()
+        let after: Int64 = storage.pool.progress(of: borrower)
+        if after > before { owner.borrower.mark = (borrower, after) }
+        return value
     }
 
     private func shortage(of quantity: Int64) -> Outcome {
@@ -120,57 +165,95 @@ struct SimulatedInventory {
         let demands = exchange(&owner.borrower.demands, with: [])
         let isLeaving: Bool = owner.isVacated
         let earmarked: Int64 = owner.borrower.earmarked
-        func finish(_ verdicts: [Outcome]?, _ pool: StockPool?) {
+        let homeRound: Int64 = owner.borrower.homeRound
+        func finish(_ verdicts: [Outcome]?, isComplete: Bool) {
             for (index, demand) in demands.enumerated() { demand.reply(verdicts?[index]) }
-            for sync in syncs { sync(pool?.surplus(keeping: owner.borrower.earmarked) == 0) }
+            for sync in syncs { sync(isComplete) }
             owner.borrower.isExchanging = false
-            if !owner.borrower.demands.isEmpty || !owner.borrower.syncs.isEmpty { wake() }
+            let isNewRound: Bool = owner.borrower.homeRound != homeRound
+            if isNewRound || !owner.borrower.demands.isEmpty || !owner.borrower.syncs.isEmpty { wake() }
         }
-        func fail() { finish(nil, nil) }
-        func report() -> (StockPool.Report, StockPool) {
-            var pool: StockPool = storage.pool
-            let report = pool.report(keeping: earmarked, isLeaving: isLeaving)
-            if pool.available < storage.pool.available { world.count(.returnedLoan) }
-            if world.bug != .reportNotStored { storage.pool = pool }
-            return (report, pool)
+        func fail() { finish(nil, isComplete: false) }
+        func report() -> (StockPool.Report, StockPool, round: Int64) {
+            changingLoan(of: owner.number) {
+                var pool: StockPool = storage.pool
+                var report = pool.report(keeping: earmarked, isLeaving: isLeaving)
+                if pool.available < storage.pool.available { world.count(.returnedLoan) }
+                if world.bug != .reportNotStored { storage.pool = pool }
+                if world.bug == .receiptsNotReported { report.received = nil }
+                return (report, pool, owner.borrower.verification.round)
+            }
         }
-        owner.commit(report, failed: fail) { report, reported in
+        owner.commit(report, failed: fail) { report, reported, round in
             if !owner.borrower.hasResponse { owner.borrower.hasShare = reported.maxShare > 0 }
+            let precedesFailover: Bool = cluster.failover.victim == nil
             func lend(at home: SimulatedOwner, reply: @escaping (Response?) -> Void) {
-                home.commit(
-                    { Self(owner: home).lend(demands.map(\.quantity), to: owner.number, after: report) },
-                    failed: { reply(nil) }, then: reply)
+                let lender = Self(owner: home)
+                func body() -> (StockPool.Grant, [Outcome]) {
+                    // The borrower cannot know of a return that is delayed until after its verification.
+                    if precedesFailover { cluster.failover.excuseOverselling(at: owner.number) }
+                    return lender.changingLoan(of: owner.number) {
+                        lender.lend(demands.map(\.quantity), to: owner.number, after: report)
+                    }
+                }
+                home.commit(body, failed: { reply(nil) }) { grant, verdicts in
+                    home.borrower.verification.record([], from: owner.number, round: homeRound, isLast: true, now: time)
+                    reply((grant, verdicts, home.borrower.verification.round))
+                }
             }
             world.call(from: owner.scope, to: cluster.route { $0.number == StockPool.home }, lend) { response in
                 guard let response else { return fail() }
                 if response.grant.maxShare == 0 { owner.borrower.hasShare = false }
-                func adopt(_ pool: StockPool) {
+                func adopt(_ pool: StockPool, wasRepaired: Bool) {
+                    owner.borrower.verification.record([], from: StockPool.home, round: round, isLast: true, now: time)
                     owner.borrower.hasShare = pool.maxShare > 0
                     owner.borrower.hasResponse = true
-                    finish(response.verdicts, pool)
+                    owner.borrower.homeRound = response.round
+                    let isVerified: Bool = response.round == homeRound && owner.borrower.verification.round == round
+                    finish(
+                        response.verdicts,
+                        isComplete: isVerified && !wasRepaired && pool.surplus(keeping: owner.borrower.earmarked) == 0)
                 }
                 var pool: StockPool = reported
                 pool.receive(response.grant)
-                guard pool != reported else { return adopt(pool) }
-                owner.commit({ receive(response.grant) }, failed: fail, then: adopt)
+                guard pool != reported else { return adopt(pool, wasRepaired: false) }
+                owner.commit({ changingLoan(of: owner.number) { receive(response.grant) } }, failed: fail, then: adopt)
             }
         }
     }
 
-    private func receive(_ grant: StockPool.Grant) -> StockPool {
+    private func receive(_ grant: StockPool.Grant) -> (StockPool, wasRepaired: Bool) {
         let known: Int64 = storage.pool.lent(to: owner.number)
+        let isOlder: Bool = storage.pool.isOlder(than: grant)
         if grant.lent > known { world.count(.loan) }
+        if isOlder { recordLoss(.forgottenReport) }
         if world.bug == .giftCountedTwice { storage.pool.available += known }
         storage.pool.receive(grant)
-        return storage.pool
+        return (storage.pool, isOlder)
     }
 
-    private func lend(_ demands: [Int64], to borrower: Int, after report: StockPool.Report) -> Response {
+    private func lend(_ demands: [Int64], to borrower: Int, after report: StockPool.Report)
+        -> (StockPool.Grant, [Outcome])
+    {
+        let known: Int64 = storage.pool.lent(to: borrower)
         storage.pool.accept(report, from: borrower)
-        let verdicts: [Outcome] = demands.map { storage.pool.lend($0, to: borrower) ? .done : shortage(of: $0) }
+        let accepted: Int64 = storage.pool.lent(to: borrower)
+        if accepted > known { recordLoss(.forgottenLoan) }
+        let isVerified: Bool = isVerified()
+        let verdicts: [Outcome] = demands.map {
+            !isVerified ? .unconfirmed : storage.pool.lend($0, to: borrower) ? .done : shortage(of: $0)
+        }
         if verdicts.contains(.done) { world.count(.loanForOrder) }
-        let grant = storage.pool.grant(
-            to: borrower, partitions: owner.process.catalog.members.count, isRecalling: world.now < storage.queuedUntil)
+        var grant = storage.pool.grant(
+            to: borrower, partitions: owner.process.catalog.members.count, isRecalling: world.now < storage.queuedUntil,
+            topsUp: isVerified)
+        if grant.lent > accepted { cluster.checkTaking(from: storage) }
+        if world.bug == .returnsNotAcknowledged { grant.report = nil }
         return (grant, verdicts)
+    }
+
+    private func recordLoss(_ situation: SimulatedWorld.Situation) {
+        world.check(cluster.failover.victim != nil, "a loss was reported without a failover")
+        world.count(situation)
     }
 }

@@ -9,6 +9,7 @@ final class SimulatedWorld {
         case noEpochCheck, epochReused, onlyControlFenced, slotsReadBeforeFence, noRebalancing
         case noFreeze, noBarrier, noFinalCatchUp, switchNotStored, cursorsKept, rowsDeletedEarly, formerOwnerConfirms
         case giftCountedTwice, reportNotStored, earlySoldOut, removedWithStock
+        case receiptsNotReported, returnsNotAcknowledged, noVerification, markNotChecked
     }
 
     /// A situation that the search must reach.
@@ -18,7 +19,7 @@ final class SimulatedWorld {
         case expiredLease, fencedCommit, failedTakeover, handover, writeDuringOutage, takeoverDuringMove
         case switchedSlot, movedReservation, finalChange, heldRequest, forwardedRequest, removedPartition
         case loan, returnedLoan, loanForOrder, soldOut
-        case failoverOfHome, failoverOfBorrower, ownerSurvivesFailover
+        case failoverOfHome, failoverOfBorrower, ownerSurvivesFailover, forgottenLoan, forgottenReport
     }
 
     /// Any step can be interrupted, but those of takeovers and moves more often, because they are rare.
