@@ -7,6 +7,8 @@ struct ReshardCanceller {
     /// An owner that has not halted in this time is fenced out.
     private static let haltTimeout: Duration = .seconds(3)
     private static let pollInterval: Duration = .milliseconds(100)
+    private static let conflict: AppError = AppError(
+        "another command has changed the partitions meanwhile; run this one again")
 
     private let partitions: PartitionSet
     private var command: String { "\(partitions.layout.application) reshard --cancel" }
@@ -41,9 +43,7 @@ struct ReshardCanceller {
             var forced: PartitionCatalog = halted
             throw obstacle(failure, isForcible: forced.decideCancellation(found, acceptsLoss: true).isEmpty)
         }
-        guard try await write(next) else {
-            throw AppError("another command has changed the partitions meanwhile; run this one again")
-        }
+        guard try await write(next, replacing: halted) else { throw Self.conflict }
         for (number, failure) in failures.sorted(by: { $0.key < $1.key }) {
             report("Partition \(number) was given up without its databases, which are no longer used: \(failure).")
             let returned: Set<Int> = halted.movingSlots(to: number).filter {
@@ -57,23 +57,28 @@ struct ReshardCanceller {
     /// Returns the catalog once it is halted, or once the resharding has ended by itself.
     private func halt() async throws -> PartitionCatalog {
         let found: [Int: PartitionSnapshot] = try await partitions.survey(partitions.catalog.members.map(\.number))
-        while true {
-            var catalog: PartitionCatalog = try await partitions.refresh()
-            guard catalog.isResharding else { return catalog }
-            for number in found.keys.sorted() {
-                guard let report = found[number]?.report, report.isRecent, report.format == nil else { continue }
-                throw AppError("the owner of partition \(number) is too old to cancel a resharding; upgrade it first")
-            }
-            if catalog.isHalted { return catalog }
-            catalog.halt()
-            _ = try await write(catalog)
+        var catalog: PartitionCatalog = try await partitions.refresh()
+        guard catalog.isResharding else { return catalog }
+        for number in found.keys.sorted() {
+            guard let report = found[number]?.report, report.isRecent, report.format == nil else { continue }
+            throw AppError("the owner of partition \(number) is too old to cancel a resharding; upgrade it first")
         }
+        if catalog.isHalted { return catalog }
+        let running: PartitionCatalog = catalog
+        catalog.halt()
+        if try await write(catalog, replacing: running) { return partitions.catalog }
+        catalog = try await partitions.refresh()
+        guard catalog.isHalted || !catalog.isResharding else { throw Self.conflict }
+        return catalog
     }
 
-    private func write(_ catalog: PartitionCatalog) async throws -> Bool {
-        guard try await partitions.control.transaction({ try catalog.write($0) }) else { return false }
-        partitions.adopt(written: catalog)
-        return true
+    /// It compares the content, because a version can be used again after a failover.
+    private func write(_ catalog: PartitionCatalog, replacing old: PartitionCatalog) async throws -> Bool {
+        let isWritten: Bool = try await partitions.control.transaction {
+            try PartitionCatalog.read($0) == old && catalog.write($0)
+        }
+        if isWritten { partitions.adopt(written: catalog) }
+        return isWritten
     }
 
     /// Reads a participant. A source is read when no further slot can leave it.
