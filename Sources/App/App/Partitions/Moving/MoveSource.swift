@@ -50,6 +50,7 @@ actor MoveSource {
     private func handle(_ request: MoveRequest, _ transfer: SlotTransfer) async throws -> MoveRequest.Response {
         try partition.checkLocation()
         if transfer.isSourceBehind(partition.slots, on: request) { throw partition.restartForRepair() }
+        if transfer.isSourceUnsettled(partition.slots) { throw AppError("it has stopped slots") }
         try await offerAgain(transfer.askedAgain(partition.slots, on: request), transfer)
         let leaving: Set<Int> = transfer.becomingLeaving(partition.slots)
         if !leaving.isEmpty { try await checkObstacles() }

@@ -23,21 +23,18 @@ struct ReshardCanceller {
     func submit(acceptsLoss: Bool, report: (String) -> Void) async throws {
         let halted: PartitionCatalog = try await halt()
         guard halted.isResharding else { return }
-        let results: [Result<PartitionSnapshot, AppError>] = try await halted.participants.mapConcurrently { number in
-            do {
-                return .success(try await Deadline.within(Self.timeout) { try await read(number, once: halted) })
-            } catch {
-                let reason: String =
-                    error is ResilienceError ? "no response" : (error as? SQLError)?.message ?? "\(error)"
-                return .failure(AppError("partition \(number) is unreachable (\(reason))", cause: error))
+        var found: [Int: PartitionSnapshot] = [:]
+        var failures: [Int: AppError] = [:]
+        let haltDeadline: ContinuousClock.Instant = .now + Self.haltTimeout
+        // A source that fails over forgets slots that it has released, so their targets are read afterwards.
+        for isSource in [true, false] {
+            let numbers: [Int] = halted.participants.filter { halted.targets(of: $0).isEmpty != isSource }
+            let results = try await numbers.mapConcurrently { await inspect($0, once: halted, by: haltDeadline) }
+            for (number, result) in zip(numbers, results) {
+                do { found[number] = try result.get() } catch { failures[number] = error }
             }
         }
         try Task.checkCancellation()
-        var found: [Int: PartitionSnapshot] = [:]
-        var failures: [Int: AppError] = [:]
-        for (number, result) in zip(halted.participants, results) {
-            do { found[number] = try result.get() } catch { failures[number] = error }
-        }
         var next: PartitionCatalog = halted
         if let number = next.decideCancellation(found, acceptsLoss: acceptsLoss).first, let failure = failures[number] {
             var forced: PartitionCatalog = halted
@@ -81,23 +78,35 @@ struct ReshardCanceller {
         return isWritten
     }
 
-    /// Reads a participant. A source is read when no further slot can leave it.
-    private func read(_ number: Int, once halted: PartitionCatalog) async throws -> PartitionSnapshot {
+    private func inspect(_ number: Int, once halted: PartitionCatalog, by deadline: ContinuousClock.Instant) async
+        -> Result<PartitionSnapshot, AppError>
+    {
+        do {
+            return .success(
+                try await Deadline.within(Self.timeout) { try await read(number, once: halted, by: deadline) })
+        } catch {
+            let reason: String = error is ResilienceError ? "no response" : (error as? SQLError)?.message ?? "\(error)"
+            return .failure(AppError("partition \(number) is unreachable (\(reason))", cause: error))
+        }
+    }
+
+    /// Reads a participant once its owner has halted, or was fenced out at the deadline.
+    private func read(_ number: Int, once halted: PartitionCatalog, by deadline: ContinuousClock.Instant) async throws
+        -> PartitionSnapshot
+    {
         let databases: [StoredDatabase] = try await partitions.open(number, for: .maintenance)
         defer { for stored in databases { stored.close() } }
-        func read() async throws -> PartitionSnapshot {
+        func snapshot() async throws -> PartitionSnapshot {
             try await databases[0].database.read { try PartitionSnapshot.read($0) }
         }
-        let start = ContinuousClock.now
-        while ContinuousClock.now - start < Self.haltTimeout {
-            let snapshot: PartitionSnapshot = try await read()
-            if halted.movingSlots(from: number).isEmpty { return snapshot }
-            if let report = snapshot.report, report.format != nil, report.version >= halted.version { return snapshot }
+        repeat {
+            let found: PartitionSnapshot = try await snapshot()
+            if let report = found.report, report.format != nil, report.version >= halted.version { return found }
             try await Task.sleep(for: Self.pollInterval)
-        }
+        } while ContinuousClock.now < deadline
         // The next owner reads the catalog after its takeover, and so finds it halted.
         try await Partition.fenceOutOwner(of: databases[0])
-        return try await read()
+        return try await snapshot()
     }
 
     private func obstacle(_ failure: AppError, isForcible: Bool) -> AppError {

@@ -79,6 +79,12 @@ struct SlotTransfer: Sendable {
         slots.intersection(request.arrived).contains { states[$0]?.isServed == true }
     }
 
+    /// Returns whether the source has slots that still await their repair. No scan may begin then, because the source logs
+    /// changes only once a slot is `leaving`.
+    func isSourceUnsettled(_ states: States) -> Bool {
+        slots.contains { states[$0]?.phase == .arriving || states[$0]?.phase == .arrived }
+    }
+
     /// Returns the slots that the target has confirmed and asks for again, while the source still has their rows and log.
     ///
     /// The request may just be late. The source stores `left` for those that the target's database has as `arriving`.
