@@ -60,6 +60,11 @@ extension ReleasedShopTests {
         try await checkPartitioned("format-3/shop-partitions", slots: [86, 85, 85], mails: 57)
     }
 
+    /// The sample is `shop-backup`, killed during `reshard --to 3` with slots in every phase.
+    @Test func `a resharding that format 3 has begun is finished`() async throws {
+        try await checkPartitioned("format-3/shop-resharding", slots: [86, 85, 85], mails: nil)
+    }
+
     @Test(.tags(.system)) func `a shop of format 3 on PostgreSQL opens whole`() async throws {
         try await checkPartitioned("format-3/shop-postgres", slots: [128, 128], mails: 57)
     }
@@ -114,6 +119,7 @@ extension ReleasedShopTests {
     private func checkPartitioned(_ name: String, slots: [Int], mails: Int?) async throws {
         let shop = try await open(name)
         try await shop.start()
+        if name.hasSuffix("resharding") { #expect(try await shop.command(["reshard"]).status == 0, "\(shop.log)") }
         let contents = try await Format3Shop(at: shop, furtherBuyers: 6)
         try await contents.checkBuyersAndProducts(at: shop)
         try await contents.checkMerchantOrders(count: 28)
