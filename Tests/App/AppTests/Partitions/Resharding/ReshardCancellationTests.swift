@@ -16,13 +16,11 @@ struct ReshardCancellationTests {
             // The copy of a receipt can be ahead of that of its deposit.
             try await bank.query("DELETE FROM coins WHERE deposit = 255", at: 2)
             try await bank.query("DELETE FROM deposits WHERE id = 255", at: 2)
-            let epoch = try await bank.partition(1).epoch
             async let follower: Void = expectAppError("has cancelled") { try await bank.reshard() }
             try await eventually { bank.output.contains("Moving 128") }
             try await bank.reshard("--cancel")
             await follower
             #expect(bank.output.contains("The resharding is cancelled. The partitions are: 1, 2."))
-            #expect(try await bank.partition(1).epoch == epoch)
             try await bank.waitFor(slots: [129, 127])
             try await bank.deposit([255], offset: 1_000)
             try await bank.waitFor([0, 255, 1_255], at: 1)

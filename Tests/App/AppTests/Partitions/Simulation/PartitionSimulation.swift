@@ -3,6 +3,7 @@
 /// A sale during reshardings and faults. The product's cores decide, and the `Simulated…` types model the I/O around them.
 ///
 /// The model has no SQL, reads of buyers, outboxes, restocking or expiry of reservations, and no order within the home's queue.
+/// A cancellation gives up only partitions without slots.
 struct PartitionSimulation {
     /// The milliseconds after the last fault in which the sale must end, and the cluster come to rest.
     private static let maxRecovery: Int = 90_000
@@ -11,10 +12,12 @@ struct PartitionSimulation {
 
     let world: SimulatedWorld
     private let cluster: SimulatedCluster
+    private let admin: SimulatedOperator
 
     init(seed: UInt64, bug: SimulatedWorld.Bug? = nil) {
         world = SimulatedWorld(seed: seed, bug: bug)
         cluster = SimulatedCluster(world, failover: SimulatedFailover(seed: seed))
+        admin = SimulatedOperator(of: cluster)
     }
 
     /// Returns the first violation of an invariant.
@@ -49,13 +52,7 @@ struct PartitionSimulation {
         if world.fault(.drain, oneIn: 30) { world.pick(processes)?.isDraining = true }
         if world.fault(oneIn: 25) { world.pick(processes)?.staleUntil = world.now + world.draw(1_000, 15_000) }
         cluster.failover.disturb(cluster, then: resume)
-        guard world.hasFaults, !cluster.catalog.isResharding, !cluster.failover.isLagging else { return }
-        let others: [Int] = cluster.catalog.members.dropFirst().map(\.number)
-        let removed: [Int] = others.filter { _ in world.draw(1, 4) <= others.count }
-        let added: Int = others.count > 2 ? 0 : removed.isEmpty ? world.draw(1, 2) : world.draw(0, 1)
-        for _ in 0..<added { cluster.storages.append(SimulatedStorage(cluster.storages.count + 1)) }
-        cluster.catalog.beginResharding(adding: Array(repeating: nil, count: added), removing: Set(removed))
-        cluster.catalog.version += 1
+        admin.act()
     }
 
     /// Orders until not even one unit is left. Like a saga, it releases a rejected order, which a late request could reserve.
@@ -92,6 +89,7 @@ struct PartitionSimulation {
         let owner: SimulatedOwner? = cluster.route { $0.slots[row.slot]?.isAnnounced == true }
         world.call(from: nil, to: owner, { SimulatedInventory(owner: $0).handle(row, id: id, reply: $1) }) { outcome in
             if let outcome, outcome != .unconfirmed { return then(outcome) }
+            if outcome != nil, cluster.failover.hasCrossed, !world.hasFaults { return then(.soldOut) }
             world.after(200) { send(row, id: id, then: then) }
         }
     }
@@ -100,6 +98,9 @@ struct PartitionSimulation {
     private func unrest(of processes: [SimulatedProcess]) -> String? {
         if world.hasFaults || cluster.catalog.isResharding { return "the resharding does not end" }
         if cluster.activeBuyers > 0 { return "the sale does not end" }
+        if cluster.members.contains(where: { $0.slots.values.contains { $0 != .owned } }) {
+            return "slots are not at rest"
+        }
         let served: [Int] = cluster.registry.filter(\.scope.isAlive).map(\.number).sorted()
         if served != cluster.catalog.members.map(\.number) { return "the running partitions are \(served)" }
         let loads: [Int] = processes.map(\.running.count).sorted()
@@ -108,7 +109,10 @@ struct PartitionSimulation {
 
     private func checkEnd() {
         cluster.checkEndOfSale()
-        for storage in cluster.storages {
+        cluster.checkLosersRows()
+        for storage in cluster.storages where !cluster.givenUp.contains(storage.number) {
+            // Nobody cleans a removed partition up again.
+            if cluster.failover.hasCrossed, !cluster.catalog.goal.contains(storage.number) { continue }
             let slots: [Int] = cluster.catalog.goal.indices.filter { cluster.catalog.goal[$0] == storage.number }
             world.check(
                 storage.slots == Dictionary(uniqueKeysWithValues: slots.map { ($0, .owned) }) && storage.log == nil,

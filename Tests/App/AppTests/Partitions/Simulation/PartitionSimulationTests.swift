@@ -12,13 +12,24 @@ struct PartitionSimulationTests {
         }
         let situations: [SimulatedWorld.Situation] = SimulatedWorld.Situation.allCases
         print("\(seeds.count) seeds:", situations.map { "\($0) \(counts[$0, default: 0])" }.joined(separator: ", "))
-        if seeds.count > 1 { #expect(situations.filter { counts[$0] == nil } == []) }
+        // A seed has at most one failover, so only the full search reaches all its outcomes.
+        let rare: Set<SimulatedWorld.Situation> = [
+            .failoverOfHome, .failoverOfBorrower, .supersededSlot, .writeAtLoser, .recopiedSlot, .acceptedLoss,
+            .catalogGivenBack, .forgottenLoan, .forgottenReport,
+        ]
+        let missing = situations.filter { counts[$0] == nil && (seeds.count >= 1_000 || !rare.contains($0)) }
+        if seeds.count > 1 { #expect(missing == []) }
     }
 
     @Test(arguments: SimulatedWorld.Bug.allCases)
     func `the search finds a planted bug`(bug: SimulatedWorld.Bug) throws {
         // The search for a rare bug begins at a seed that is known to expose it.
-        let starts: [SimulatedWorld.Bug: UInt64] = [.slotsReadBeforeFence: 125, .formerOwnerConfirms: 256]
+        let starts: [SimulatedWorld.Bug: UInt64] = [
+            .slotsReadBeforeFence: 100, .noFreeze: 5, .noBarrier: 8, .formerOwnerConfirms: 104, .cancelDoesNotWait: 9,
+            .copiesKept: 9, .catalogNotRecovered: 19, .ownerNotBoundToServer: 16, .copyTrusted: 37,
+            .removedWithStock: 6,
+            .receiptsNotReported: 30, .returnsNotAcknowledged: 12, .noVerification: 27, .markNotChecked: 12,
+        ]
         let seeds: ClosedRange<UInt64> = starts[bug, default: 1]...2_000
         let seed: UInt64 = try #require(seeds.first { PartitionSimulation(seed: $0, bug: bug).run() != nil })
         #expect(PartitionSimulation(seed: seed).run() == nil, "seed \(seed) also fails without the bug")

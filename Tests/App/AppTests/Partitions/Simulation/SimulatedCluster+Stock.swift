@@ -2,18 +2,20 @@ import ApusPlacement
 
 @testable import ApusApp
 
-/// The invariants of the stock.
+/// The invariants of the stock. They end with a failover across a resharding, after which the rows of a sale can be set aside.
 extension SimulatedCluster {
     /// Whether the buyers have left although units remain. A lost sale can make the home say "sold out" too early.
-    var needsBuyer: Bool { activeBuyers == 0 && failover.lostSales > 0 && sold < stock }
+    var needsBuyer: Bool { activeBuyers == 0 && !failover.hasCrossed && failover.lostSales > 0 && sold < stock }
 
     /// Checks that no unit appears or disappears. After a failover, a transfer may be known only to its receiver.
     func checkUnits() {
+        guard !failover.hasCrossed else { return }
         let home: StockPool = storages[0].pool
         var total: Int64 = sold + held + home.available - home.deficit
         world.check(home.available >= 0, "the home has a negative shelf")
         world.check(home.deficit == 0 || failover.victim != nil, "the home has oversold")
-        for storage in storages.dropFirst() {
+        for number in givenUp { total += home.held(by: number) }
+        for storage in storages.dropFirst() where !givenUp.contains(storage.number) {
             let number: Int = storage.number
             let pool: StockPool = storage.pool
             let (lent, returned) = transit(of: storage)
@@ -27,7 +29,7 @@ extension SimulatedCluster {
 
     /// Checks that a partition which sells or lends has forgotten no units that have left its shelf.
     func checkTaking(from storage: SimulatedStorage) {
-        guard !failover.mayOversell else { return }
+        guard !failover.mayOversell, !failover.hasCrossed else { return }
         let isComplete: Bool =
             storage.number == StockPool.home
             ? storages.dropFirst().allSatisfy { transit(of: $0).lent >= 0 } : transit(of: storage).returned >= 0
@@ -35,10 +37,12 @@ extension SimulatedCluster {
     }
 
     func checkSoldOut(for quantity: Int64) {
+        guard !failover.hasCrossed else { return }
         world.check(stock - sold - failover.lostSales < quantity, "sold out with \(stock - sold) units left")
     }
 
     func checkEndOfSale() {
+        guard !failover.hasCrossed else { return }
         let home: StockPool = storages[0].pool
         world.check(sold == stock || (sold > stock && failover.mayOversell), "\(sold) of \(stock) units were sold")
         world.check(home.totalSold == sold && home.unsold == stock - sold, "the home's totals are wrong")

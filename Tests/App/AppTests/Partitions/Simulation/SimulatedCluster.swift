@@ -21,6 +21,20 @@ final class SimulatedStorage {
         var writers: [Int] = []
     }
 
+    /// The tables of `PartitionSnapshot.migration`, and the version of the `MoveReport`.
+    struct Records {
+        var generations: [Int: Int] = [:]
+        var catalog: PartitionCatalog?
+        var reportVersion: Int = 0
+        var histories: [Int: [Int]] = [:]
+        var superseded: Set<Int> = []
+        /// The IDs of the rows that were set aside.
+        var kept: Set<Int> = []
+    }
+
+    /// Stands for the start of its server.
+    var run: Int = 0
+    var records: Records = Records()
     let control: Fence = Fence()
     let inventory: Fence = Fence()
     var slots: [Int: SlotState] = [:]
@@ -38,6 +52,12 @@ final class SimulatedStorage {
     }
 
     var number: Int { pool.partition }
+
+    var snapshot: PartitionSnapshot {
+        PartitionSnapshot(
+            states: slots, generations: records.generations, catalog: records.catalog,
+            report: MoveReport(version: records.reportVersion))
+    }
 }
 
 /// The servers that all processes share, and the invariants of their data.
@@ -53,6 +73,10 @@ final class SimulatedCluster {
     /// By number, including removed partitions.
     var storages: [SimulatedStorage] = [SimulatedStorage(1)]
     var registry: [SimulatedOwner] = []
+    /// The partitions that a cancellation has dropped without their servers.
+    var givenUp: Set<Int> = []
+    /// The orders that have a row in a generation of their slot that has lost.
+    var losersOrders: Set<Int> = []
     var takeovers: Int = 0
     var orders: Int = 0
     var activeBuyers: Int = 0
@@ -64,7 +88,7 @@ final class SimulatedCluster {
         self.world = world
         self.failover = failover
         // Shares must still be lent when the failover strikes.
-        stock = Int64(world.draw(60, 300) + (failover.isEnabled ? 200 : 0))
+        stock = Int64(world.draw(60, 300) + (failover.isEnabled || failover.isAcrossResharding ? 200 : 0))
         leases = SimulatedLeases(world)
         catalog.origin = Array(repeating: 1, count: Self.slotCount)
         catalog.goal = catalog.origin
@@ -88,9 +112,15 @@ final class SimulatedCluster {
     }
 
     func write(_ row: SimulatedRow, id: Int, to storage: SimulatedStorage) {
-        checkNoOtherServes(row.slot, than: storage)
-        world.check(storage.rows[id] == committed[id], "a write of order \(id) was lost, and is repeated")
-        setCommitted(row, id: id)
+        if isLoser(storage, of: row.slot) {
+            world.count(.writeAtLoser)
+            failover.lostOrders.insert(id)
+            losersOrders.insert(id)
+        } else {
+            checkNoOtherServes(row.slot, than: storage)
+            world.check(storage.rows[id] == committed[id], "a write of order \(id) was lost, and is repeated")
+            setCommitted(row, id: id)
+        }
         storage.rows[id] = row
         storage.log?.append(id)
         if leases.isDown { world.count(.writeDuringOutage) }
@@ -104,6 +134,12 @@ final class SimulatedCluster {
 
     func checkServing(_ slot: Int, at storage: SimulatedStorage) {
         checkNoOtherServes(slot, than: storage)
+        // The source has released the slot, failed over and served it again, all before this commit.
+        if storages.contains(where: {
+            $0 !== storage && $0.slots[slot]?.isServed == true && $0.number == storage.slots[slot]?.peer
+        }) {
+            losersOrders.formUnion(rebase(slot, on: storage).keys)
+        }
         world.check(
             committed.allSatisfy { $0.value.slot != slot || storage.rows[$0.key] == $0.value },
             "partition \(storage.number) lacks a write of slot \(slot)")
@@ -111,6 +147,7 @@ final class SimulatedCluster {
 
     private func checkNoOtherServes(_ slot: Int, than storage: SimulatedStorage) {
         world.check(
-            storages.allSatisfy { $0 === storage || $0.slots[slot]?.isServed != true }, "slot \(slot) has two writers")
+            storages.allSatisfy { $0 === storage || $0.slots[slot]?.isServed != true || isLoser($0, of: slot) },
+            "slot \(slot) has two writers")
     }
 }

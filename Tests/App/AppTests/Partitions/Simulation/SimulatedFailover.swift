@@ -4,8 +4,8 @@ import ApusPlacement
 
 /// The fault "one database loses its last commits": a standby that lags takes the place of a partition's server.
 ///
-/// It strikes once in every third seed, between two reshardings. An owner whose epoch is lost stops immediately, so the model has no
-/// paused owner whose epoch is issued again.
+/// It strikes once in every third seed, between two reshardings, where the stock must stay right although an owner may keep
+/// running. In another third it strikes at any time, and only the invariants of slots and rows hold afterwards.
 final class SimulatedFailover {
     /// The contents of a partition's server at one moment. Partition 1's server also has the catalog.
     private struct Snapshot {
@@ -16,6 +16,7 @@ final class SimulatedFailover {
         let log: [Int]?
         let cursors: [Int: Int]
         let queuedUntil: Int
+        let records: SimulatedStorage.Records
         let catalog: PartitionCatalog
 
         init(of storage: SimulatedStorage, catalog: PartitionCatalog) {
@@ -26,6 +27,7 @@ final class SimulatedFailover {
             log = storage.log
             cursors = storage.cursors
             queuedUntil = storage.queuedUntil
+            records = storage.records
             self.catalog = catalog
         }
 
@@ -40,6 +42,7 @@ final class SimulatedFailover {
             storage.log = log
             storage.cursors = cursors
             storage.queuedUntil = queuedUntil
+            storage.records = records
             if storage.number == 1 { cluster.catalog = catalog }
         }
     }
@@ -49,7 +52,7 @@ final class SimulatedFailover {
     /// The partition whose server has failed over.
     private(set) var victim: Int?
     /// The orders of which a commit was lost.
-    private(set) var lostOrders: Set<Int> = []
+    var lostOrders: Set<Int> = []
     /// Whether a standby has begun to lag, and is not promoted yet.
     private(set) var isLagging: Bool = false
     /// The units of the sales that were lost.
@@ -58,16 +61,28 @@ final class SimulatedFailover {
     private(set) var mayOversell: Bool = false
     /// The number of verifications that have begun.
     var rounds: Int64 = 0
+    let isAcrossResharding: Bool
     let isEnabled: Bool
 
     init(seed: UInt64) {
         isEnabled = seed.isMultiple(of: 3)
+        isAcrossResharding = seed % 3 == 1
     }
+
+    var hasCrossed: Bool { isAcrossResharding && victim != nil }
+    /// Whether a resharding may begin or be cancelled now.
+    var allowsChange: Bool { !isLagging || isAcrossResharding }
 
     /// Call it once a second. `then` runs after the failover, with the last version of each row that has lost a commit.
     func disturb(_ cluster: SimulatedCluster, then: @escaping ([Int: SimulatedRow]) -> Void) {
         let world: SimulatedWorld = cluster.world
         let members: [Int] = cluster.catalog.members.map(\.number)
+        if isAcrossResharding, victim == nil, !isLagging, world.hasFaults, world.draw(1, 3) == 1,
+            let number = world.pick([1] + cluster.catalog.participants)
+        {
+            isLagging = true
+            return world.after(world.draw(0, 1_000)) { self.cross(cluster.storages[number - 1], in: cluster) }
+        }
         guard isEnabled, victim == nil, !isLagging, !cluster.catalog.isResharding, members.count > 1,
             world.now + Self.maxLag < SimulatedWorld.faultsEnd,
             let number = world.draw(0, 1) == 0 ? 1 : world.pick(Array(members.dropFirst()))
@@ -90,6 +105,26 @@ final class SimulatedFailover {
 
     /// Records that a partition may sell without knowing all that its peers have seen. It matters only for the victim.
     func excuseOverselling(at number: Int) { if number == victim { mayOversell = true } }
+
+    /// The owner keeps running, and must notice the new server by itself.
+    private func cross(_ storage: SimulatedStorage, in cluster: SimulatedCluster) {
+        let world: SimulatedWorld = cluster.world
+        let snapshot = Snapshot(of: storage, catalog: cluster.catalog)
+        func strike() {
+            // A loss without a change of the slots teaches little, so it is the exception.
+            if snapshot.slots == storage.slots, world.hasFaults, world.draw(1, 200) > 1 {
+                return world.after(world.draw(1, 100), strike)
+            }
+            isLagging = false
+            victim = storage.number
+            if snapshot.slots != storage.slots { world.count(.failoverAcrossResharding) }
+            let affected: [Int] = (0..<SimulatedCluster.slotCount).filter { cluster.home(of: $0) === storage }
+            snapshot.restore(storage, in: cluster)
+            storage.run += 1
+            for slot in affected { cluster.rebase(slot, on: cluster.home(of: slot)) }
+        }
+        world.after(world.draw(10, Self.maxLag >> world.draw(0, 6)), strike)
+    }
 
     private func promote(_ snapshot: Snapshot, of storage: SimulatedStorage, in cluster: SimulatedCluster)
         -> [Int: SimulatedRow]

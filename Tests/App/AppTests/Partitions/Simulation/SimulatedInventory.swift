@@ -103,7 +103,8 @@ struct SimulatedInventory {
             storage.pool.available += row.quantity
         case (nil, _):
             // Only a failover can lose a reservation, and its order then fails.
-            world.check(row.state == .released || cluster.failover.lostOrders.contains(id), "order \(id) was lost")
+            let isLost: Bool = cluster.failover.lostOrders.contains(id) || cluster.isLoser(storage, of: row.slot)
+            world.check(row.state == .released || isLost, "order \(id) was lost")
             row.state = .released
         default: return .done
         }
@@ -253,7 +254,8 @@ struct SimulatedInventory {
     }
 
     private func recordLoss(_ situation: SimulatedWorld.Situation) {
-        world.check(cluster.failover.victim != nil, "a loss was reported without a failover")
+        let isExpected: Bool = cluster.failover.victim != nil || cluster.givenUp.contains(owner.number)
+        world.check(isExpected, "a loss was reported without a failover")
         world.count(situation)
     }
 }

@@ -29,7 +29,9 @@ struct SimulatedMoveSource {
         func dispatch() {
             guard let catalog = owner.source.catalog, catalog.version == request.version else { return unlock(nil) }
             guard let target = request.target else { return unlock(.init(isFinished: owner.source.isFinished)) }
-            handle(request, SlotTransfer(from: owner.number, to: target, in: catalog), reply: unlock)
+            handle(
+                request, SimulatedMover(owner: owner).transfer(from: owner.number, to: target, in: catalog),
+                reply: unlock)
         }
         guard request.version > owner.process.catalog.version else { return lock(then: dispatch) }
         owner.process.refresh(in: owner.scope, failed: { reply(nil) }, then: { lock(then: dispatch) })
@@ -41,11 +43,21 @@ struct SimulatedMoveSource {
     }
 
     private func handle(_ request: MoveRequest, _ transfer: SlotTransfer, reply: @escaping Reply) {
+        if transfer.isSourceBehind(owner.slots, on: request) { return owner.process.stop(owner) }
+        if transfer.isSourceUnsettled(owner.slots) { return reply(nil) }
+        let asked: Set<Int> = transfer.askedAgain(owner.slots, on: request)
+        let missing = asked.intersection(
+            transfer.slots(.arriving, in: owner.cluster.storages[transfer.target - 1].slots))
+        if !missing.isEmpty { world.count(.recopiedSlot) }
+        owner.store(transfer.state(.left), of: missing) { advance(request, transfer, reply: reply) }
+    }
+
+    private func advance(_ request: MoveRequest, _ transfer: SlotTransfer, reply: @escaping Reply) {
         let leaving: Set<Int> = transfer.becomingLeaving(owner.slots)
         func proceed() {
             owner.store(transfer.state(.leaving), of: leaving) {
                 owner.store(transfer.state(.gone), of: transfer.becomingGone(owner.slots, on: request)) {
-                    let confirms: Bool = request.release.isEmpty && !request.arrived.isEmpty
+                    let confirms: Bool = request.release.isEmpty
                     if confirms, world.bug != .formerOwnerConfirms { owner.verify(then: freeze) } else { freeze() }
                 }
             }
@@ -57,6 +69,7 @@ struct SimulatedMoveSource {
             let left: Set<Int> = frozen.union(transfer.slots(.left, in: owner.slots))
             let isPublished: Bool = request.release.isEmpty && !world.fault(oneIn: 4)
             var response: MoveRequest.Response? = .init(left: left, published: isPublished ? request.arrived : [])
+            if request.release.isEmpty { response?.lost = transfer.lost(owner.slots, on: request) }
             guard !left.isEmpty else { return reply(response) }
             var pending: Int = 2
             func join() {

@@ -7,12 +7,18 @@ final class SimulatedMoveTarget {
     private let owner: SimulatedOwner
     private let task: SimulatedWorld.Scope
     private let transfer: SlotTransfer
+    private let startVersion: Int
     private let done: Step
+    private var history: [Int] = []
     private var pace: ReleasePace = ReleasePace()
     private var isInSync: Bool = false
     private var position: Int?
 
-    init(_ owner: SimulatedOwner, _ transfer: SlotTransfer, in task: SimulatedWorld.Scope, done: @escaping Step) {
+    init(
+        _ owner: SimulatedOwner, _ transfer: SlotTransfer, startVersion: Int, in task: SimulatedWorld.Scope,
+        done: @escaping Step
+    ) {
+        self.startVersion = startVersion
         self.owner = owner
         self.transfer = transfer
         self.task = task
@@ -26,10 +32,38 @@ final class SimulatedMoveTarget {
 
     func step() {
         guard transfer.slots(.owned, in: owner.slots) != transfer.slots else { return done() }
-        owner.store(transfer.state(.arriving), of: transfer.becomingArriving(owner.slots)) { [self] in
-            if isInSync, !arriving.isEmpty { return catchUp() }
-            synchronize(transfer.request(owner.slots), then: catchUp)
+        let new: Set<Int> = transfer.becomingArriving(owner.slots)
+        guard new.isEmpty else {
+            return discardCopy { [self] in owner.store(transfer.state(.arriving), of: new, then: step) }
         }
+        if isInSync, !arriving.isEmpty, !transfer.isHalted { return catchUp() }
+        if !isInSync { history = currentHistory }
+        synchronize(transfer.request(owner.slots), then: transfer.isHalted ? retry : catchUp)
+    }
+
+    private var currentHistory: [Int] { [startVersion, world.bug == .copyTrusted ? 0 : source.run] }
+
+    private func discardCopy(then: @escaping Step) {
+        let slots: Set<Int> = arriving
+        func write() {
+            owner.storage.rows = owner.storage.rows.filter { !slots.contains($0.value.slot) }
+            if world.bug != .cursorsKept { owner.storage.cursors[transfer.source] = nil }
+        }
+        func forget() { owner.storage.records.histories[transfer.source] = nil }
+        owner.commit(in: task, during: .move, write, failed: retry) { [self] in
+            position = owner.storage.cursors[transfer.source]
+            owner.commit(to: owner.storage.control, in: task, forget, failed: retry, then: then)
+        }
+    }
+
+    private func checkHistory(then: @escaping Step) {
+        let stored: [Int]? = owner.storage.records.histories[transfer.source]
+        guard stored != history else { return then() }
+        guard stored == nil else { return discardCopy { self.checkHistory(then: then) } }
+        owner.commit(
+            to: owner.storage.control, in: task,
+            { [self, history] in owner.storage.records.histories[transfer.source] = history },
+            failed: retry, then: then)
     }
 
     private func retry() {
@@ -56,12 +90,15 @@ final class SimulatedMoveTarget {
             guard let response else { return retry() }
             if !request.release.isEmpty { pace.record(response) }
             let released: Set<Int> = transfer.becomingArrived(owner.slots, on: response)
-            take(released) { [self] in
+            func confirm() {
                 owner.store(.owned, of: transfer.becomingOwned(owner.slots, on: response)) { [self] in
                     if !released.isEmpty { return synchronize(transfer.request(owner.slots), then: then) }
                     isInSync = transfer.slots(.arrived, in: owner.slots).isEmpty
                     then()
                 }
+            }
+            owner.store(.stopped, of: transfer.becomingStopped(owner.slots, on: response)) {
+                self.take(released, then: confirm)
             }
         }
     }
@@ -69,15 +106,23 @@ final class SimulatedMoveTarget {
     private func take(_ released: Set<Int>, then: @escaping Step) {
         guard !released.isEmpty else { return then() }
         copy(world.bug == .noFinalCatchUp ? [] : released, isFinal: true) { [self] in
+            guard currentHistory == history else { return retry() }
             world.count(.switchedSlot)
             if source.rows.values.contains(where: { $0.state == .held && released.contains($0.slot) }) {
                 world.count(.movedReservation)
             }
-            owner.store(transfer.state(.arrived), of: released, then: then)
+            owner.store(transfer.state(.arrived), of: released, generation: transfer.version, then: then)
         }
     }
 
     private func copy(_ slots: Set<Int>, isFinal: Bool, then: @escaping Step) {
+        checkHistory { [self] in
+            guard isFinal, position == nil else { return copyPage(slots, isFinal: isFinal, then: then) }
+            copyPage(arriving, isFinal: false) { self.copyPage(slots, isFinal: true, then: then) }
+        }
+    }
+
+    private func copyPage(_ slots: Set<Int>, isFinal: Bool, then: @escaping Step) {
         world.read(in: task, during: .move, position == nil ? Array(source.rows.keys) : []) { [self] scanned in
             world.read(in: task, during: .move, source.log ?? []) { [self] log in
                 world.read(in: task, during: .move, source.rows) { [self] rows in

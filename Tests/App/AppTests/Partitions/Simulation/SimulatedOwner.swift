@@ -13,10 +13,12 @@ final class SimulatedOwner {
     var source: SimulatedMoveSource.State = SimulatedMoveSource.State()
     var borrower: SimulatedInventory.State = SimulatedInventory.State()
     private let id: Int
+    private let run: Int
 
     init(_ id: Int, of storage: SimulatedStorage, in process: SimulatedProcess) {
         self.id = id
         self.storage = storage
+        run = storage.run
         self.process = process
         world = process.world
         scope = SimulatedWorld.Scope(in: process.scope)
@@ -25,7 +27,8 @@ final class SimulatedOwner {
     var number: Int { storage.number }
     var cluster: SimulatedCluster { process.cluster }
     var slots: [Int: SlotState] { gate.states }
-    var isVacated: Bool { !process.catalog.goal.contains(number) && !slots.values.contains(where: \.isServed) }
+    var isVacated: Bool { !process.catalog.goal.contains(number) && !slots.values.contains(where: \.isAnnounced) }
+    private var isOnItsServer: Bool { storage.run == run || world.bug == .ownerNotBoundToServer }
 
     func raise(_ fence: SimulatedStorage.Fence, failed: @escaping Step, then: @escaping Step) {
         world.after(turn(at: fence, lasting: world.draw(1, 8))) { [self] in
@@ -37,7 +40,9 @@ final class SimulatedOwner {
     }
 
     func verify(then: @escaping Step) {
-        world.read(in: scope, storage.control.epoch) { [self] in $0 == epoch ? then() : process.stop(self) }
+        world.read(in: scope, storage.control.epoch == epoch && isOnItsServer) { [self] in
+            $0 ? then() : process.stop(self)
+        }
     }
 
     /// Runs a transaction, by default on the inventory. It may commit after `failed` has run, or after a crash.
@@ -53,7 +58,7 @@ final class SimulatedOwner {
         if isLate { world.after(1, in: task, failed) }
         world.after(turn(at: fence, lasting: world.draw(1, isLate ? 500 : 8))) { [self] in
             let isUnchecked = world.bug == .noEpochCheck || world.bug == .onlyControlFenced && database == nil
-            guard fence.epoch == epoch || isUnchecked else {
+            guard fence.epoch == epoch && isOnItsServer || isUnchecked else {
                 world.count(.fencedCommit)
                 return world.after(1, in: scope) { self.process.stop(self) }
             }
@@ -67,12 +72,14 @@ final class SimulatedOwner {
         }
     }
 
-    func store(_ state: SlotState?, of slots: Set<Int>, then: @escaping Step) {
+    func store(_ state: SlotState?, of slots: Set<Int>, generation: Int? = nil, then: @escaping Step) {
         guard !slots.isEmpty else { return then() }
         func write() {
             if world.bug == .switchNotStored, state?.phase == .left { return }
             for slot in slots.sorted() {
                 storage.slots[slot] = state
+                if let generation, world.bug != .generationNotRaised { storage.records.generations[slot] = generation }
+                if state == .stopped { world.check(cluster.failover.hasCrossed, "slot \(slot) was stopped") }
                 if state?.phase == .arrived { cluster.checkServing(slot, at: storage) }
             }
         }
@@ -80,6 +87,43 @@ final class SimulatedOwner {
             gate.set(state, of: slots)
             then()
         }
+    }
+
+    /// Follows `Partition.repair`. During faults, a partition may be unreachable.
+    func repair(then: @escaping Step) {
+        let own: PartitionSnapshot = storage.snapshot
+        var others: [Int: PartitionSnapshot] = [:]
+        var asked: Set<Int> = []
+        func survey() {
+            let rest: [Int] = SlotRepair.witnesses(of: number, in: process.catalog).filter { asked.insert($0).inserted }
+            guard !rest.isEmpty else { return apply(SlotRepair(of: number, own, others: others, in: process.catalog)) }
+            for peer in rest where !world.fault(oneIn: 3) {
+                others[peer] = cluster.storages[peer - 1].snapshot
+                process.learn(others[peer]?.catalog)
+            }
+            world.after(world.draw(1, 8), in: scope, survey)
+        }
+        func apply(_ repair: SlotRepair) {
+            guard !repair.isEmpty, world.bug != .noRepair else { return then() }
+            world.check(cluster.failover.hasCrossed, "partition \(number) needs a repair without a failover")
+            func write() {
+                if !repair.superseded.isEmpty { world.count(.supersededSlot) }
+                storage.slots.merge(repair.states) { $1 }
+                storage.records.superseded.formUnion(repair.superseded.keys)
+                cluster.losersOrders.formUnion(storage.rows.filter { repair.superseded[$0.value.slot] != nil }.keys)
+            }
+            commit(to: storage.control, during: .takeover, write, failed: { self.process.stop(self) }) { [self] in
+                for (slot, state) in repair.states { gate.set(state, of: [slot]) }
+                then()
+            }
+        }
+        process.learn(own.catalog)
+        process.refresh(in: scope, failed: survey, then: survey)
+    }
+
+    /// Follows `Partition.checkSlots`.
+    func checkSlots(in catalog: PartitionCatalog, others: [Int: PartitionSnapshot] = [:], then: Step) {
+        SlotRepair(of: number, storage.snapshot, others: others, in: catalog).isEmpty ? then() : process.stop(self)
     }
 
     /// Continues with the first decision that is not to wait.

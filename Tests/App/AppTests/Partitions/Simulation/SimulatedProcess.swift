@@ -34,11 +34,20 @@ final class SimulatedProcess {
 
     func refresh(in task: SimulatedWorld.Scope, failed: Step, then: @escaping Step) {
         guard world.now >= staleUntil else { return failed() }
+        let before: PartitionCatalog = catalog
+        if before.succeeds(cluster.catalog), world.bug != .catalogNotRecovered {
+            world.count(.catalogGivenBack)
+            cluster.catalog = before
+        }
         world.read(in: task, cluster.catalog) { [self] found in
-            if found.version > catalog.version { catalog = found }
+            if found.version > catalog.version || found.version == catalog.version && catalog == before {
+                catalog = found
+            }
             then()
         }
     }
+
+    func learn(_ copy: PartitionCatalog?) { if let copy, copy.succeeds(catalog) { catalog = copy } }
 
     /// Stops a partition, and gives up its lease.
     func stop(_ owner: SimulatedOwner) {
@@ -124,7 +133,8 @@ final class SimulatedProcess {
         func isConfirmed() -> Bool { lease.map { $0.expiry > world.now && $0.partitions.contains(number) } == true }
         func readSlots() {
             world.read(in: scope, during: .takeover, storage.slots) { [self] slots in
-                serve(owner, slots: world.bug == .slotsReadBeforeFence ? earlySlots : slots)
+                owner.gate = SlotGate(world.bug == .slotsReadBeforeFence ? earlySlots : slots)
+                owner.repair { self.serve(owner) }
             }
         }
         world.read(in: scope, during: .takeover, storage.control.epoch) { [self] first in
@@ -140,9 +150,8 @@ final class SimulatedProcess {
         }
     }
 
-    private func serve(_ owner: SimulatedOwner, slots: [Int: SlotState]) {
-        if slots.values.contains(where: { $0 != .owned }) { world.count(.takeoverDuringMove) }
-        owner.gate = SlotGate(slots)
+    private func serve(_ owner: SimulatedOwner) {
+        if owner.slots.values.contains(where: { $0 != .owned }) { world.count(.takeoverDuringMove) }
         cluster.registry.append(owner)
         world.repeating(every: 1_000, in: owner.scope, owner.verify)
         world.repeating(every: 300, in: owner.scope) { [self] again in

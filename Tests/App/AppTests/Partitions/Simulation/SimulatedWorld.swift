@@ -8,6 +8,8 @@ final class SimulatedWorld {
     enum Bug: CaseIterable {
         case noEpochCheck, epochReused, onlyControlFenced, slotsReadBeforeFence, noRebalancing
         case noFreeze, noBarrier, noFinalCatchUp, switchNotStored, cursorsKept, rowsDeletedEarly, formerOwnerConfirms
+        case cancelDoesNotWait, releaseWhileHalted, copiesKept
+        case noRepair, generationNotRaised, catalogNotRecovered, ownerNotBoundToServer, copyTrusted, losersRowsDeleted
         case giftCountedTwice, reportNotStored, earlySoldOut, removedWithStock
         case receiptsNotReported, returnsNotAcknowledged, noVerification, markNotChecked
     }
@@ -18,6 +20,8 @@ final class SimulatedWorld {
         case lostMessage, lateMessage, duplicatedMessage, commitInDoubt, commitAfterTimeout
         case expiredLease, fencedCommit, failedTakeover, handover, writeDuringOutage, takeoverDuringMove
         case switchedSlot, movedReservation, finalChange, heldRequest, forwardedRequest, removedPartition
+        case cancelBeforeSwitch, cancelAfterSwitch, interruptedCancel, ownerFencedByCancel, givenUpPartition
+        case failoverAcrossResharding, supersededSlot, writeAtLoser, recopiedSlot, acceptedLoss, catalogGivenBack
         case loan, returnedLoan, loanForOrder, soldOut
         case failoverOfHome, failoverOfBorrower, ownerSurvivesFailover, forgottenLoan, forgottenReport
     }
