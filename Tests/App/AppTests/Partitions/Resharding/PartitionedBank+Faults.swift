@@ -83,7 +83,7 @@ extension PartitionedBank {
     }
 
     func losses(at number: Int) async throws -> String {
-        try await partition(number).control.read { try SlotLoss.describeAll(application: "bank", $0) }
-            .joined(separator: "\n")
+        try await layout.describePartitions(settings).split(separator: "\n")
+            .filter { $0.hasPrefix("Partition \(number):") }.joined(separator: "\n")
     }
 }

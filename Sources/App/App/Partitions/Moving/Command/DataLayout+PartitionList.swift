@@ -6,6 +6,7 @@ extension DataLayout {
     /// Returns a table with the location, slots, epoch, state and owner of each partition, including unreachable ones.
     ///
     /// The state gives the progress of a resharding, and the reason why a partition or some of its slots are not served.
+    /// A line follows for each loss of commits that the operator has not accepted.
     ///
     /// - Throws: `AppError` if the data is not partitioned; `SQLError` if the first partition is unreachable.
     public func describePartitions(_ settings: DataSettings) async throws -> String {
@@ -33,9 +34,11 @@ extension DataLayout {
         let table: [[String]] = ([header] + rows).map { row in
             row[4].count > Self.maxStateWidth ? Array(row.prefix(4)) + [""] : row
         }
-        return zip(TextTable.lines(table, textColumns: header.count), [header] + rows).map { line, row in
+        let lines: [String] = zip(TextTable.lines(table, textColumns: header.count), [header] + rows).map { line, row in
             row[4].count > Self.maxStateWidth ? "\(line)\(row[4])  \(row[5])" : line
-        }.joined(separator: "\n")
+        }
+        let losses: [String] = statuses.flatMap { status in status.losses.map { "Partition \(status.number): \($0)." } }
+        return (lines + losses).joined(separator: "\n")
     }
 }
 

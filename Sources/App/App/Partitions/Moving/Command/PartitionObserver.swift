@@ -7,6 +7,8 @@ actor PartitionObserver {
         var slots: Set<Int>?
         var epoch: Int64?
         var progress: String = ""
+        /// The reports of lost commits that the operator has not accepted.
+        var losses: [String] = []
     }
 
     private static let timeout: Duration = .seconds(8)
@@ -48,12 +50,14 @@ actor PartitionObserver {
 
     private func read(_ catalog: PartitionCatalog) async throws -> Status {
         let stored: StoredDatabase = try await open()
+        let application: String = partitions.layout.application
         return try await stored.database.read { [number = member.number] connection in
             let states: [Int: SlotState] = try SlotState.read(connection)
             return try Status(
                 number: number, location: stored.location.description, slots: Set(states.filter(\.value.isServed).keys),
                 epoch: PartitionFence.read(connection)?.epoch,
-                progress: Self.progress(of: number, in: catalog, states: states, report: MoveReport.read(connection)))
+                progress: Self.progress(of: number, in: catalog, states: states, report: MoveReport.read(connection)),
+                losses: SlotLoss.describeAll(application: application, connection))
         }
     }
 
