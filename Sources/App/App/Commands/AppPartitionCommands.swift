@@ -3,7 +3,8 @@ import ArgumentParser
 
 struct AppReshardCommand<A: App>: AsyncParsableCommand {
     static var configuration: CommandConfiguration {
-        CommandConfiguration(commandName: "reshard", abstract: "Add or remove partitions, while the application runs.")
+        CommandConfiguration(
+            commandName: "reshard", abstract: "Add or remove partitions while the application runs, or cancel that.")
     }
 
     @OptionGroup var options: ReshardOptions

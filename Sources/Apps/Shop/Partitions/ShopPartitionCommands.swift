@@ -4,7 +4,7 @@ import ArgumentParser
 struct ReshardCommand: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "reshard",
-        abstract: "Add or remove partitions while the shop runs.",
+        abstract: "Add or remove partitions while the shop runs, or cancel that.",
         discussion: """
             The shop must have been started with --partitioned. Its processes move the buyers, and this command prints \
             their progress. If it is interrupted, they continue; run it without --add, --remove and --to to resume. \

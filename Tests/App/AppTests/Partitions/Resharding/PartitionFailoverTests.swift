@@ -1,4 +1,3 @@
-import ApusStorage
 import Foundation
 import TestSupport
 import TestTiers
@@ -23,13 +22,18 @@ struct PartitionFailoverTests {
                 })
         }
 
-        func promote() throws {
+        func promote() async throws {
             for name in try Self.names(in: directory) {
                 try FileManager.default.removeItem(at: directory.appending(path: name))
             }
             for (name, content) in files { try content.write(to: directory.appending(path: name)) }
             // The data directory notices an older file, but not an older server.
-            try DataRecord(bank.layout, in: bank.settings.directory).record.forget(Array(files.keys))
+            for name in files.keys where name.hasSuffix(".db") {
+                let file = try SQLiteDatabase(path: directory.appending(path: name).path)
+                defer { file.close() }
+                try await file.execute(
+                    "UPDATE \(raw: bank.layout.identifier("mark")) SET generation = generation + 1000")
+            }
         }
 
         private static func names(in directory: URL) throws -> [String] {
@@ -49,7 +53,7 @@ struct PartitionFailoverTests {
             try await bank.reshard()
             try await bank.deposit([255], offset: 1_000)
         }
-        try standby.promote()
+        try await standby.promote()
         try await bank.run { _ in
             #expect(try await bank.partition(1).servedSlots.count == 128)
             try await bank.waitFor(slots: [128, 128])
@@ -82,7 +86,7 @@ struct PartitionFailoverTests {
         try await bank.run { _ in try await bank.deposit() }
         let standby = try Standby(of: bank, in: bank.settings.directory)
         try await bank.run { _ in try await bank.reshard("--add", second) }
-        try standby.promote()
+        try await standby.promote()
         try await bank.run { _ in
             try await bank.deposit([255], offset: 1_000)
             try await bank.reshard("--add", second)
@@ -107,7 +111,7 @@ struct PartitionFailoverTests {
             try await bank.deposit([200], offset: 1_000)
             try await bank.switchAllButOne(in: runtime)
         }
-        try early.promote()
+        try await early.promote()
         try await bank.run { _ in
             try await eventually { try await bank.partition(2).servedSlots.count == 127 }
             try await bank.waitFor([128, 200, 255, 1_200], at: 2)
@@ -118,7 +122,7 @@ struct PartitionFailoverTests {
             try await bank.holdSwitches(false, in: runtime)
             try await bank.reshard()
         }
-        try late.promote()
+        try await late.promote()
         try await bank.run { _ in
             let target = try await bank.partition(2)
             #expect(try await bank.losses(at: 2).contains("has stopped the slot 255"))
