@@ -80,7 +80,7 @@ struct PartitionFailoverTests {
         }
     }
 
-    @Test func `a partition that the first has forgotten is added again with its slots`() async throws {
+    @Test(.tags(.prove)) func `a partition that the first has forgotten is added again with its slots`() async throws {
         let bank = try await PartitionedBank(onServer: false)
         let second: String = bank.directory.file("second")
         try await bank.run { _ in try await bank.deposit() }
@@ -135,7 +135,7 @@ struct PartitionFailoverTests {
         }
     }
 
-    @Test(.tags(.system)) func `a new run of the source's server stops its owner, and the copy begins again`()
+    @Test(.tags(.prove)) func `a new run of the source's server stops its owner, and the copy begins again`()
         async throws
     {
         let server = try await PostgresServer(["fsync = off"])

@@ -1,6 +1,3 @@
-import ApusCoordination
-import ApusKV
-import ApusPrimitives
 import ArgumentParser
 import Foundation
 import TestSupport
@@ -23,16 +20,6 @@ extension PartitionedBank {
                     "INSERT INTO coins VALUES (\(id), \([0, 255] as [UInt8])) ON CONFLICT DO NOTHING",
                 ], for: key)
             try await write(["INSERT INTO receipts VALUES (\(id)) ON CONFLICT DO NOTHING"], to: "receipts", for: key)
-        }
-    }
-
-    /// Lets targets copy, but no slot switch, as a process without partitions does. It lasts across runs.
-    func holdSwitches(_ isHeld: Bool, in runtime: AppRuntime) async throws {
-        let old = ServiceInstance(service: "receipts", id: "receipts-old", host: "127.0.0.1", port: 1)
-        if isHeld {
-            _ = try await runtime.store.put(old.key, Bytes(Array(JSONEncoder().encode(old))))
-        } else {
-            _ = try await runtime.store.delete(DeleteRangeRequest(.key(old.key)))
         }
     }
 

@@ -1,7 +1,9 @@
 import ApusCoordination
+import ApusKV
 import ApusPostgres
 import ApusPrimitives
 import ArgumentParser
+import Foundation
 import ServiceLifecycle
 import TestSupport
 import Testing
@@ -13,6 +15,7 @@ final class PartitionedBank: Sendable {
     private struct State {
         var partitions: [Int: Partition] = [:]
         var output: String = ""
+        var holdsSwitches: Bool = false
     }
 
     let layout: DataLayout
@@ -64,6 +67,8 @@ final class PartitionedBank: Sendable {
         let instances: [ComponentInstance] = layout.schemas.map { ComponentInstance($0.name) }
         let runtime = try await AppRuntime(
             layout, subscriptions: [], settings: RuntimeSettings(instances: instances, data: settings), logger: logger)
+        // A start clears the registry.
+        if state.withLock({ $0.holdsSwitches }) { try await holdSwitches(true, in: runtime) }
         let owner: (any Service)? = runtime.partitionOwner { [self] runtime, instances in
             let partition: Partition = try #require(runtime.partition)
             let serving = PeriodicWork(name: "serving", pause: { .seconds(3_600) }, logger: logger) { [self] in
@@ -85,6 +90,17 @@ final class PartitionedBank: Sendable {
     func partition(_ number: Int, after epoch: Int64 = 0) async throws -> Partition {
         try await eventually { state.withLock { $0.partitions[number]?.epoch ?? 0 } > epoch }
         return try #require(state.withLock { $0.partitions[number] })
+    }
+
+    /// Lets targets copy, but no slot switch, as a process without partitions does. It lasts across runs.
+    func holdSwitches(_ isHeld: Bool, in runtime: AppRuntime) async throws {
+        state.withLock { $0.holdsSwitches = isHeld }
+        let old = ServiceInstance(service: "receipts", id: "receipts-old", host: "127.0.0.1", port: 1)
+        if isHeld {
+            _ = try await runtime.store.put(old.key, Bytes(Array(JSONEncoder().encode(old))))
+        } else {
+            _ = try await runtime.store.delete(DeleteRangeRequest(.key(old.key)))
+        }
     }
 
     /// Stops the owner without draining it, and waits for its successor.

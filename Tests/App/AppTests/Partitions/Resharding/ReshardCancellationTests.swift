@@ -62,7 +62,7 @@ struct ReshardCancellationTests {
         #expect(bank.output.contains("Partition 3 was removed"))
     }
 
-    @Test func `a lost partition with slots is given up only with its writes`() async throws {
+    @Test(.tags(.prove)) func `a lost partition with slots is given up only with its writes`() async throws {
         let bank = try await PartitionedBank(onServer: false)
         let lost: String = bank.directory.file("second")
         try await bank.run { runtime in
