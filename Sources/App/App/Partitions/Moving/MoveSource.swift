@@ -54,13 +54,13 @@ actor MoveSource {
         try await offerAgain(transfer.askedAgain(partition.slots, on: request), transfer)
         let leaving: Set<Int> = transfer.becomingLeaving(partition.slots)
         if !leaving.isEmpty { try await checkObstacles() }
-        // A deploy may change the schema at any time.
         if !leaving.isEmpty || transfer.needsLog(partition.slots, on: request) {
             // Release 0.2.0 fires triggers, and compares no schemas.
             guard request.arriving != nil else {
                 throw AppError("the owner of partition \(transfer.target) runs an earlier release; upgrade it")
             }
-            try await ChangeCapture.set(isOn: true, in: partition)
+            // A target asks for a release only while it finds the log that it needs.
+            if !leaving.isEmpty || request.release.isEmpty { try await ChangeCapture.set(isOn: true, in: partition) }
         }
         try await partition.store(transfer.state(.leaving), of: leaving)
         try await partition.store(transfer.state(.gone), of: transfer.becomingGone(partition.slots, on: request))
@@ -73,6 +73,7 @@ actor MoveSource {
             response.lost = transfer.lost(partition.slots, on: request)
         }
         let frozen = try await freeze(transfer.becomingLeft(partition.slots, on: request), delay: request.delay)
+        try await checkMigrations(beforeReleasing: frozen, transfer)
         response.left = frozen.union(transfer.slots(.left, in: partition.slots))
         guard !response.left.isEmpty else { return response }
         // A commit can outlast its pass if its caller has given up. An empty transaction takes its turn after it.
@@ -95,6 +96,19 @@ actor MoveSource {
         try await checkRegistry()
         try await checkObstacles()
         return await partition.freeze(slots, delay: delay, timeout: max(delay, ReleasePace.minTimeout))
+    }
+
+    /// A process of a later version may migrate the databases at any time. Released slots would then wait for the whole deploy.
+    private func checkMigrations(beforeReleasing frozen: Set<Int>, _ transfer: SlotTransfer) async throws {
+        guard !frozen.isEmpty else { return }
+        do {
+            try await partition.forEachComponent { stored, database in
+                try await database.read { try stored.checkCanMove(after: stored.history($0)) }
+            }
+        } catch {
+            try await partition.store(transfer.state(.leaving), of: frozen)
+            throw error
+        }
     }
 
     /// A process without partitions writes without a pass, so no slot may leave while one runs.

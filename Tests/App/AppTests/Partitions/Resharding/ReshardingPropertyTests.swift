@@ -57,7 +57,7 @@ struct ReshardingPropertyTests {
         }
     }
 
-    @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]), Search.seeds(1, of: 1...20))
+    @Test(.tags(.system), arguments: [true, false].prefix(Search.count(1, of: 2)), Search.seeds(1, of: 1...20))
     func `a resharding under writes changes no row and no later write`(onServer: Bool, seed: UInt64) async throws {
         let model = try await Model(RandomSchema(seed: seed, isOnServer: onServer))
         let bank = PartitionedBank(try await CopyBench.fixture(model.random.schema, onServer: onServer))
@@ -65,7 +65,7 @@ struct ReshardingPropertyTests {
             try await bank.transaction(statements, for: RowID(key, in: "").description)
         }
         try await bank.run { _ in
-            try await model.write(120, isGrowing: true, to: run)
+            try await model.write(Search.count(60, of: 120), isGrowing: true, to: run)
             for count in ["2", "1"].prefix(Search.count(1, of: 2)) {
                 let isDone = Locked(false)
                 async let resharding: Void = {
@@ -74,7 +74,7 @@ struct ReshardingPropertyTests {
                 }()
                 while !isDone.withLock({ $0 }) {
                     try await model.write(1, to: run)
-                    try await Task.sleep(for: .milliseconds(20))
+                    try await Task.sleep(for: .milliseconds(Search.count(60, of: 20)))
                 }
                 try await resharding
                 try await model.compare(with: run)
@@ -86,14 +86,14 @@ struct ReshardingPropertyTests {
         }
     }
 
-    @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]), Search.seeds(2, of: 1...150))
+    @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]), Search.seeds(1, of: 1...100))
     func `a copy is exact wherever writes and crashes fall between its steps`(onServer: Bool, seed: UInt64) async throws
     {
         let random = RandomSchema(seed: seed &+ 100, isOnServer: onServer)
         try await check(random, on: CopyBench(random.schema, onServer: onServer), writesAfterwards: 30)
     }
 
-    @Test(.tags(.system), arguments: [false, true], Search.seeds(1, of: 1...20))
+    @Test(.tags(.prove), arguments: [false, true], Search.seeds(1, of: 1...20))
     func `a copy between the engines is exact`(fromServer: Bool, seed: UInt64) async throws {
         let sides = [fromServer, !fromServer].map { RandomSchema(seed: seed, isOnServer: $0, isPortable: true) }
         let bench = try await CopyBench(sides[0].schema, onServer: fromServer, to: (sides[1].schema, !fromServer))

@@ -62,7 +62,7 @@ struct RowCopyTests {
         #expect(try await values("SELECT color FROM notes", in: bench.target) == [.text("red")])
     }
 
-    @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]))
+    @Test(.tags(.system), arguments: [false, true].prefix(Search.count(1, of: 2)))
     func `slots wait while a deploy has migrated one side, and lose no write to the new column`(onServer: Bool)
         async throws
     {

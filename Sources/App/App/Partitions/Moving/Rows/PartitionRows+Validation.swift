@@ -26,7 +26,7 @@ extension PartitionRows {
     /// Checks that this program knows the schemas, and that they have nothing that a move would damage or leave behind.
     func validate() async throws {
         for component in components {
-            try component.checkMigrations()
+            try component.stored.checkCanMove(after: component.history)
             for group in component.groups { _ = try root(of: group, in: component) }
             guard let reason = try await component.read(component.obstacle) else { continue }
             throw AppError("the rows of \(component.stored.schema.name) cannot move: \(reason)")
@@ -49,19 +49,9 @@ extension PartitionRows.Component {
         WHERE attnum > 0 AND CAST('oid' AS regtype) IN (atttypid, typbasetype, typelem)
         """
 
-    func checkMigrations() throws {
-        if let name = stored.unknownMigration(in: history) {
-            throw AppError(
-                "\(stored) has the migration \(name), which this version does not know; finish or revert the deploy")
-        }
-        if let name = stored.missingMigration(in: history) {
-            throw AppError("\(stored) lacks the migration \(name), which an owner of the new version will apply")
-        }
-    }
-
     /// Checks that every value has the same column in the target, and the same foreign keys apply to it.
     func checkSchema(equals target: Self) throws {
-        for side in [self, target] { try side.checkMigrations() }
+        for side in [self, target] { try side.stored.checkCanMove(after: side.history) }
         let isSameEngine: Bool = stored.isOnServer == target.stored.isOnServer
         let shapes: [[String]] = [self, target].map { side in
             // A move creates the table of the fences where it is missing.
@@ -137,6 +127,19 @@ extension PartitionRows.Component {
             ORDER BY \(quoted: columns) LIMIT \(StoredGroup.pageSize)
             """
         ).map(\.values)
+    }
+}
+
+extension StoredDatabase {
+    /// Checks that the applied migrations are those of this program.
+    func checkCanMove(after history: [[String]]) throws {
+        if let name = unknownMigration(in: history) {
+            throw AppError(
+                "\(self) has the migration \(name), which this version does not know; finish or revert the deploy")
+        }
+        if let name = missingMigration(in: history) {
+            throw AppError("\(self) lacks the migration \(name), which an owner of the new version will apply")
+        }
     }
 }
 
