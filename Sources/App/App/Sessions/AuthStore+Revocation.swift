@@ -1,4 +1,11 @@
 extension AuthStore {
+    static let revocationsMigration: SQLMigration = SQLMigration(
+        "index", group: "auth-revocations",
+        statements: ["CREATE INDEX sessions_revoked ON sessions (access_expires_at) WHERE revoked_at IS NOT NULL"])
+
+    /// The maximum number of IDs in one statement.
+    private static let maxListedIDs: Int = 500
+
     /// Ends all sessions of a database that has lost recent writes, for `DatabaseSchema.afterDataLoss`.
     ///
     /// Later logins and logouts are unknown, so the signing keys are deleted too. Revoked sessions stay, because they
@@ -55,6 +62,27 @@ extension AuthStore {
                 """
             ).map(Self.session)
         }
+    }
+
+    /// Returns the ended sessions that the coordination store must have, because their tokens have not expired.
+    func publishedRevocations(now: Int64) async throws -> [StoredSession] {
+        try await database.query(
+            """
+            SELECT id, user_id, access_expires_at FROM sessions
+            WHERE revoked_at IS NOT NULL AND access_expires_at > \(now) AND is_published = 1
+            """
+        ).map(Self.session)
+    }
+
+    /// Ends those of the sessions that are still open, and returns their number. It writes only if there are any.
+    func revokeOpen(among ids: [String], now: Int64) async throws -> Int {
+        var count: Int = 0
+        for start in stride(from: 0, to: ids.count, by: Self.maxListedIDs) {
+            let open: SQLQuery = "WHERE id IN (\(list: ids[start...].prefix(Self.maxListedIDs))) AND revoked_at IS NULL"
+            guard try await !database.query("SELECT 1 FROM sessions \(open) LIMIT 1").isEmpty else { continue }
+            count += try await database.execute("UPDATE sessions SET revoked_at = \(now), is_published = 0 \(open)")
+        }
+        return count
     }
 
     func markPublished(_ sessionID: String) async throws {

@@ -14,8 +14,8 @@ public struct AuthStore: Sendable {
     /// Creates a store on a database that has `migrations`.
     public init(database: any SQLDatabase) { self.database = database }
 
-    /// The migrations of the groups `auth` and `auth-credentials`. They create the tables `sessions`, `refresh_tokens`,
-    /// `signing_keys`, `oauth_clients`, `authorization_codes` and `credential_versions`.
+    /// The migrations of the groups `auth`, `auth-credentials` and `auth-revocations`. They create the tables `sessions`,
+    /// `refresh_tokens`, `signing_keys`, `oauth_clients`, `authorization_codes` and `credential_versions`.
     public static let migrations: [SQLMigration] = [
         SQLMigration(
             "sessions", group: "auth",
@@ -57,6 +57,7 @@ public struct AuthStore: Sendable {
             ]),
         oauthMigration,
         credentialsMigration,
+        revocationsMigration,
     ]
 
     typealias Expiry = TokenLifetimes.Expiry

@@ -9,6 +9,8 @@ extension SessionIssuer {
     private static let maxSetback: Int64 = clockMarginSeconds * 1000 / 2
 
     /// Returns the services that publish revocations, rotate the signing keys and delete expired rows.
+    ///
+    /// They also restore the revocations that either the coordination store or the database has lost.
     public func maintenance(time: TimeSource = .continuous, logger: Logger) -> [any Service] {
         // The greatest lead of the wall clock over `time`, in milliseconds, since all revocations were last published.
         let greatestLead: Locked<Int64?> = Locked(nil)
@@ -33,6 +35,7 @@ extension SessionIssuer {
             PeriodicWork(
                 name: "deleting expired sessions", pause: { .seconds(60) }, time: time, logger: logger,
                 work: { try await purge() }),
+            reconciliation(time: time, logger: logger),
         ]
     }
 

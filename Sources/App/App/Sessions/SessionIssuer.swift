@@ -9,6 +9,8 @@ import ApusText
 /// can throw the errors of the database.
 public struct SessionIssuer: Sendable {
     private static let maxRefreshTokenLength: Int = 128
+    /// The number of revocations that are published concurrently.
+    private static let publicationBatch: Int = 32
     /// How long a revocation outlasts the tokens of its session, to allow for clock skew.
     static let clockMarginSeconds: Int64 = 60
 
@@ -17,7 +19,7 @@ public struct SessionIssuer: Sendable {
     let store: AuthStore
     let settings: SessionSettings
     let clock: WallClock
-    private let revocationStore: any CoordinationStore
+    let revocationStore: any CoordinationStore
 
     /// - Parameters:
     ///   - database: has `AuthStore.migrations`.
@@ -105,16 +107,27 @@ public struct SessionIssuer: Sendable {
             let other = try await store.session(ofRefreshToken: Secrets.digest(token))
             if let other, other.userID == caller.subject, other.id != caller.sessionID { sessions.append(other.id) }
         }
-        for id in sessions { try await end(sessionID: id) }
+        for id in sessions { try await end(id, wasIssued: true) }
     }
 
     /// Ends a session or an OAuth grant. An unknown ID is not an error.
     ///
     /// - Throws: the errors of `logout`.
-    public func end(sessionID: String) async throws {
-        try await settings.beforeRevocation(
-            sessionID, clock.milliseconds + settings.lifetimes().accessSeconds * 1000)
-        guard let session = try await store.revoke(sessionID: sessionID, now: clock.milliseconds) else { return }
+    public func end(sessionID: String) async throws { try await end(sessionID, wasIssued: false) }
+
+    /// - Parameter wasIssued: whether a token proves the session, which a database may have lost in a failover.
+    private func end(_ sessionID: String, wasIssued: Bool) async throws {
+        let now: Int64 = clock.milliseconds
+        let until: Int64 = now + settings.lifetimes().accessSeconds * 1000
+        try await settings.beforeRevocation(sessionID, until)
+        var found: StoredSession? = try await store.revoke(sessionID: sessionID, now: now)
+        if found == nil, wasIssued {
+            try await store.database.transaction {
+                try AuthStore.revoke(sessionID: sessionID, until: until, now: now, on: $0)
+            }
+            found = StoredSession(id: sessionID, userID: "", accessExpiresAt: until)
+        }
+        guard let session = found else { return }
         do {
             try await publish(session)
         } catch is CoordinationError {
@@ -131,7 +144,18 @@ public struct SessionIssuer: Sendable {
 
     /// Publishes revocations that could not be published before.
     func publishRevocations() async throws {
-        for session in try await store.unpublishedRevocations(limit: 100) { try await publish(session) }
+        var page: [StoredSession]
+        repeat {
+            page = try await store.unpublishedRevocations(limit: Self.publicationBatch)
+            try await publish(page)
+        } while page.count == Self.publicationBatch
+    }
+
+    func publish(_ sessions: [StoredSession]) async throws {
+        for start in stride(from: 0, to: sessions.count, by: Self.publicationBatch) {
+            try Task.checkCancellation()
+            try await Array(sessions[start...].prefix(Self.publicationBatch)).mapConcurrently { try await publish($0) }
+        }
     }
 
     private func publish(_ session: StoredSession) async throws {

@@ -8,10 +8,10 @@ public import ServiceLifecycle
 /// Each is a key in the coordination store, with a lease for the tokens' remaining lifetime. Every token check reads that
 /// key, or a shared cache of it, so a logout applies to every service as soon as it returns. While the store is
 /// unavailable, the set last seen through the watch decides: tokens live for minutes, which bounds how long a missed logout
-/// matters.
+/// matters. A session that this object knows stays ended until its tokens expire, even if the store loses its key.
 public final class Revocations: Service, Sendable {
-    /// Sessions kept in memory for when the store is unavailable; with more, every token is rejected during that time.
-    private static let maxRemembered: Int = 200_000
+    /// The value of a key, before the seconds of its lease. Version 0.2.0 writes only the word.
+    private static let valuePrefix: String = "revoked "
     /// The longest time that a check waits for the store.
     private static let readTimeout: Duration = Duration.milliseconds(500)
 
@@ -21,12 +21,7 @@ public final class Revocations: Service, Sendable {
         public let cause: any Error
     }
 
-    private struct State {
-        var sessions: Set<String> = []
-        var isComplete: Bool = false
-    }
-
-    private let state: Locked<State> = Locked(State())
+    private let sessions: Locked<RevokedSessions> = Locked(RevokedSessions())
     private let store: any CoordinationStore
     /// Whether a check never waits, so that it needs no deadline.
     private let isStoreInMemory: Bool
@@ -57,31 +52,33 @@ public final class Revocations: Service, Sendable {
     ///
     /// - Throws: `UnavailableError`, `CancellationError`.
     public func contains(sessionID: String) async throws -> Bool {
-        if !readsStore, let remembered = watched(sessionID) { return remembered }
-        // The watch covers for a cache that has missed an invalidation.
-        if cache != nil, remembers(sessionID) { return true }
+        // The memory covers for a store that has lost data, and for a cache that has missed an invalidation.
+        let (isKnown, isComplete) = sessions.withLock { ($0.contains(sessionID), $0.isComplete) }
+        if isKnown || (isComplete && !readsStore) { return isKnown }
         do {
-            if isStoreInMemory { return try await Self.isPublished(sessionID, in: store, prefix: prefix) }
-            return try await Deadline.within(Self.readTimeout, on: time) {
-                if let cache { return try await cache(sessionID) == true }
-                return try await Self.isPublished(sessionID, in: store, prefix: prefix)
-            }
+            guard try await read(sessionID) else { return false }
+            let now: MonotonicTime = time.now()
+            sessions.withLock { $0.insert(sessionID, seconds: nil, isPublished: false, at: now) }
+            return true
         } catch {
             try Task.checkCancellation()
-            guard let remembered = watched(sessionID) else { throw UnavailableError(cause: error) }
-            return remembered
+            if remembers(sessionID) { return true }
+            guard sessions.withLock({ $0.isComplete }) else { throw UnavailableError(cause: error) }
+            return false
         }
     }
 
-    /// Returns nil unless the watched set is complete.
-    private func watched(_ sessionID: String) -> Bool? {
-        state.withLock { $0.isComplete ? $0.sessions.contains(sessionID) : nil }
+    @inline(__always)
+    private func read(_ sessionID: String) async throws -> Bool {
+        if isStoreInMemory { return try await Self.isPublished(sessionID, in: store, prefix: prefix) }
+        return try await Deadline.within(Self.readTimeout, on: time) {
+            if let cache { return try await cache(sessionID) == true }
+            return try await Self.isPublished(sessionID, in: store, prefix: prefix)
+        }
     }
 
     /// Whether the session is in the set that decides while the store is unavailable.
-    package func remembers(_ sessionID: String) -> Bool {
-        state.withLock { $0.sessions.contains(sessionID) }
-    }
+    package func remembers(_ sessionID: String) -> Bool { sessions.withLock { $0.contains(sessionID) } }
 
     /// Ends a session. Once this returns, every service rejects the access tokens of the session.
     ///
@@ -91,7 +88,7 @@ public final class Revocations: Service, Sendable {
         async throws
     {
         let lease = try await store.grantLease(ttlSeconds: max(1, seconds))
-        try await store.put(prefix + Bytes(sessionID), Bytes("revoked"), lease: lease.id)
+        try await store.put(prefix + Bytes(sessionID), Bytes(valuePrefix + String(seconds)), lease: lease.id)
     }
 
     /// Reads from the store whether a session has ended.
@@ -108,7 +105,7 @@ public final class Revocations: Service, Sendable {
         await cancelWhenGracefulShutdown { [self] in
             try? await PrefixFollower(store: store, prefix: prefix, time: time).run { update in
                 switch update {
-                case .listed(let entries, _, let lostHistory): replace(with: entries, lostHistory: lostHistory)
+                case .listed(let entries, _, _): replace(with: entries)
                 case .changed(let events, _): apply(events)
                 case .away(let error):
                     logger.debug("cannot watch the revoked sessions", metadata: ["error": "\(error)"])
@@ -117,29 +114,31 @@ public final class Revocations: Service, Sendable {
         }
     }
 
-    private func replace(with entries: [KeyValue], lostHistory: Bool) {
-        let listed = entries.map { session(of: $0.key) }
-        // A store that went back has lost data; the sessions that it has forgotten stay revoked here.
-        state.withLock { state in
-            state.sessions = lostHistory ? state.sessions.union(listed) : Set(listed)
-            state.isComplete = state.sessions.count <= Self.maxRemembered
-        }
+    static func session(of key: Bytes, prefix: Bytes) -> String {
+        String(decoding: key.array.dropFirst(prefix.count), as: UTF8.self)
+    }
+
+    private func replace(with entries: [KeyValue]) {
+        let listed: [(id: String, seconds: Int64?)] = entries.map(revocation)
+        let now: MonotonicTime = time.now()
+        sessions.withLock { $0.replace(with: listed, at: now) }
     }
 
     private func apply(_ events: [ApusKV.Event]) {
-        state.withLock { state in
+        let now: MonotonicTime = time.now()
+        sessions.withLock { sessions in
             for event in events {
-                let sessionID = session(of: event.kv.key)
+                let (id, seconds) = revocation(in: event.kv)
                 switch event.kind {
-                case .put where state.sessions.count < Self.maxRemembered: state.sessions.insert(sessionID)
-                case .put: state.isComplete = false
-                case .delete: state.sessions.remove(sessionID)
+                case .put: sessions.insert(id, seconds: seconds, isPublished: true, at: now)
+                case .delete: sessions.unpublish(id, at: now)
                 }
             }
         }
     }
 
-    private func session(of key: Bytes) -> String {
-        String(decoding: key.array.dropFirst(prefix.count), as: UTF8.self)
+    private func revocation(in entry: KeyValue) -> (id: String, seconds: Int64?) {
+        let seconds = String(decoding: entry.value.array.dropFirst(Self.valuePrefix.utf8.count), as: UTF8.self)
+        return (Self.session(of: entry.key, prefix: prefix), Int64(seconds))
     }
 }
