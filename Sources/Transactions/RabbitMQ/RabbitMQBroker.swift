@@ -140,6 +140,11 @@ public struct RabbitMQBroker: MessageBroker, Service {
             // The server may have lost what was declared.
             known.withLock { $0.rungs = [] }
             throw error
+        } catch var error as MessagingError where error.code == .conflict && error.message.contains("message size ") {
+            // A body beyond the server's `max_message_size` closes the channel, which also fails the other publishers on it.
+            let isOwn: Bool = waves.joined().contains { error.message.contains("message size \($0.body.count) ") }
+            error.code = isOwn ? .tooLarge : .unavailable
+            throw error
         }
     }
 }

@@ -5,7 +5,7 @@ import ApusRuntime
 enum ComponentTables {
     static let migrations: [SQLMigration] =
         SagaCoordinator.migrations + [SagaCoordinator.compactMigration] + Barrier.migrations + Outbox.migrations
-        + Inbox.migrations + [own]
+        + Inbox.migrations + [own, Outbox.setAsideMigration]
 
     private static let own: SQLMigration = SQLMigration(
         "1 tables", group: "apus.app",

@@ -6,6 +6,9 @@ public protocol EventBrokers: Service {
     /// Returns the brokers that are known now, each with a name for people.
     func current() async -> [(name: String, broker: any MessageBroker)]
     /// Returns when the messages are durable for every subscriber of the topic.
+    ///
+    /// - Throws: `MessagingError`: `notFound` only if the topic has no subscriber, and `invalid` or `tooLarge` only for a
+    ///   message or topic that the broker never accepts.
     func publish(_ messages: [Message], to topic: String) async throws
 }
 
@@ -19,20 +22,31 @@ struct SharedBroker: EventBrokers {
     func current() -> [(name: String, broker: any MessageBroker)] { [("RabbitMQ", broker)] }
 
     func publish(_ messages: [Message], to topic: String) async throws {
-        if !declaredTopics.withLock({ $0.contains(topic) }) {
-            try await broker.declare(EventSubscription.topic(topic))
-            // RabbitMQ keeps no messages for a group that is declared later.
-            for subscription in subscriptions where subscription.topic.name == topic {
-                try await broker.declare(subscription.group)
-            }
-        }
+        let groups: [ConsumerGroup] = subscriptions.filter { $0.topic.name == topic }.map(\.group)
         do {
+            if !declaredTopics.withLock({ $0.contains(topic) }) {
+                try await broker.declare(EventSubscription.topic(topic))
+                // RabbitMQ keeps no messages for a group that is declared later.
+                for group in groups {
+                    do { try await broker.declare(group) } catch let error as MessagingError { throw error.asOutage }
+                }
+            }
             try await broker.publish(messages, to: topic)
             declaredTopics.withLock { _ = $0.insert(topic) }
         } catch {
             // The server may have lost its queues.
             declaredTopics.withLock { _ = $0.remove(topic) }
+            if let error = error as? MessagingError, error.code == .notFound, !groups.isEmpty { throw error.asOutage }
             throw error
         }
+    }
+}
+
+extension MessagingError {
+    /// The same error for a subscriber that exists, with a code that does not let a relay give up on its events.
+    var asOutage: MessagingError {
+        var error: MessagingError = self
+        if [.notFound, .invalid, .tooLarge].contains(code) { error.code = .unavailable }
+        return error
     }
 }

@@ -34,6 +34,10 @@ struct RegisteredLogs: EventBrokers {
     }
 
     func publish(_ messages: [Message], to topic: String) async throws {
+        guard subscriptions.contains(where: { $0.topic.name == topic }) else {
+            throw MessagingError(.notFound, "no component subscribes to the event '\(topic)'")
+        }
+        try MessageLimits.check(messages)
         var served: [EventSubscription] = []
         var failure: (any Error)?
         for subscription in subscriptions where subscription.topic.name == topic {
@@ -76,7 +80,8 @@ struct RegisteredLogs: EventBrokers {
                 }
             } catch {
                 try Task.checkCancellation()
-                failure = error
+                // During a deployment, the log of an earlier version may not have the topic yet.
+                failure = (error as? MessagingError)?.asOutage ?? error
             }
         }
         throw failure

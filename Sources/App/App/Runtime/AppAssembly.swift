@@ -77,12 +77,9 @@ extension AppRuntime {
     fileprivate mutating func add(
         _ component: any Component.Type, as instance: ComponentInstance, prepare: (ComponentContext) -> Void = { _ in }
     ) async throws -> ServiceHost {
-        try await add(instance) { [events, partition] app in
-            let relay = OutboxRelay(from: app.database, interval: .milliseconds(100), logger: app.logger) {
-                try await partition?.waitForEarlierEvents()
-                try await events.publish($0, to: $1)
-            }
-            app.run([relay])
+        let runtime: AppRuntime = self
+        return try await add(instance) { app in
+            app.run([runtime.outboxRelay(from: app.database, of: instance.component, logger: app.logger)])
             prepare(app)
             try await component.install(in: app)
         }

@@ -29,19 +29,14 @@ enum OrderHost {
         }
         let admin: OrderAdminHost = OrderAdminHost(
             platform, desk: desk, copies: sites?.copies, merchants: MerchantGuard(platform, verifier: verifier))
-        let brokers = platform.runtime.events
         var services: [any Service] = [config, Pace(config: config, desk: desk)]
         if let shards { services.append(shards.set) }
         for service in desk.services {
             service.coordinator.register(RefundSaga.definition(service, client: platform.client, copies: sites?.copies))
             platform.app.showInConsole(service.coordinator)
-            let relay = OutboxRelay(
-                from: service.store.database,
-                interval: platform.partition == nil ? relayInterval : partitionRelayInterval, logger: platform.logger
-            ) {
-                try await service.store.partition?.waitForEarlierEvents()
-                try await brokers.publish($0, to: $1)
-            }
+            let relay: OutboxRelay = platform.runtime.outboxRelay(
+                from: service.store.database, of: platform.part.rawValue,
+                interval: platform.partition == nil ? relayInterval : partitionRelayInterval, logger: platform.logger)
             let drafts = platform.repeating(
                 "resuming drafts and refunds", every: .seconds(OrderService.draftTimeoutSeconds)
             ) {

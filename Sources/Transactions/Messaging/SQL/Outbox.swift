@@ -24,6 +24,9 @@ public enum Outbox {
     /// rows. Transactions that add to the same topic then conflict on PostgreSQL, unless its `writesTakeTurns`.
     public static let batchMigration = SQLMigration("batches", group: "apus-outbox", statements: [])
 
+    /// The table `apus_outbox_set_aside`, for a relay that sets messages aside. It is in a group of its own.
+    public static let setAsideMigration: SQLMigration = SetAsideTable.migration
+
     /// Adds a message to the transaction. Those of one key leave in the order of their commits.
     ///
     /// - Throws: `SQLError`; `MessagingError` for a message that no broker would take.
@@ -54,14 +57,17 @@ public enum Outbox {
         try connection.execute(each: insertions)
     }
 
-    /// How many messages wait for the relay.
+    /// How many messages wait for the relay, including those that are set aside in this database.
     public static func count(in database: any SQLDatabase) async throws -> Int {
         try await database.read { connection in
             let prefix = OutboxRow.lanePrefix
             let singles: Int? = try connection.queryValue("SELECT COUNT(*) FROM apus_outbox WHERE lane < \(prefix)")
             let lanes = try connection.query(
                 "SELECT substr(lane, 1, 3), COUNT(*) FROM apus_outbox WHERE lane >= \(prefix) GROUP BY 1")
-            return try lanes.reduce(singles ?? 0) {
+            let total: SQLQuery = "SELECT CAST(COALESCE(SUM(message_count), 0) AS BIGINT) FROM apus_outbox_set_aside"
+            let setAside: Int? =
+                try setAsideMigration.isApplied(in: connection) ? connection.queryValue(total, as: Int.self) : nil
+            return try lanes.reduce((singles ?? 0) + (setAside ?? 0)) {
                 try $0 + OutboxRow.count(inLane: $1.decode(at: 0)) * $1.decode(at: 1, as: Int.self)
             }
         }

@@ -11,7 +11,36 @@ public struct OutboxRelay: Service {
     /// Returns when the messages are safe in the topic.
     public typealias Publish = @Sendable (_ messages: [Message], _ topic: String) async throws -> Void
 
-    private static let maxBatchRows = 500
+    /// Describes an outbox that belongs to one of several partitions, between which keys move.
+    ///
+    /// All of them set messages aside in the database of the first. The messages of a key then stay in order when it moves,
+    /// and the removal of a partition loses none.
+    package struct Partitioning: Sendable {
+        /// The database of the first partition, or nil if this is the first.
+        let first: (any SQLDatabase)?
+        /// Returns when the earlier messages of the keys that have arrived have left the other outboxes.
+        let waitForEarlierMessages: @Sendable () async throws -> Void
+        /// Returns a number that changes whenever keys have moved, or nil while they move.
+        let version: @Sendable () -> Int?
+
+        package init(
+            first: (any SQLDatabase)?, waitForEarlierMessages: @escaping @Sendable () async throws -> Void,
+            version: @escaping @Sendable () -> Int?
+        ) {
+            self.first = first
+            self.waitForEarlierMessages = waitForEarlierMessages
+            self.version = version
+        }
+    }
+
+    private struct State {
+        var hasMore: Bool = false
+        var paused: [String: ContinuousClock.Instant] = [:]
+        /// The topics that may have set-aside messages of this partition's keys, as of `version`.
+        var waiting: Set<String> = []
+        var version: Int?
+    }
+
     /// After a batch that one full group refused: the other groups get it again with each try.
     private static let doublingPause = Duration.seconds(30)
 
@@ -20,6 +49,8 @@ public struct OutboxRelay: Service {
     private let interval: Duration
     private let logger: Logger
     private let publish: Publish
+    private var setAside: SetAsideTable?
+    private var partitioning: Partitioning?
 
     /// - Parameter interval: how long it waits once the outbox is empty.
     public init(
@@ -31,28 +62,61 @@ public struct OutboxRelay: Service {
 
     /// A relay for a broker that has to be found first, or for any other destination.
     public init(from database: any SQLDatabase, interval: Duration, logger: Logger, publish: @escaping Publish) {
-        (self.database, self.interval, self.logger, self.publish) = (database, interval, logger.lateBound, publish)
+        self.init(database, needing: Outbox.migrations, named: "Outbox.migrations", interval, logger, publish)
+    }
+
+    /// Creates a relay that sets aside the messages that it cannot publish, and retries them until they exceed `limits`.
+    ///
+    /// The database needs `Outbox.setAsideMigration`. For a partition, use `AppRuntime.outboxRelay`.
+    ///
+    /// - Parameter publish: throws the `MessagingError` `notFound` for a topic without a subscriber, and `invalid` or `tooLarge`
+    ///   for a batch with a message that it never accepts. After any other error, the messages stay in the outbox.
+    public init(
+        from database: any SQLDatabase, settingAside limits: SetAsideLimits, interval: Duration, logger: Logger,
+        publish: @escaping Publish
+    ) {
+        self.init(
+            from: database, settingAside: limits, partitioning: nil, interval: interval, logger: logger,
+            publish: publish)
+    }
+
+    package init(
+        from database: any SQLDatabase, settingAside limits: SetAsideLimits, partitioning: Partitioning?,
+        interval: Duration, logger: Logger, publish: @escaping Publish
+    ) {
+        self.init(
+            database, needing: Outbox.migrations + [Outbox.setAsideMigration],
+            named: "Outbox.migrations and Outbox.setAsideMigration", interval, logger, publish)
+        setAside = SetAsideTable(database: partitioning?.first ?? database, limits: limits, logger: self.logger)
+        self.partitioning = partitioning
+    }
+
+    private init(
+        _ database: any SQLDatabase, needing migrations: [SQLMigration], named name: String, _ interval: Duration,
+        _ logger: Logger, _ publish: @escaping Publish
+    ) {
+        self.database = database
+        self.interval = interval
+        self.logger = logger.lateBound
+        self.publish = publish
         // A program may run its relay only while it is the leader.
         monitor = PartMonitor("OutboxRelay", mustRun: false) {
-            try await database.missingMigrations(Outbox.migrations, named: "Outbox.migrations")
+            try await database.missingMigrations(migrations, named: name)
         }
     }
 
     /// Logs failures, and goes on.
     public func run() async {
         await cancelWhenGracefulShutdown {
-            var outage = Outage("relay the outbox", logger: logger)
-            var paused: [String: ContinuousClock.Instant] = [:]
-            while !Task.isCancelled {
-                var hasMore = false
-                do {
-                    try await relay(hasMore: &hasMore, paused: &paused)
-                    if paused.isEmpty { outage.end() }
-                } catch {
-                    if Task.isCancelled { return }
-                    if hasMore { outage.note(error) } else { try? await outage.pause(after: error) }
+            await withDiscardingTaskGroup { tasks in
+                if let setAside, partitioning?.first == nil {
+                    tasks.addTask {
+                        await SetAsideRelay(
+                            table: setAside, interval: min(interval * 10, .seconds(1)), publish: publish
+                        ).run()
+                    }
                 }
-                if !hasMore { try? await Task.sleep(for: interval) }
+                await relayUntilCancelled()
             }
         }
     }
@@ -61,61 +125,82 @@ public struct OutboxRelay: Service {
     ///
     /// - Throws: the error of the database or the destination. Messages that were not published stay in the outbox.
     package func drain() async throws {
-        var paused: [String: ContinuousClock.Instant] = [:]
-        var hasMore = true
-        while hasMore {
-            hasMore = false
-            try await relay(hasMore: &hasMore, paused: &paused)
+        var state = State()
+        repeat { try await relay(&state) } while state.hasMore
+    }
+
+    /// Returns whether a failed attempt has still delivered its messages to the groups that have room.
+    static func reachesOtherGroups(_ error: any Error) -> Bool {
+        (error as? MessagingError).map { $0.code == .full && $0.mayHaveHappened } ?? false
+    }
+
+    private func relayUntilCancelled() async {
+        var outage = Outage("relay the outbox", logger: logger)
+        var state = State()
+        while !Task.isCancelled {
+            do {
+                try await relay(&state)
+                if state.paused.isEmpty { outage.end() }
+            } catch {
+                if Task.isCancelled { return }
+                if state.hasMore { outage.note(error) } else { try? await outage.pause(after: error) }
+            }
+            if !state.hasMore { try? await Task.sleep(for: interval) }
         }
     }
 
     /// One batch of each topic; one that is refused does not hold up the others.
-    private func relay(hasMore: inout Bool, paused: inout [String: ContinuousClock.Instant]) async throws {
-        paused = paused.filter { $0.value > .now }
-        var (topic, failure) = ("", (any Error)?.none)
-        while let batch = try await database.read({ [topic] in try Batch(after: topic, in: $0) }) {
+    private func relay(_ state: inout State) async throws {
+        state.hasMore = false
+        state.paused = state.paused.filter { $0.value > .now }
+        var topic: String = ""
+        var failure: (any Error)?
+        while let batch = try await database.read({ [topic] in try OutboxBatch.next(after: topic, in: $0) }) {
             topic = batch.topic
-            guard paused[topic] == nil else { continue }
+            guard state.paused[topic] == nil else { continue }
             do {
-                try await publish(batch.messages, topic)
+                if let setAside {
+                    try await publish(batch, orAddTo: setAside, &state)
+                } else {
+                    try await publish(batch.messages(), topic)
+                }
                 // By ID too: another relay may have deleted these rows, and a later commit may have a lower position.
                 try await database.execute(
                     "DELETE FROM apus_outbox WHERE topic = \(topic) AND position <= \(batch.last) AND id IN (\(list: batch.ids))"
                 )
-                hasMore = hasMore || batch.isFull
+                state.hasMore = state.hasMore || batch.isFull
             } catch {
                 failure = error
-                if let error = error as? MessagingError, error.code == .full, error.mayHaveHappened {
-                    paused[topic] = .now + Self.doublingPause
-                }
+                if Self.reachesOtherGroups(error) { state.paused[topic] = .now + Self.doublingPause }
             }
         }
         if let failure { throw failure }
     }
 
-    private struct Batch {
-        let topic: String
-        var messages: [Message] = []
-        let ids: [[UInt8]]
-        let last: Int
-        let isFull: Bool
-
-        init?(after previous: String, in connection: any SQLConnection) throws {
-            let next: SQLQuery = "SELECT topic FROM apus_outbox WHERE topic > \(previous) ORDER BY topic LIMIT 1"
-            guard let topic = try connection.queryValue(next, as: String.self) else { return nil }
-            let oldest: SQLQuery = "FROM apus_outbox WHERE topic = \(topic) ORDER BY position, lane LIMIT"
-            let sizes = try connection.query("SELECT bytes \(oldest) \(OutboxRelay.maxBatchRows)")
-            var room = MessageLimits.maxBatchBytes
-            let count = try sizes.prefix { row in
-                room -= try row.decode(at: 0, as: Int.self)
-                return room >= 0
-            }.count
-            let rows = try connection.query("SELECT message, position, id \(oldest) \(count)")
-            (self.topic, isFull) = (topic, room < 0 || count == OutboxRelay.maxBatchRows)
-            ids = try rows.map { try $0.decode(at: 2) }
-            last = try rows.last?.decode(at: 1, as: Int.self) ?? 0
-            for row in rows { try OutboxRow.unpack(row.decode(at: 0), into: &messages) }
+    private func publish(_ batch: OutboxBatch, orAddTo table: SetAsideTable, _ state: inout State) async throws {
+        // The source of a key may set its messages aside until this returns, so the table is read afterwards.
+        try await partitioning?.waitForEarlierMessages()
+        // Only this relay sets aside the messages of a partition's keys, so it need not depend on the first partition for each batch.
+        let version: Int? = partitioning?.version()
+        if version == nil || version != state.version || state.waiting.contains(batch.topic) {
+            state.waiting = Set(try await table.queues().filter { !$0.isRejected }.map(\.topic))
+            state.version = version
         }
+        if state.waiting.contains(batch.topic) {
+            return try await table.add(batch.rows, of: batch.topic, because: .order, error: nil)
+        }
+        let rejection: OutboxBatch.Rejection
+        do {
+            rejection = try await batch.publishAcceptable(publish)
+        } catch {
+            try Task.checkCancellation()
+            let hasNoSubscriber: Bool = (error as? MessagingError)?.code == .notFound
+            guard hasNoSubscriber || (partitioning != nil && version == nil) else { throw error }
+            state.waiting.insert(batch.topic)
+            return try await table.add(
+                batch.rows, of: batch.topic, because: hasNoSubscriber ? .noSubscriber : .resharding, error: error)
+        }
+        try await table.add(rejection.rows, of: batch.topic, because: .rejected, error: rejection.error)
     }
 }
 

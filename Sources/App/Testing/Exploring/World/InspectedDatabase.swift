@@ -48,10 +48,11 @@ struct InspectedDatabase: Sendable {
                             mayWait: kind == "workflow" && phase != "stuck"))
                 }
             }
-            guard tables.contains("apus_outbox") else { return work }
-            for row in try connection.query("SELECT DISTINCT topic FROM apus_outbox ORDER BY 1") {
-                work.append(
-                    Work(name: "an event '\(try row.decode(at: 0, as: String.self))' is in the outbox of \(component)"))
+            for table in ["apus_outbox", "apus_outbox_set_aside"] where tables.contains(table) {
+                for row in try connection.query("SELECT DISTINCT topic FROM \(raw: table) ORDER BY 1") {
+                    let topic: String = try row.decode(at: 0)
+                    work.append(Work(name: "an event '\(topic)' is in the outbox of \(component)"))
+                }
             }
             return work
         }

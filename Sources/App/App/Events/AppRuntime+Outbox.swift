@@ -1,0 +1,27 @@
+extension AppRuntime {
+    /// Returns the service that publishes the outbox of a component to `events`, and sets aside what cannot be published.
+    ///
+    /// In a partition's runtime, it keeps the events of a key in order when the key moves, and never holds up a resharding
+    /// because a broker or subscriber has failed.
+    ///
+    /// - Parameters:
+    ///   - database: a database of `component` with `Outbox.migrations` and `Outbox.setAsideMigration`.
+    ///   - interval: how long the relay waits once the outbox is empty.
+    public func outboxRelay(
+        from database: any SQLDatabase, of component: String, interval: Duration = .milliseconds(100),
+        limits: SetAsideLimits = SetAsideLimits(), logger: Logger
+    ) -> OutboxRelay {
+        let partitioning: OutboxRelay.Partitioning? = partition.map { partition in
+            OutboxRelay.Partitioning(
+                first: partition.number == 1 ? nil : data.databases(of: component).first,
+                waitForEarlierMessages: { try await partition.waitForEarlierEvents() },
+                version: {
+                    let catalog: PartitionCatalog = partition.set.catalog
+                    return catalog.isResharding || partition.isMoving ? nil : catalog.version
+                })
+        }
+        return OutboxRelay(
+            from: database, settingAside: limits, partitioning: partitioning, interval: interval, logger: logger
+        ) { [events] in try await events.publish($0, to: $1) }
+    }
+}
