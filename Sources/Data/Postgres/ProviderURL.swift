@@ -35,11 +35,11 @@ struct ProviderURL {
                 poolMode = PostgresAddress.PoolMode(rawValue: String(value))
                 if poolMode == nil { throw SQLError(.misuse, "the address's pool_mode must be transaction or session") }
             case Substring(PostgresAddress.passwordVariableKey):
+                passwordVariable = value.removingPercentEncoding
                 // The value is not quoted, because it may be the password itself.
-                guard value.wholeMatch(of: /[A-Z_][A-Z0-9_]*/) != nil else {
+                guard passwordVariable?.wholeMatch(of: /[A-Z_][A-Z0-9_]*/) != nil else {
                     throw SQLError(.misuse, "the address's password_env must be the name of a variable, in capitals")
                 }
-                passwordVariable = String(value)
             case "pgbouncer":
                 // Prisma's "false" also stands for a pooler in transaction mode that supports prepared statements.
                 if value == "true" { poolMode = poolMode ?? .transaction }

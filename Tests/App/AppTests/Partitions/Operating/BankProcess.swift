@@ -23,7 +23,9 @@ final class BankProcess: Sendable {
     private let state: Locked<State>
 
     /// - Parameter name: also names its data directory, if the data is on PostgreSQL.
-    init(_ name: String, of bank: PartitionedBank, controlPlane: EtcdServer? = nil) async throws {
+    static func start(_ name: String, of bank: PartitionedBank, controlPlane: EtcdServer? = nil) async throws
+        -> BankProcess
+    {
         let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
         var settings = RuntimeSettings(
             instances: bank.layout.schemas.map { ComponentInstance($0.name, suffix: name) }, data: bank.settings)
@@ -39,16 +41,24 @@ final class BankProcess: Sendable {
         }
         let owner = try #require(service as? PartitionOwner)
         let services = ServiceGroup(services: runtime.sharedServices + [owner], logger: logger)
-        self.runtime = runtime
-        self.owner = owner
-        self.services = services
-        self.state = state
-        running = Task {
+        let running = Task {
             var failure: String?
             do { try await services.run() } catch { failure = Task.isCancelled ? nil : "\(error)" }
             await Task { await runtime.close() }.value
             state.withLock { $0.error = failure }
         }
+        return BankProcess(runtime, owner, services, running, state)
+    }
+
+    private init(
+        _ runtime: AppRuntime, _ owner: PartitionOwner, _ services: ServiceGroup, _ running: Task<Void, Never>,
+        _ state: Locked<State>
+    ) {
+        self.runtime = runtime
+        self.owner = owner
+        self.services = services
+        self.running = running
+        self.state = state
     }
 
     deinit { running.cancel() }

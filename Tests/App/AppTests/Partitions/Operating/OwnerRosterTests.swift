@@ -12,17 +12,18 @@ struct OwnerRosterTests {
         let bank = try await PartitionedBank(onServer: true)
         let shared = try await EtcdServer(.apus())
         let other = try await EtcdServer(.apus())
-        let first = try await BankProcess("a", of: bank, controlPlane: shared)
+        let first = try await BankProcess.start("a", of: bank, controlPlane: shared)
         try await first.waitForOwnership()
-        try await BankProcess("b", of: bank).expectStop(saying: "because APUS_ENDPOINTS is not set")
-        try await BankProcess("c", of: bank, controlPlane: other).expectStop(saying: "with another control plane")
+        try await BankProcess.start("b", of: bank).expectStop(saying: "because APUS_ENDPOINTS is not set")
+        try await BankProcess.start("c", of: bank, controlPlane: other).expectStop(saying: "with another control plane")
         #expect(first.epochs == [1: 1] && first.error == nil)
         await first.stop()
 
-        let alone = try await BankProcess("b", of: bank)
+        let alone = try await BankProcess.start("b", of: bank)
         try await alone.waitForOwnership()
-        try await BankProcess("a", of: bank, controlPlane: shared).expectStop(saying: "without APUS_ENDPOINTS; stop it")
-        try await BankProcess("c", of: bank).expectStop(saying: "My-App-b@")
+        try await BankProcess.start("a", of: bank, controlPlane: shared).expectStop(
+            saying: "without APUS_ENDPOINTS; stop it")
+        try await BankProcess.start("c", of: bank).expectStop(saying: "My-App-b@")
         #expect(alone.epochs == [1: 2] && alone.error == nil)
         await alone.stop()
     }
@@ -31,17 +32,17 @@ struct OwnerRosterTests {
         let bank = try await PartitionedBank(onServer: true)
         let shared = try await EtcdServer(.apus())
         for name in ["a", "a", "b"] {
-            let process = try await BankProcess(name, of: bank)
+            let process = try await BankProcess.start(name, of: bank)
             try await process.waitForOwnership()
             await process.kill()
         }
-        let first = try await BankProcess("b", of: bank, controlPlane: shared)
+        let first = try await BankProcess.start("b", of: bank, controlPlane: shared)
         try await first.waitForOwnership()
         #expect(first.epochs == [1: 4])
 
         // A wiped control plane is still that of the running process.
         _ = try await first.runtime.store.delete(DeleteRangeRequest(.prefix(Bytes("apus/"))))
-        let second = try await BankProcess("c", of: bank, controlPlane: shared)
+        let second = try await BankProcess.start("c", of: bank, controlPlane: shared)
         let roster = OwnerRoster(of: try #require(first.runtime.data.partitions))
         try await eventually { try await roster.reports()?.count == 2 || second.error != nil }
         #expect(first.error == nil && second.error == nil)
@@ -58,7 +59,7 @@ struct OwnerRosterTests {
         try await old.database.execute("DELETE FROM apus_partition_processes")
         let check: SQLQuery = "SELECT owner_epoch FROM apus_partition"
         _ = try await old.database.query(check)
-        let process = try await BankProcess("a", of: bank)
+        let process = try await BankProcess.start("a", of: bank)
         try await eventually {
             _ = try await old.database.query(check)
             return process.error != nil || !process.epochs.isEmpty
@@ -69,7 +70,7 @@ struct OwnerRosterTests {
 
     @Test func `a process that was taken for dead stops`() async throws {
         let bank = try await PartitionedBank(onServer: false)
-        let process = try await BankProcess("a", of: bank)
+        let process = try await BankProcess.start("a", of: bank)
         try await process.waitForOwnership()
         let set = try await PartitionSet(existing: bank.layout, settings: bank.settings)
         defer { set.control.close() }

@@ -7,7 +7,7 @@ import Testing
 struct PartitionListTests {
     @Test func `the list and the metric show why a partition serves nobody`() async throws {
         let bank = try await PartitionedBank(onServer: false)
-        let process = try await BankProcess("a", of: bank)
+        let process = try await BankProcess.start("a", of: bank)
         try await bank.expectListing(of: 1, " 256 ", " stable ", "My-App-a@")
         #expect(process.owner.unservedSlots() == [1: 0])
         let table = try await bank.layout.describePartitions(bank.settings)
@@ -38,5 +38,8 @@ struct PartitionListTests {
         #expect(old.owner == "old" && old.cause == nil)
         #expect(PartitionOwnership(of: 3, in: [(report, .zero)]).cause == "no owner")
         #expect(PartitionOwnership(of: 1, in: nil).cause == nil)
+        report.partitions[1]?.problem = "it is full"
+        #expect(
+            PartitionOwnership(of: 1, in: [(report, .zero)]).cause == "its owner cannot use its database: it is full")
     }
 }
