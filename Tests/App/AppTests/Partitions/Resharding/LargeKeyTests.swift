@@ -55,21 +55,22 @@ import Testing
                 defer { isDone.withLock { $0 = true } }
                 try await bank.layout.reshard(bank.settings, ReshardOptions.parse(["--to", "2"])) { _ in }
             }()
-            while isWritten, !isDone.withLock({ $0 }) {
+            try await eventually(within: .seconds(1_800)) {
+                guard isWritten, !isDone.withLock({ $0 }) else { return true }
                 result.requests += 1
                 let statements: [SQLQuery] = [
                     "INSERT INTO notes VALUES (\(Self.key), \(count + result.requests), 'new')",
                     "UPDATE notes SET body = 'changed' WHERE author = \(Self.key) AND id = \(result.requests * 7_919 % count)",
                 ]
                 try await bank.transaction(statements, for: Self.key)
-                try await Task.sleep(for: .milliseconds(250))
+                return false
             }
             try await resharding
             result.addedMegabytes = try (Self.figure("VmHWM:", in: "status") - before.memory) * 1_024 / 1_000_000
             result.writtenMegabytes = try await (written(by: bank, onServer: onServer) - before.written) / 1_000_000
             let counts: SQLQuery =
                 "SELECT COUNT(*), COUNT(DISTINCT id), COUNT(*) FILTER (WHERE body = 'changed') FROM notes"
-            let expected = [count + result.requests, count + result.requests, result.requests]
+            let expected = [count + result.requests, count + result.requests, min(result.requests, count)]
             #expect(try await bank.query(counts, at: 2)[0].values == expected.map { .integer(Int64($0)) })
             #expect(try await bank.query("SELECT 1 FROM notes LIMIT 1", at: 1).isEmpty)
         }

@@ -72,9 +72,9 @@ struct ReshardingPropertyTests {
                     defer { isDone.withLock { $0 = true } }
                     try await bank.reshard("--to", count)
                 }()
-                while !isDone.withLock({ $0 }) {
-                    try await model.write(1, to: run)
-                    try await Task.sleep(for: .milliseconds(Search.count(60, of: 20)))
+                try await eventually(within: .seconds(180)) {
+                    try await model.write(Search.count(2, of: 6), to: run)
+                    return isDone.withLock { $0 }
                 }
                 try await resharding
                 try await model.compare(with: run)
