@@ -46,6 +46,23 @@ struct RowCopyTests {
         #expect(found == [.text("not copied again"), .text("new")])
     }
 
+    @Test(arguments: ["(author, title)", "(author, lower(title))", "(author, title) WHERE id > 0"])
+    func `a row that SQLite replaces without a trigger is deleted in the copy`(index: String) async throws {
+        var schema = Self.schema([
+            Self.notes, "ALTER TABLE notes ADD COLUMN title TEXT",
+            "CREATE UNIQUE INDEX titles ON notes \(verbatim: index)",
+        ])
+        schema.partitioning?.maxPageBytes = 4_000
+        let bench = try await CopyBench(schema, onServer: false)
+        try await bench.source.run((1...3).map { "INSERT INTO notes VALUES (\(Self.key), \($0), '', \($0))" })
+        try await bench.catchUp()
+        try await bench.source.run([
+            "INSERT OR REPLACE INTO notes VALUES (\(Self.key), 4, '', 1)", "DELETE FROM notes WHERE id = 4",
+        ])
+        try await bench.complete()
+        #expect(try await values("SELECT id FROM notes ORDER BY id", in: bench.target) == [.integer(2), .integer(3)])
+    }
+
     @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]))
     func `fencing tokens move, and a table that is altered by hand stops the copy`(onServer: Bool) async throws {
         let bench = try await CopyBench(Self.schema([Self.notes]), onServer: onServer)
