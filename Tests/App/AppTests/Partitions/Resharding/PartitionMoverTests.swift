@@ -90,6 +90,15 @@ struct PartitionMoverTests {
         #expect(bank.output == "Nothing to do. The partitions are: 1.\n")
     }
 
+    @Test func `the messages begin with the fields of release 0.2.0, which are sent by position`() {
+        func fields(_ value: Any) -> [String?] { Mirror(reflecting: value).children.map(\.label) }
+        #expect(
+            fields(MoveRequest(version: 1)).starts(with: [
+                "version", "target", "arrived", "release", "delayMilliseconds",
+            ]))
+        #expect(fields(MoveRequest.Response()).starts(with: ["left", "published", "isFinished", "failure"]))
+    }
+
     @Test func `a plan is even, and no partition both gives and takes`() {
         var catalog = PartitionCatalog(components: [])
         for (added, removed) in [(2, []), (1, [2]), (61, []), (0, [3, 9]), (2, Array(10...60))] as [(Int, [Int])] {
