@@ -7,7 +7,6 @@ struct MoveTarget {
 
     private let partition: Partition
     private let transfer: SlotTransfer
-    private let startVersion: Int
     private let send: (MoveRequest) async throws -> MoveRequest.Response
     private var opened: [StoredDatabase] = []
     private var copies: [ComponentCopy] = []
@@ -20,12 +19,11 @@ struct MoveTarget {
     private(set) var scanned: Int = 0
 
     init(
-        _ partition: Partition, _ transfer: SlotTransfer, startVersion: Int?,
+        _ partition: Partition, _ transfer: SlotTransfer,
         send: @escaping (MoveRequest) async throws -> MoveRequest.Response
     ) {
         self.partition = partition
         self.transfer = transfer
-        self.startVersion = startVersion ?? 0
         self.send = send
     }
 
@@ -37,7 +35,7 @@ struct MoveTarget {
         scanned = 0
         do {
             let new: Set<Int> = transfer.becomingArriving(partition.slots)
-            if !new.isEmpty { try await discardCopy() }
+            if !new.isEmpty { try await forgetCopy() }
             try await partition.store(transfer.state(.arriving), of: new)
             if !isInSync, !arriving.isEmpty {
                 let current: String = try await readHistory()
@@ -116,49 +114,28 @@ struct MoveTarget {
         try await partition.store(transfer.state(.arrived), of: released, generation: transfer.version)
     }
 
-    /// Returns a text that changes whenever the source's log may have lost entries that the copy has applied.
+    /// Returns a text that changes whenever the source may have lost commits, such as the release of a slot.
     private mutating func readHistory() async throws -> String {
         if opened.isEmpty { opened = try await partition.set.open(transfer.source, for: .maintenance) }
         var servers: [StoredDatabase] = []
         for stored in opened where !servers.contains(where: { $0.location == stored.location }) {
             servers.append(stored)
         }
-        var parts: [String] = [String(startVersion)]
+        var parts: [String] = []
         for stored in servers { parts.append(String(try await PartitionFence.start(of: stored) ?? 0)) }
         return parts.joined(separator: " ")
     }
 
-    /// Begins the copy again unless it was made from `history`. One that release 0.2.0 has begun is taken on trust.
-    private mutating func checkHistory() async throws {
-        let stored: String? = try await partition.control
-            .query("SELECT history FROM apus_partition_sources WHERE source = \(transfer.source)").first?.decode(at: 0)
-        guard stored != history else { return }
-        if stored != nil { try await discardCopy() }
-        try await store(history: history)
-    }
-
-    private mutating func discardCopy() async throws {
+    /// Makes the next copy begin by deleting the rows of any earlier one.
+    private mutating func forgetCopy() async throws {
         copies = []
-        // No history is empty, so an interrupted attempt is repeated.
-        if !arriving.isEmpty { try await store(history: "") }
-        try await partition.discardCopies(of: arriving)
         try await partition.forEachComponent { [source = transfer.source] in
             try await $1.execute("DELETE FROM apus_partition_cursors WHERE source = \(source)")
         }
-        try await partition.control.execute("DELETE FROM apus_partition_sources WHERE source = \(transfer.source)")
-    }
-
-    private func store(history: String) async throws {
-        try await partition.control.execute(
-            """
-            INSERT INTO apus_partition_sources (source, history) VALUES (\(transfer.source), \(history))
-            ON CONFLICT (source) DO UPDATE SET history = excluded.history
-            """)
     }
 
     private mutating func open() async throws -> [ComponentCopy] {
         guard copies.isEmpty else { return copies }
-        try await checkHistory()
         let source = try await PartitionRows(opened)
         let target = try await PartitionRows(partition.stored, of: partition)
         copies = try await Array(zip(source.components, target.components)).mapConcurrently { [transfer] in

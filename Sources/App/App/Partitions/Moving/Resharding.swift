@@ -93,7 +93,7 @@ struct Resharding: Sendable {
 
     private func pull(from number: Int) async throws {
         let transfer = SlotTransfer(from: number, to: partition.number, in: catalog)
-        var target = MoveTarget(partition, transfer, startVersion: catalog.startVersion) {
+        var target = MoveTarget(partition, transfer) {
             try await send($0, to: number)
         }
         defer { target.close() }

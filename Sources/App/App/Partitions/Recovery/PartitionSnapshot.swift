@@ -8,7 +8,6 @@ struct PartitionSnapshot: Sendable {
         statements: [
             "CREATE TABLE apus_partition_generations (slot BIGINT PRIMARY KEY, generation BIGINT NOT NULL)",
             "CREATE TABLE apus_partition_known_catalog (catalog TEXT NOT NULL)",
-            "CREATE TABLE apus_partition_sources (source BIGINT PRIMARY KEY, history TEXT NOT NULL)",
             """
             CREATE TABLE apus_partition_losses (
                 slot BIGINT NOT NULL, kind TEXT NOT NULL, peer BIGINT NOT NULL, at_ms BIGINT NOT NULL)
