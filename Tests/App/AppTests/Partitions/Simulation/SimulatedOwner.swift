@@ -105,8 +105,9 @@ final class SimulatedOwner {
         }
         func apply(_ repair: SlotRepair) {
             guard !repair.isEmpty, world.bug != .noRepair else { return then() }
-            world.check(cluster.failover.hasCrossed, "partition \(number) needs a repair without a failover")
             func write() {
+                // An owner that has paused since it read the slots may want a repair, but cannot commit it.
+                world.check(cluster.failover.hasCrossed, "partition \(number) needs a repair without a failover")
                 if !repair.superseded.isEmpty { world.count(.supersededSlot) }
                 storage.slots.merge(repair.states) { $1 }
                 storage.records.superseded.formUnion(repair.superseded.keys)
