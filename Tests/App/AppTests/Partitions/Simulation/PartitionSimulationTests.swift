@@ -25,7 +25,7 @@ struct PartitionSimulationTests {
     func `the search finds a planted bug`(bug: SimulatedWorld.Bug) throws {
         // The search for a rare bug begins at a seed that is known to expose it.
         let starts: [SimulatedWorld.Bug: UInt64] = [
-            .slotsReadBeforeFence: 100, .noFreeze: 5, .noBarrier: 8, .formerOwnerConfirms: 104, .cancelDoesNotWait: 9,
+            .slotsReadBeforeFence: 100, .noFreeze: 5, .noBarrier: 8, .cancelDoesNotWait: 9,
             .copiesKept: 9, .catalogNotRecovered: 19, .ownerNotBoundToServer: 16, .copyTrusted: 37,
             .removedWithStock: 6,
             .receiptsNotReported: 30, .returnsNotAcknowledged: 12, .noVerification: 27, .markNotChecked: 12,

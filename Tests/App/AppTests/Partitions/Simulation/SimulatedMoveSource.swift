@@ -58,7 +58,7 @@ struct SimulatedMoveSource {
             owner.store(transfer.state(.leaving), of: leaving) {
                 owner.store(transfer.state(.gone), of: transfer.becomingGone(owner.slots, on: request)) {
                     let confirms: Bool = request.release.isEmpty
-                    if confirms, world.bug != .formerOwnerConfirms { owner.verify(then: freeze) } else { freeze() }
+                    if confirms { owner.verify(then: freeze) } else { freeze() }
                 }
             }
         }

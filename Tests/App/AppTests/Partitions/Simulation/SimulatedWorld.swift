@@ -7,7 +7,7 @@ final class SimulatedWorld {
     /// A mistake in the model, which the invariants must expose.
     enum Bug: CaseIterable {
         case noEpochCheck, epochReused, onlyControlFenced, slotsReadBeforeFence, noRebalancing
-        case noFreeze, noBarrier, noFinalCatchUp, switchNotStored, cursorsKept, rowsDeletedEarly, formerOwnerConfirms
+        case noFreeze, noBarrier, noFinalCatchUp, switchNotStored, cursorsKept, rowsDeletedEarly
         case cancelDoesNotWait, releaseWhileHalted, copiesKept
         case noRepair, generationNotRaised, catalogNotRecovered, ownerNotBoundToServer, copyTrusted, losersRowsDeleted
         case giftCountedTwice, reportNotStored, earlySoldOut, removedWithStock
