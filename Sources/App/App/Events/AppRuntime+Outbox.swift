@@ -22,6 +22,9 @@ extension AppRuntime {
         }
         return OutboxRelay(
             from: database, settingAside: limits, partitioning: partitioning, interval: interval, logger: logger
-        ) { [events] in try await events.publish($0, to: $1) }
+        ) { [events] messages, topic in
+            try (events as? RegisteredLogs)?.checkHasSubscriber(of: topic)
+            try await events.publish(messages, to: topic)
+        }
     }
 }

@@ -33,10 +33,14 @@ struct RegisteredLogs: EventBrokers {
         }
     }
 
-    func publish(_ messages: [Message], to topic: String) async throws {
+    /// `publish` accepts and drops such events, because a plain relay would retry them for ever.
+    func checkHasSubscriber(of topic: String) throws {
         guard subscriptions.contains(where: { $0.topic.name == topic }) else {
             throw MessagingError(.notFound, "no component subscribes to the event '\(topic)'")
         }
+    }
+
+    func publish(_ messages: [Message], to topic: String) async throws {
         try MessageLimits.check(messages)
         var served: [EventSubscription] = []
         var failure: (any Error)?
