@@ -179,6 +179,7 @@ struct RowCopyTests {
         ]
         let postgres: [(String, [SQLQuery])] = [
             ("has the rule keep", ["CREATE RULE keep AS ON DELETE TO notes DO INSTEAD NOTHING"]),
+            ("validate it", ["ALTER TABLE notes ADD CHECK (id > 0) NOT VALID"]),
             ("inherited tables", ["CREATE TABLE drafts () INHERITS (notes)"]),
             ("row-level security", ["ALTER TABLE notes ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY"]),
             ("large object", ["ALTER TABLE notes ADD COLUMN picture oid"]),

@@ -41,6 +41,8 @@ extension PartitionRows.Component {
         SELECT relname, 'is part of a hierarchy of partitioned or inherited tables' FROM own
         WHERE EXISTS (SELECT FROM pg_inherits WHERE own.oid IN (inhrelid, inhparent))
         UNION ALL SELECT relname, format('has the rule %s; use a trigger', rulename) FROM own JOIN pg_rewrite ON ev_class = own.oid
+        UNION ALL SELECT relname, format('has the constraint %s, which old rows may violate; validate it', conname)
+        FROM own JOIN pg_constraint ON conrelid = own.oid WHERE NOT convalidated
         UNION ALL SELECT relname, 'has row-level security that applies to its owner' FROM own WHERE row_security_active(oid)
         UNION ALL SELECT relname, format('belongs to %s, and only its owner can suspend triggers', CAST(relowner AS regrole))
         FROM own WHERE NOT pg_has_role(relowner, 'USAGE')
