@@ -8,7 +8,10 @@ public final class PostgresServer: Sendable {
     /// For tests that do it no harm.
     public static var shared: PostgresServer { get async throws { try await first.value } }
 
-    private static let first = Task { try await PostgresServer(["fsync = off", "wal_init_zero = off"]) }
+    /// The tests of a whole area share it, and a pool that one of them leaves open keeps its connections for a minute.
+    private static let first = Task {
+        try await PostgresServer(["fsync = off", "wal_init_zero = off", "max_connections = 500"])
+    }
     /// Debian's own `psql` on the `PATH` is a Perl script that takes ten times as long.
     private static let path =
         #"command -v initdb >/dev/null || PATH=$(ls -dv /usr/lib/postgresql/*/bin | tail -1):$PATH; export LC_ALL=C"#
