@@ -16,7 +16,7 @@ from typing import Any
 
 COMMANDS: dict[str, str] = {"test": "make test", "system": "make test-system", "prove": "make prove"}
 # In CPU seconds on the machine that CONTRIBUTING.md names.
-BUDGETS: dict[str, int] = {"test": 1250, "system": 1250}
+BUDGETS: dict[str, int] = {"test": 1150, "system": 1200}
 # The first tier finds only these programs and a Python without packages. They are part of every Linux system, or the build needs them.
 BASIC_PROGRAMS: list[str] = """
     awk basename bash cat chmod clang cmp cp curl cut date dd diff dirname echo env false find flock git grep gzip head id install kill ld
