@@ -46,6 +46,25 @@ struct RowCopyTests {
         #expect(found == [.text("not copied again"), .text("new")])
     }
 
+    @Test(.tags(.system), arguments: [false, true])
+    func `both engines find the same rows of a table without a key`(fromServer: Bool) async throws {
+        var schema = Self.schema(["CREATE TABLE notes (author TEXT NOT NULL, body TEXT, data BLOB)"])
+        schema.partitioning?.maxPageBytes = 4_000
+        let bench = try await CopyBench(schema, onServer: fromServer, to: (schema, !fromServer))
+        let rows: [(String?, [UInt8]?)] = [
+            ("stays", [1]), ("", []), (nil, nil), (String(repeating: "ü", count: 60), [0]),
+        ]
+        try await bench.source.run(rows.map { "INSERT INTO notes VALUES (\(Self.key), \($0.0), \($0.1))" })
+        try await bench.catchUp()
+        for (body, _) in rows.dropFirst() {
+            try await bench.source.run([
+                "DELETE FROM notes WHERE \(MovedTable.matching(["body"], [body.map(SQLValue.text) ?? .null]))"
+            ])
+            try await bench.catchUp()
+        }
+        #expect(try await values("SELECT body FROM notes", in: bench.target) == [.text("stays")])
+    }
+
     @Test(arguments: ["(author, title)", "(author, lower(title))", "(author, title) WHERE id > 0"])
     func `a row that SQLite replaces without a trigger is deleted in the copy`(index: String) async throws {
         var schema = Self.schema([

@@ -54,7 +54,10 @@ actor ComponentCopy {
 
     /// Copies a page of the scan and one of the log.
     func advance(_ arriving: Set<Int>) async throws -> Progress {
-        guard let log else { throw SQLError(.unavailable, "partition \(number) does not log its changes yet") }
+        guard let log else {
+            throw SQLError(
+                .unavailable, "partition \(number) does not log its changes yet; its owner may run another version")
+        }
         if !cursors.describe(arriving, in: log) { try await restart(arriving, log: log) }
         largeIDs.removeAll { !arriving.contains($0.id.slot) }
         let group: StoredGroup? = largeIDs.contains { $0.needsScan && !$0.isPostponed } ? nil : unscanned

@@ -94,9 +94,11 @@ struct RowLocator: Sendable {
 
     private func expression(_ part: Part, of row: SQLQuery, in table: MovedTable) -> SQLQuery {
         let column: MovedTable.Column = table.columns[part.column]
+        let value: SQLQuery = "\(row)\(quoted: column.name)"
         return switch part.form {
-        case .value: "\(row)\(quoted: column.name)"
-        case .prefix: "substr(\(row)\(quoted: column.name), 1, \(verbatim: String(Self.prefixLength)))"
+        case .value: value
+        // SQLite's prefix of an empty blob is NULL, unlike PostgreSQL's.
+        case .prefix: "COALESCE(substr(\(value), 1, \(verbatim: String(Self.prefixLength))), \(value))"
         case .length: table.length(of: column, in: row)
         }
     }
