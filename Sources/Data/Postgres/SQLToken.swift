@@ -49,7 +49,11 @@ struct SQLToken {
 
         mutating func skipToken() {
             if skip("'") { return skip(through: "'") }
-            if skip("\"") { return skip(through: "\"") }
+            if skip("\"") {
+                // A doubled quote belongs to the name.
+                repeat { skip(through: "\"") } while skip("\"")
+                return
+            }
             if skip("E'") || skip("e'") { return skip(through: "'", hasEscapes: true) }
             let word = rest.prefix { $0 > UInt8(ascii: " ") && !Self.signs.contains($0) }
             if word.first == Self.dollar, let end = word.dropFirst().firstIndex(of: Self.dollar) {

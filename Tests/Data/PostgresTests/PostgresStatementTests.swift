@@ -18,7 +18,7 @@ import Testing
             (#"CREATE TABLE t (a CHAR DEFAULT ', b TEXT' /* /* */, c TEXT */, ", d TEXT" CHAR) -- , e TEXT"#, nil),
             (#"CREATE TABLE t (a CHAR DEFAULT E'''\', b TEXT', c CHAR DEFAULT $x$, d TEXT $x$)"#, nil),
             ("CREATE TABLE t AS (SELECT text FROM u)", nil), ("ALTER TABLE IF EXISTS t DROP COLUMN text", nil),
-            ("SELECT 'open", nil),
+            (#"CREATE TABLE t ("a""b" BLOB)"#, #"CREATE TABLE t ("a""b" BYTEA)"#), ("SELECT 'open", nil),
         ] as [(String, String?)])
     func `only the types of columns are rewritten`(sql: String, expected: String?) throws {
         #expect(try PostgresDialect.text(of: SQLQuery(unchecked: sql)) == expected ?? sql)
