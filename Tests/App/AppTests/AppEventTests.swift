@@ -89,6 +89,12 @@ struct AppEventTests {
             try await eventually { directory.instances(of: EventLog.service).count == 2 }
             try await brokers.publish([message], to: "booked")
             for log in logs { #expect(try await lag(of: log) == 1) }
+
+            // A plain relay only publishes, and would retry an error for ever.
+            try await brokers.publish([message], to: "unheard")
+            let erased: any EventBrokers = brokers
+            #expect(throws: MessagingError.self) { try erased.checkHasSubscriber(of: "unheard") }
+            try erased.checkHasSubscriber(of: "booked")
             tasks.addTask { await brokers.run() }
         }
         for log in logs { await log.broker.close() }

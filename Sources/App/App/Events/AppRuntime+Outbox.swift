@@ -23,7 +23,7 @@ extension AppRuntime {
         return OutboxRelay(
             from: database, settingAside: limits, partitioning: partitioning, interval: interval, logger: logger
         ) { [events] messages, topic in
-            try (events as? RegisteredLogs)?.checkHasSubscriber(of: topic)
+            try events.checkHasSubscriber(of: topic)
             try await events.publish(messages, to: topic)
         }
     }

@@ -10,6 +10,15 @@ public protocol EventBrokers: Service {
     /// - Throws: `MessagingError`: `notFound` only if the topic has no subscriber, and `invalid` or `tooLarge` only for a
     ///   message or topic that the broker never accepts.
     func publish(_ messages: [Message], to topic: String) async throws
+    /// Lets a relay set the events of a topic aside where `publish` would accept and drop them.
+    ///
+    /// - Throws: `MessagingError` with the code `notFound` if the topic is known to have no subscriber.
+    func checkHasSubscriber(of topic: String) throws
+}
+
+extension EventBrokers {
+    /// Leaves it to `publish` to report a topic without a subscriber.
+    public func checkHasSubscriber(of topic: String) throws {}
 }
 
 struct SharedBroker: EventBrokers {
