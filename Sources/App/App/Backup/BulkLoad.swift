@@ -9,27 +9,27 @@ struct BulkLoad: Sendable {
             format('ALTER TABLE %s ADD CONSTRAINT %I %s', id, conname, pg_get_constraintdef(oid)), oid
         FROM pg_constraint JOIN own ON id = conrelid WHERE contype = 'f' AND conparentid = 0
         UNION ALL
-        SELECT format('ALTER TABLE %s DISABLE TRIGGER %I', id, tgname),
-            format('ALTER TABLE %s ENABLE %s TRIGGER %I', id, CASE tgenabled WHEN 'A' THEN 'ALWAYS' END, tgname), oid
-        FROM pg_trigger JOIN own ON id = tgrelid WHERE NOT tgisinternal AND tgenabled IN ('O', 'A') AND relkind = 'r'
-        UNION ALL
         SELECT NULL, format('REFRESH MATERIALIZED VIEW %s', id), id::oid FROM own WHERE relkind = 'm'
         ORDER BY 3
         """
-    private static let sqliteSteps: SQLQuery =
-        #"SELECT printf('DROP TRIGGER "%w"', name), sql FROM sqlite_master WHERE type = 'trigger' ORDER BY rowid"#
 
     private let steps: [SQLRow]
+    private let triggers: [StoredTrigger]
 
     init(into stored: StoredDatabase, _ connection: any SQLConnection) throws {
         // PostgreSQL cannot alter a table while the checks of its seeded rows are pending.
         try connection.execute(stored.isOnServer ? "SET CONSTRAINTS ALL IMMEDIATE" : "PRAGMA defer_foreign_keys = ON")
-        steps = try connection.query(stored.isOnServer ? Self.postgresSteps : Self.sqliteSteps)
+        steps = stored.isOnServer ? try connection.query(Self.postgresSteps) : []
+        triggers = try StoredTrigger.all(isOnServer: stored.isOnServer, connection)
         try run(column: 0, connection)
+        try connection.execute(each: triggers.map(\.suspension))
     }
 
     /// Restores the triggers and foreign keys, and refreshes materialized views. SQLite checks the keys at the commit.
-    func finish(_ connection: any SQLConnection) throws { try run(column: 1, connection) }
+    func finish(_ connection: any SQLConnection) throws {
+        try connection.execute(each: triggers.map(\.restoration))
+        try run(column: 1, connection)
+    }
 
     private func run(column: Int, _ connection: any SQLConnection) throws {
         for case .text(let statement) in steps.map({ $0.values[column] }) {

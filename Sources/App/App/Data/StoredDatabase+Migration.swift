@@ -5,8 +5,11 @@ extension StoredDatabase {
     ///
     /// - Throws: `SQLError`.
     public func migrate(adding additions: [SQLMigration] = []) async throws {
-        let list = try await database.read { try self.currentMigrations(adding: additions, $0) }
-        if schema.partitioning != nil { await ChangeCapture.endBeforeMigration(of: self) }
+        let applied: [[String]] = try await database.read { try self.history($0) }
+        let list: [SQLMigration] = currentMigrations(adding: additions, after: applied)
+        if schema.partitioning != nil, !applied.isEmpty, missingMigration(in: applied) != nil {
+            await ChangeCapture.endBeforeMigration(of: self)
+        }
         do {
             try await database.migrate(list)
         } catch let error as SQLError where error.code == .unknownMigration {
@@ -20,8 +23,11 @@ extension StoredDatabase {
     func currentMigrations(adding additions: [SQLMigration] = [], _ connection: any SQLConnection) throws
         -> [SQLMigration]
     {
-        let applied = try history(connection)
-        return migrations(with: optionalLists.filter { applied.contains($0.first?.historyRow ?? []) } + [additions])
+        currentMigrations(adding: additions, after: try history(connection))
+    }
+
+    private func currentMigrations(adding additions: [SQLMigration], after applied: [[String]]) -> [SQLMigration] {
+        migrations(with: optionalLists.filter { applied.contains($0.first?.historyRow ?? []) } + [additions])
     }
 
     /// Returns the migrations that reproduce this database's schema, which may be that of an earlier version.

@@ -16,7 +16,7 @@ enum ChangeCapture {
 
     /// Returns the query for a text that changes if the log may have missed or lost entries, as a promoted standby may have.
     static func identityQuery(isOnServer: Bool) -> SQLQuery {
-        let run: SQLQuery = isOnServer ? " || '@' || extract(epoch FROM pg_postmaster_start_time())" : ""
+        let run: SQLQuery = isOnServer ? " || '@' || \(PartitionFence.serverStart)" : ""
         return "SELECT id\(run) FROM apus_partition_changes WHERE sequence = 0"
     }
 
@@ -93,13 +93,10 @@ enum ChangeCapture {
             of: component.stored)
     }
 
-    /// Removes the triggers if migrations are due, because they name columns that a migration may rename or drop.
+    /// Removes the triggers, because they name columns that a migration may rename or drop.
     ///
     /// If it fails, so will a migration that needs the same locks. The owner installs them again when a target asks.
     static func endBeforeMigration(of stored: StoredDatabase) async {
-        guard let history = try? await stored.database.read({ try stored.history($0) }), !history.isEmpty,
-            stored.missingMigration(in: history) != nil
-        else { return }
         try? await remove(from: stored.database, of: stored)
     }
 
