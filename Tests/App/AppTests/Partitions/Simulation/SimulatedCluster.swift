@@ -21,12 +21,17 @@ final class SimulatedStorage {
         var writers: [Int] = []
     }
 
+    /// Follows `CopyCursors`, after a complete scan.
+    struct Cursor {
+        let log: [Int]
+        let position: Int
+    }
+
     /// The tables of `PartitionSnapshot.migration`, and the version of the `MoveReport`.
     struct Records {
         var generations: [Int: Int] = [:]
         var catalog: PartitionCatalog?
         var reportVersion: Int = 0
-        var histories: [Int: [Int]] = [:]
         var superseded: Set<Int> = []
         /// The IDs of the rows that were set aside.
         var kept: Set<Int> = []
@@ -42,8 +47,10 @@ final class SimulatedStorage {
     var rows: [Int: SimulatedRow] = [:]
     /// The IDs of changed rows; nil while changes are not captured.
     var log: [Int]?
-    /// The position in the log of each source whose rows have been scanned.
-    var cursors: [Int: Int] = [:]
+    /// Differs each time that the log is begun.
+    var logID: Int = 0
+    /// By the number of the source.
+    var cursors: [Int: Cursor] = [:]
     /// Until this time, an order is in the home's queue.
     var queuedUntil: Int = 0
 

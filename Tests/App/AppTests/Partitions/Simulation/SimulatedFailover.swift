@@ -14,7 +14,7 @@ final class SimulatedFailover {
         let pool: StockPool
         let rows: [Int: SimulatedRow]
         let log: [Int]?
-        let cursors: [Int: Int]
+        let cursors: [Int: SimulatedStorage.Cursor]
         let queuedUntil: Int
         let records: SimulatedStorage.Records
         let catalog: PartitionCatalog

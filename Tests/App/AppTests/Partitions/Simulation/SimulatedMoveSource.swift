@@ -84,7 +84,11 @@ struct SimulatedMoveSource {
             owner.store(transfer.state(.left), of: frozen, then: join)
         }
         guard !leaving.isEmpty else { return proceed() }
-        owner.commit(
-            during: .move, { owner.storage.log = owner.storage.log ?? [] }, failed: { reply(nil) }, then: proceed)
+        func beginLog() {
+            guard owner.storage.log == nil else { return }
+            owner.storage.log = []
+            owner.storage.logID += 1
+        }
+        owner.commit(during: .move, beginLog, failed: { reply(nil) }, then: proceed)
     }
 }

@@ -7,23 +7,19 @@ final class SimulatedMoveTarget {
     private let owner: SimulatedOwner
     private let task: SimulatedWorld.Scope
     private let transfer: SlotTransfer
-    private let startVersion: Int
     private let done: Step
-    private var history: [Int] = []
+    private var history: Int = 0
     private var pace: ReleasePace = ReleasePace()
     private var isInSync: Bool = false
-    private var position: Int?
+    /// The identity of the source's log when the copy was opened, or nil until then.
+    private var log: [Int]?
+    private var cursor: SimulatedStorage.Cursor?
 
-    init(
-        _ owner: SimulatedOwner, _ transfer: SlotTransfer, startVersion: Int, in task: SimulatedWorld.Scope,
-        done: @escaping Step
-    ) {
-        self.startVersion = startVersion
+    init(_ owner: SimulatedOwner, _ transfer: SlotTransfer, in task: SimulatedWorld.Scope, done: @escaping Step) {
         self.owner = owner
         self.transfer = transfer
         self.task = task
         self.done = done
-        position = owner.storage.cursors[transfer.source]
     }
 
     private var world: SimulatedWorld { owner.world }
@@ -34,46 +30,41 @@ final class SimulatedMoveTarget {
         guard transfer.slots(.owned, in: owner.slots) != transfer.slots else { return done() }
         let new: Set<Int> = transfer.becomingArriving(owner.slots)
         guard new.isEmpty else {
-            return discardCopy { [self] in owner.store(transfer.state(.arriving), of: new, then: step) }
+            return forget { [self] in owner.store(transfer.state(.arriving), of: new, then: step) }
         }
         if isInSync, !arriving.isEmpty, !transfer.isHalted { return catchUp() }
-        if !isInSync { history = currentHistory }
+        if !isInSync, history != currentHistory { (history, log) = (currentHistory, nil) }
         synchronize(transfer.request(owner.slots), then: transfer.isHalted ? retry : catchUp)
     }
 
-    private var currentHistory: [Int] { [startVersion, world.bug == .copyTrusted ? 0 : source.run] }
+    private var currentHistory: Int { world.bug == .copyTrusted ? 0 : source.run }
 
-    private func discardCopy(then: @escaping Step) {
-        let slots: Set<Int> = arriving
-        func write() {
-            owner.storage.rows = owner.storage.rows.filter { !slots.contains($0.value.slot) }
-            if world.bug != .cursorsKept { owner.storage.cursors[transfer.source] = nil }
-        }
-        func forget() { owner.storage.records.histories[transfer.source] = nil }
-        owner.commit(in: task, during: .move, write, failed: retry) { [self] in
-            position = owner.storage.cursors[transfer.source]
-            owner.commit(to: owner.storage.control, in: task, forget, failed: retry, then: then)
-        }
+    /// The position from which the copy can continue, or nil if it needs a scan.
+    private var position: Int? { cursor?.log == log ? cursor?.position : nil }
+
+    private func open() {
+        guard log == nil else { return }
+        log = [world.bug == .cursorsKept ? 0 : source.logID, currentHistory]
+        cursor = owner.storage.cursors[transfer.source]
     }
 
-    private func checkHistory(then: @escaping Step) {
-        let stored: [Int]? = owner.storage.records.histories[transfer.source]
-        guard stored != history else { return then() }
-        guard stored == nil else { return discardCopy { self.checkHistory(then: then) } }
+    private func forget(then: @escaping Step) {
+        log = nil
+        if world.bug == .cursorsKept { return then() }
         owner.commit(
-            to: owner.storage.control, in: task,
-            { [self, history] in owner.storage.records.histories[transfer.source] = history },
-            failed: retry, then: then)
+            in: task, during: .move, { [self] in owner.storage.cursors[transfer.source] = nil }, failed: retry,
+            then: then)
     }
 
     private func retry() {
         isInSync = false
-        position = owner.storage.cursors[transfer.source]
+        log = nil
         world.after(100, in: task, step)
     }
 
     private func catchUp() {
         guard !arriving.isEmpty else { return retry() }
+        open()
         let isScan: Bool = position == nil
         copy(arriving, isFinal: false) { [self] in
             if isScan { return step() }
@@ -116,27 +107,33 @@ final class SimulatedMoveTarget {
     }
 
     private func copy(_ slots: Set<Int>, isFinal: Bool, then: @escaping Step) {
-        checkHistory { [self] in
-            guard isFinal, position == nil else { return copyPage(slots, isFinal: isFinal, then: then) }
-            copyPage(arriving, isFinal: false) { self.copyPage(slots, isFinal: true, then: then) }
+        open()
+        guard position == nil else { return copyPage(slots, isFinal: isFinal, then: then) }
+        func discard() { owner.storage.rows = owner.storage.rows.filter { !slots.contains($0.value.slot) } }
+        forget { [self] in
+            open()
+            owner.commit(in: task, during: .move, discard, failed: retry) {
+                self.copyPage(slots, isFinal: isFinal, then: then)
+            }
         }
     }
 
     private func copyPage(_ slots: Set<Int>, isFinal: Bool, then: @escaping Step) {
         world.read(in: task, during: .move, position == nil ? Array(source.rows.keys) : []) { [self] scanned in
-            world.read(in: task, during: .move, source.log ?? []) { [self] log in
+            world.read(in: task, during: .move, source.log ?? []) { [self] entries in
                 world.read(in: task, during: .move, source.rows) { [self] rows in
-                    let ids: [Int] = scanned + log.dropFirst(position ?? 0)
+                    let ids: [Int] = scanned + entries.dropFirst(position ?? 0)
+                    let next = SimulatedStorage.Cursor(log: log ?? [], position: entries.count)
                     func write() {
                         for id in ids {
                             guard let row = rows[id], slots.contains(row.slot) else { continue }
                             owner.storage.rows[id] = row
                             if isFinal { world.count(.finalChange) }
                         }
-                        if !isFinal { owner.storage.cursors[transfer.source] = log.count }
+                        if !isFinal { owner.storage.cursors[transfer.source] = next }
                     }
                     owner.commit(in: task, during: .move, write, failed: retry) { [self] in
-                        if !isFinal { position = log.count }
+                        if !isFinal { cursor = next }
                         then()
                     }
                 }

@@ -104,7 +104,7 @@ struct SimulatedMover {
         var sources: Set<Int> = Set(catalog.movingSlots(to: owner.number).map { catalog.origin[$0] })
         for source in sources.sorted() {
             let transfer = self.transfer(from: source, to: owner.number, in: catalog)
-            SimulatedMoveTarget(owner, transfer, startVersion: catalog.startVersion ?? 0, in: task) {
+            SimulatedMoveTarget(owner, transfer, in: task) {
                 sources.remove(source)
             }.step()
         }
