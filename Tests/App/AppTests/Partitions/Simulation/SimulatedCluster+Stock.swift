@@ -32,7 +32,8 @@ extension SimulatedCluster {
         guard !failover.mayOversell, !failover.hasCrossed else { return }
         let isComplete: Bool =
             storage.number == StockPool.home
-            ? storages.dropFirst().allSatisfy { transit(of: $0).lent >= 0 } : transit(of: storage).returned >= 0
+            ? storages.dropFirst().allSatisfy { givenUp.contains($0.number) || transit(of: $0).lent >= 0 }
+            : transit(of: storage).returned >= 0
         world.check(isComplete, "partition \(storage.number) takes units before it has repaired its loans")
     }
 

@@ -135,12 +135,15 @@ final class SimulatedFailover {
                 && cluster.storages.allSatisfy { $0 === storage || $0.rows[id] != row }
         }
         snapshot.restore(storage, in: cluster)
+        storage.run += 1
         for id in lost.keys { cluster.setCommitted(storage.rows[id], id: id) }
         let restarts: Bool = cluster.world.draw(0, 1) == 0
         for owner in cluster.registry where owner.storage === storage && owner.scope.isAlive {
             if restarts || owner.epoch > storage.control.epoch {
                 owner.process.stop(owner)
             } else {
+                // The fence would stop it, but the stock must not depend on that.
+                owner.run = storage.run
                 cluster.world.count(.ownerSurvivesFailover)
             }
         }

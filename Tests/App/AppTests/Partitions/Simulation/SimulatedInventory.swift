@@ -241,12 +241,14 @@ struct SimulatedInventory {
         let accepted: Int64 = storage.pool.lent(to: borrower)
         if accepted > known { recordLoss(.forgottenLoan) }
         let isVerified: Bool = isVerified()
+        let hasDeparted: Bool = borrower < owner.process.catalog.nextNumber && !peers.contains(borrower)
         let verdicts: [Outcome] = demands.map {
-            !isVerified ? .unconfirmed : storage.pool.lend($0, to: borrower) ? .done : shortage(of: $0)
+            !isVerified || hasDeparted ? .unconfirmed : storage.pool.lend($0, to: borrower) ? .done : shortage(of: $0)
         }
         if verdicts.contains(.done) { world.count(.loanForOrder) }
         var grant = storage.pool.grant(
-            to: borrower, partitions: owner.process.catalog.members.count, isRecalling: world.now < storage.queuedUntil,
+            to: borrower, partitions: owner.process.catalog.members.count,
+            isRecalling: hasDeparted || world.now < storage.queuedUntil,
             topsUp: isVerified)
         if grant.lent > accepted { cluster.checkTaking(from: storage) }
         if world.bug == .returnsNotAcknowledged { grant.report = nil }

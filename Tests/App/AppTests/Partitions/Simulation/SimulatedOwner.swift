@@ -13,7 +13,8 @@ final class SimulatedOwner {
     var source: SimulatedMoveSource.State = SimulatedMoveSource.State()
     var borrower: SimulatedInventory.State = SimulatedInventory.State()
     private let id: Int
-    private let run: Int
+    /// The run of the server on which it may commit.
+    var run: Int
 
     init(_ id: Int, of storage: SimulatedStorage, in process: SimulatedProcess) {
         self.id = id
