@@ -1,4 +1,5 @@
 import ApusObservability
+import ApusText
 import ArgumentParser
 
 /// The operator's command line.
@@ -43,7 +44,16 @@ struct ApusCommand: AsyncParsableCommand {
     static func main() async {
         let words = words(of: CommandLine.arguments)
         // Not ArgumentParser's own flag, which would also answer `apus server --version`.
-        if words == ["--version"] { print(ApusVersion.text) } else { await main(words) }
+        if words == ["--version"] { return print(ApusVersion.text) }
+        do {
+            var command: any ParsableCommand = try parseAsRoot(words)
+            if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }
+        } catch {
+            guard exitCode(for: error) == .failure, !(error is ExitCode) else { exit(withError: error) }
+            // ArgumentParser would print the errors of libraries as they describe themselves.
+            StandardStream.error.print(fullMessage(for: error))
+            exit(withError: ExitCode.failure)
+        }
     }
 
     /// Installed in the place of one of etcd's programs, by a link or a copy, it does what that did.

@@ -110,7 +110,7 @@ public final class HealthRegistry: Sendable {
         let timer = Task { [time, timeout] in
             guard (try? await time.sleep(for: timeout)) != nil else { return }
             self.note(check.name, overdue: 1)
-            if !answer.settle(.success(check.inconclusive("no response within \(timeout)"))) {
+            if !answer.settle(.success(check.inconclusive("no response within \(DurationText.rounded(timeout))"))) {
                 self.note(check.name, overdue: -1)
             }
         }

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import Foundation
 public import Logging
 
@@ -5,7 +6,8 @@ public import Logging
 ///
 /// Members: `timestamp` (RFC 3339, UTC, milliseconds), `level`, `logger`, `message`, `service`, `instance`, `trace_id` and
 /// `span_id` (when the task works for a traced request), `error`, and `metadata`. A logger whose own metadata has
-/// `service` or `instance` says so on the outer level, for processes that hold several services.
+/// `service` or `instance` says so on the outer level, for processes that hold several services. In `error`, and in the
+/// metadata `error` and `reason`, the errors of the system and of SwiftNIO are put into plain words.
 public struct JSONLogHandler: LogHandler {
     public var logLevel: Logger.Level
     public var metadata: Logger.Metadata = [:]
@@ -39,6 +41,9 @@ public struct JSONLogHandler: LogHandler {
         var all = metadata
         if let provided = metadataProvider?.get() { all.merge(provided) { _, new in new } }
         if let own = event.metadata { all.merge(own) { _, new in new } }
+        for key in ["error", "reason"] {
+            if case .string(let text)? = all[key] { all[key] = .string(ErrorText.translate(text)) }
+        }
         let service = all.removeValue(forKey: "service").map(\.description) ?? self.service
         let instance = all.removeValue(forKey: "instance").map(\.description) ?? self.instance
         let (now, trace) = (Timestamp.unixNanoseconds, TraceContext.active)
@@ -56,7 +61,7 @@ public struct JSONLogHandler: LogHandler {
                 line.member("trace_id", trace.traceID.description)
                 line.member("span_id", trace.spanID.description)
             }
-            if let error = event.error { line.member("error", String(describing: error)) }
+            if let error = event.error { line.member("error", ErrorText.describe(error)) }
             if !all.isEmpty {
                 line.key("metadata")
                 line.value(.dictionary(all))
@@ -76,7 +81,7 @@ public struct JSONLogHandler: LogHandler {
         }
         var all = rest
         (all["service"], all["instance"]) = (event.metadata?["service"], event.metadata?["instance"])
-        if let error = event.error { all["error"] = "\(error)" }
+        if let error = event.error { all["error"] = .string(ErrorText.describe(error)) }
         return LogRecord(
             origin: origin, unixNanoseconds: now, level: event.level, logger: label, message: event.message.description,
             traceID: trace?.traceID, spanID: trace?.spanID,

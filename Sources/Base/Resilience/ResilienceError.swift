@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 /// Why a policy rejected or gave up a call, and what the caller can do about it.
 public struct ResilienceError: Error, Sendable {
     /// Machine-readable reason. Open: later policies add codes, so a `switch` needs a `default`.
@@ -46,8 +48,9 @@ public struct ResilienceError: Error, Sendable {
 extension ResilienceError: CustomStringConvertible {
     public var description: String {
         var text = "\(policy): \(message) (\(code.rawValue))"
-        if let retryAfter { text += ", retry in \(retryAfter)" }
-        if let cause { text += ", cause: \(cause)" }
+        if let retryAfter { text += ", retry in \(DurationText.rounded(retryAfter))" }
+        // A timeout cancels the work, so a cancellation is its effect.
+        if let cause, !(cause is CancellationError) { text += ", cause: \(ErrorText.describe(cause))" }
         return text
     }
 }

@@ -1,12 +1,15 @@
+import ApusPrimitives
 import Foundation
 
 /// Unbuffered text for a person. It is dropped if nobody reads it or the disk is full, where `FileHandle.write(_:)` would crash.
 public enum StandardStream: Sendable {
     case output, error
 
-    /// Writes the text and the terminator together.
+    /// Writes the text and the terminator together. On `error`, the errors of the system and of libraries that the text
+    /// quotes are put into plain words.
     public func print(_ text: String, terminator: String = "\n") {
         let file: FileHandle = self == .output ? .standardOutput : .standardError
-        try? file.write(contentsOf: Data((text + terminator).utf8))
+        let shown: String = self == .output ? text : ErrorText.translate(text)
+        try? file.write(contentsOf: Data((shown + terminator).utf8))
     }
 }

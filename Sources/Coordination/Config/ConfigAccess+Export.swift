@@ -1,4 +1,5 @@
 public import ApusCoordination
+import ApusPrimitives
 import ApusStorage
 import Foundation
 
@@ -23,7 +24,7 @@ extension ConfigAccess {
             } catch let error as DiskError {
                 throw ConfigRefusal.invalid("cannot write \(target.path): \(error)")
             } catch {
-                throw ConfigRefusal.invalid("cannot write \(target.path): \(error.localizedDescription)")
+                throw ConfigRefusal.invalid("cannot write \(target.path): \(ErrorText.reason(error))")
             }
             return file.path
         }

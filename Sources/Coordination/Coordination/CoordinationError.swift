@@ -73,7 +73,8 @@ public struct CoordinationError: Error, Sendable {
 
 extension CoordinationError: CustomStringConvertible {
     public var description: String {
-        let reason = cause.map { " (\($0))" } ?? ""
+        // The message is often taken from the cause.
+        let reason: String = cause.map(ErrorText.reason).map { $0.contains(message) ? "" : " (\($0))" } ?? ""
         return "\(code.rawValue): \(message)\(reason)"
     }
 }

@@ -1,6 +1,7 @@
 import ApusChannels
 import ApusNet
 import ApusObservability
+import ApusPrimitives
 public import ApusRPC
 public import Logging
 import NIOCore
@@ -45,7 +46,7 @@ public struct JSONRPCServer: Service {
             listener = try await bootstrap.bind(host: settings.host, port: settings.port).get()
         } catch {
             let failure = HostError(
-                message: "cannot listen on \(settings.host):\(settings.port): \(error)", cause: error)
+                message: "cannot listen on \(settings.host):\(settings.port): \(ErrorText.reason(error))", cause: error)
             address.fail(failure)
             throw failure
         }

@@ -140,7 +140,7 @@ extension ServiceHost {
                 if let local { inProcess?.open(at: local) }
                 address.send(ServiceAddress(host: local?.ipAddress ?? host, port: local?.port ?? 0, isTLS: tls != nil))
             },
-            eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: logger)
+            eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: ServerLogHandler.logger(around: logger))
         return DrainingServer(
             server: server, inProcess: inProcess, tls: tls, settings: settings, connections: connections, logger: logger
         )

@@ -97,6 +97,11 @@ struct SignalSender: Sendable {
 
     private func report(_ message: String, _ why: String) {
         guard trouble.withLock({ exchange(&$0, with: message) }) != message else { return }
-        logger.warning("\(message)", metadata: ["signal": "\(signal)", "reason": "\(why)"])
+        var metadata: Logger.Metadata = ["signal": "\(signal)", "reason": "\(why)"]
+        // The rest of the URL may hold a secret.
+        if let address = settings.destinations[signal].flatMap({ OTLPAddress($0.url) }) {
+            metadata["collector"] = "\(HostPort(host: address.host, port: address.port))"
+        }
+        logger.warning("\(message)", metadata: metadata)
     }
 }

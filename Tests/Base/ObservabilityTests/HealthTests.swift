@@ -53,7 +53,7 @@ import Testing
         try await time.waitForSleepers()
         try await eventually { blocked.withLock { $0 != nil } }
         time.advance(by: .seconds(2))
-        #expect(await first.entries.map(\.status) == [.down("no response within 2.0 seconds")])
+        #expect(await first.entries.map(\.status) == [.down("no response within 2 s")])
 
         let second = await health.report(.readiness)
         #expect(second.entries.map(\.status) == [.down("the previous run has not returned yet")])

@@ -38,7 +38,7 @@ import Testing
         #expect(metadata["user"] as? String == "u1")
         #expect(metadata["of"] as? [String: String] == ["a": "b"])
         #expect(metadata["list"] as? [String] == ["x", "y"])
-        #expect(objects[1]["error"] as? String == "CancellationError()")
+        #expect(objects[1]["error"] as? String == "the operation was cancelled")
     }
 
     @Test func theTimestampIsRFC3339() throws {

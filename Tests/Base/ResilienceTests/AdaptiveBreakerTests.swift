@@ -72,7 +72,7 @@ import Testing
         #expect(error.retryAfter == .milliseconds(750))
         #expect(
             error.message
-                == "10 of the last 1000 requests were accepted, 97.9 % are rejected; the next is admitted in any case in 0.75 seconds"
+                == "10 of the last 1000 requests were accepted, 97.9 % are rejected; the next is admitted in any case in 750 ms"
         )
     }
 

@@ -63,7 +63,7 @@ import Testing
         #expect(error.policy == "payment")
         #expect(error.retryAfter == .seconds(3))
         #expect(
-            error.message == "open: 4 of the last 4 calls failed, the limit is 50.0 %; next probe in 3.0 seconds")
+            error.message == "open: 4 of the last 4 calls failed, the limit is 50.0 %; next probe in 3 s")
     }
 
     @Test func itAdmitsTheFirstProbeWhenTheTimeIsOver() throws {

@@ -59,8 +59,8 @@ import Testing
         let error = try #require(throws: ResilienceError.self) { try breaker.acquire(at: now) }
         #expect(
             error.message
-                == "open: 3 of the last 4 calls took longer than 2.0 seconds, the limit is 75.0 %; "
-                + "next probe in 5.0 seconds")
+                == "open: 3 of the last 4 calls took longer than 2 s, the limit is 75.0 %; "
+                + "next probe in 5 s")
     }
 
     @Test func slowProbesKeepItOpen() throws {

@@ -120,7 +120,7 @@ import Testing
         }
         #expect(error.code == .deadlineExceeded)
         #expect(error.policy == "deadline")
-        #expect(error.message == "the deadline passed 2.0 seconds ago")
+        #expect(error.message == "the deadline passed 2 s ago")
         #expect(error.cause == nil)
     }
 

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import ApusResilience
 import Testing
 
@@ -8,7 +9,13 @@ import Testing
         let error = ResilienceError(
             code: .circuitOpen, message: "5 of 10 failed", policy: "payment", retryAfter: .seconds(3), cause: Refused())
         #expect(
-            "\(error)" == "payment: 5 of 10 failed (circuit-open), retry in 3.0 seconds, cause: Refused()")
+            "\(error)" == "payment: 5 of 10 failed (circuit-open), retry in 3 s, cause: Refused()")
+    }
+
+    @Test func `a passed deadline has a rounded duration, and no cancellation as its cause`() {
+        let error = Deadline(after: .zero, from: .zero)
+            .error(at: MonotonicTime(nanoseconds: 1_791_887_168), cause: CancellationError())
+        #expect("\(error)" == "deadline: the deadline passed 1.79 s ago (deadline-exceeded)")
     }
 
     @Test func itLeavesOutWhatItDoesNotKnow() {

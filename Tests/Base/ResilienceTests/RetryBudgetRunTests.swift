@@ -38,7 +38,7 @@ import Testing
         #expect(error.code == .retryBudgetExhausted)
         #expect(
             error.message
-                == "gave up after 2 attempts: 1 of 1 retries allowed in 3600.0 seconds are used "
+                == "gave up after 2 attempts: 1 of 1 retries allowed in 3600 s are used "
                 + "(100.0 % of 1 calls, and 0.0 a second)")
         #expect(error.cause as? Failed == Failed(attempt: 2))
         #expect(time.waits == [.milliseconds(100)], "it does not wait for what it may not do")

@@ -60,7 +60,7 @@ import Testing
         #expect(error.policy == "payment")
         #expect(
             error.message
-                == "9 of 9 retries allowed in 10.0 seconds are used (10.0 % of 40 calls, and 0.5 a second)")
+                == "9 of 9 retries allowed in 10 s are used (10.0 % of 40 calls, and 0.5 a second)")
         #expect(error.retryAfter == .seconds(6))
         #expect(error.cause is CancellationError)
         let early = budget.withdraw(at: now + .seconds(10) - .nanoseconds(1))

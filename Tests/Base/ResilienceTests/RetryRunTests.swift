@@ -79,7 +79,7 @@ import Testing
             }
         }
         #expect(error.code == .deadlineExceeded)
-        #expect(error.message == "gave up after 2 attempts: the next, in 2.0 seconds, would start after the deadline")
+        #expect(error.message == "gave up after 2 attempts: the next, in 2 s, would start after the deadline")
         #expect(error.cause as? Failed == Failed(attempt: 2))
         #expect(time.waits == [.seconds(1)])
     }

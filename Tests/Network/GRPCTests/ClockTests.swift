@@ -32,7 +32,7 @@ import Testing
         answered.ponged()
         let late = clock.tick(now: after(15), lastRead: start, hasCalls: true)
         let fine = answered.tick(now: after(15), lastRead: after(11), hasCalls: true)
-        #expect(late == .close("no response to a ping within 5.0 seconds"))
+        #expect(late == .close("no response to a ping within 5 s"))
         #expect(fine == .nothing)
     }
 
@@ -76,7 +76,7 @@ import Testing
         var clock = ServerClock(settings: settings, now: start)
         #expect(clock.nextMoment(lastRead: start) == after(3))
         let action = clock.tick(now: after(3), lastRead: start, hasCalls: false)
-        #expect(action == .close("no SETTINGS within 3.0 seconds"))
+        #expect(action == .close("no SETTINGS within 3 s"))
     }
 
     @Test func `a client pings only when it may, and goes when idle`() {
@@ -91,7 +91,7 @@ import Testing
         let late = clock.tick(now: after(55), lastRead: start, hasCalls: true)
         #expect(idle == .nothing)
         #expect(ping == .ping(ClientClock.keepalivePing))
-        #expect(late == .close("no response to a ping within 5.0 seconds"))
+        #expect(late == .close("no response to a ping within 5 s"))
         var leaving = ClientClock(settings: settings, now: start)
         let gone = leaving.tick(now: after(100), lastRead: after(95), hasCalls: false)
         #expect(gone == .shutDown)

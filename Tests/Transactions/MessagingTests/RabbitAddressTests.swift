@@ -38,7 +38,7 @@ extension ConformanceTests {
                 .bind(host: "127.0.0.1", port: 0).get()
             defer { silent.close(promise: nil) }
             let dead = "amqp://127.0.0.1:\(closed),127.0.0.1:\(try #require(silent.localAddress?.port))"
-            for words in ["\(closed): ", "no response within 0.05 seconds"] {
+            for words in ["\(closed): ", "no response within 50 ms"] {
                 await expect(.unavailable, saying: words) {
                     try await RabbitMQBroker(url: dead + "?heartbeat=0&connection_timeout=50").topics()
                 }
@@ -88,8 +88,8 @@ extension ConformanceTests {
                 await broker.close()
             }
             let rejected: [(String, MessagingError.Code, String)] = [
-                (trust, .unavailable, "failedToValidateHostname"),
-                ("\(trust)&server_name_indication=other", .unavailable, "failedToValidateHostname"),
+                (trust, .unavailable, "failed to validate hostname"),
+                ("\(trust)&server_name_indication=other", .unavailable, "failed to validate hostname"),
                 ("server_name_indication=disable", .unavailable, "CERTIFICATE_VERIFY_FAILED"),
                 ("\(client)&password=wrong", .invalid, "passphrase"),
             ]

@@ -1,5 +1,6 @@
 import ApusAnomaly
 import ApusCSV
+import ApusPrimitives
 import ApusText
 import ArgumentParser
 import Foundation
@@ -106,7 +107,7 @@ struct AnomalyCommand: ParsableCommand {
         do {
             try Data(AnomalyPlot(analyses).svg.utf8).write(to: URL(filePath: plot))
         } catch {
-            StandardStream.error.print("Error: cannot write \(plot): \(error.localizedDescription)")
+            StandardStream.error.print("Error: cannot write \(plot): \(ErrorText.reason(error))")
             throw ExitCode.failure
         }
     }

@@ -1,4 +1,5 @@
 import ApusConsole
+import ApusPrimitives
 import ApusText
 import ArgumentParser
 import Foundation
@@ -28,10 +29,11 @@ struct ConsoleAccessOptions: ParsableArguments {
     /// Never a flag: other users can read a command line.
     static func token(file: String?, variable name: String) throws -> String? {
         let text = try file.map { path in
-            guard let data = try? Data(contentsOf: URL(filePath: path)), let text = try? TextFile.decode(data) else {
-                throw ServerFlaw("cannot read the token in \(path)")
+            do {
+                return try TextFile.decode(Data(contentsOf: URL(filePath: path)))
+            } catch {
+                throw ServerFlaw("cannot read the token in \(path): \(ErrorText.reason(error))")
             }
-            return text
         }
         guard let token = (text ?? variable(name))?.trimmed else { return nil }
         guard !token.isEmpty, token.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) else {

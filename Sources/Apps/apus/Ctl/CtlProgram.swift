@@ -1,4 +1,5 @@
 import ApusGRPC
+import ApusPrimitives
 import ApusText
 import ArgumentParser
 import Foundation
@@ -109,7 +110,7 @@ extension GRPCError {
         case .answered: return message
         case .notSent where code == .invalidArgument: return cause.map { "\(message): \($0)" } ?? message
         default:
-            let reason = cause.map { " (\($0))" } ?? ""
+            let reason: String = cause.map { " (\(ErrorText.reason($0)))" } ?? ""
             return code == .deadlineExceeded ? "the command timed out\(reason)" : message + reason
         }
     }

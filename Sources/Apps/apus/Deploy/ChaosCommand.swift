@@ -1,4 +1,5 @@
 import ApusDeployment
+import ApusPrimitives
 import ArgumentParser
 import Foundation
 
@@ -34,7 +35,7 @@ struct ChaosCommand: AsyncParsableCommand {
         do {
             verdict = try await perform()
         } catch {
-            announce(line: "Error: \(error)", to: .standardError)
+            announce(line: "Error: \(ErrorText.describe(error))", to: .standardError)
             throw ExitCode(4)
         }
         switch verdict {
@@ -71,7 +72,7 @@ struct ChaosCommand: AsyncParsableCommand {
         do {
             try bytes.write(to: URL(filePath: report))
         } catch {
-            throw DeploymentError(.failed, "cannot write \(report): \(error.localizedDescription)")
+            throw DeploymentError(.failed, "cannot write \(report): \(ErrorText.reason(error))")
         }
     }
 }

@@ -3,6 +3,7 @@ import ApusEtcd
 import ApusGatewayConfig
 import ApusHTTP
 import ApusMesh
+import ApusPrimitives
 import ApusResilience
 import ApusSecurity
 import ArgumentParser
@@ -37,7 +38,9 @@ struct PolicyOptions: ParsableArguments {
                 if directory != nil {
                     group.addTask {
                         try await Task.sleep(for: Self.patience)
-                        throw ServerFlaw("the store did not respond within \(Self.patience); check --endpoints")
+                        throw ServerFlaw(
+                            "the store did not respond within \(DurationText.rounded(Self.patience)); check --endpoints"
+                        )
                     }
                 }
                 defer { group.cancelAll() }

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import ApusText
 import ArgumentParser
 import Foundation
@@ -36,7 +37,7 @@ struct NewCommand: ParsableCommand {
                     at: url.deletingLastPathComponent(), withIntermediateDirectories: true)
                 try Data(text.utf8).write(to: url, options: .withoutOverwriting)
             } catch {
-                throw ServerFlaw("cannot write \(url.path): \(error.localizedDescription)")
+                throw ServerFlaw("cannot write \(url.path): \(ErrorText.reason(error))")
             }
         }
         StandardStream.output.print(

@@ -94,7 +94,7 @@ private final class PolicyRecorder: Sendable {
         case .retrying(let attempt, let wait, let error):
             retries.increment()
             log(.debug, "retrying call") {
-                ["attempt": "\(attempt)", "after": "\(wait)", "error": "\(error)"]
+                ["attempt": "\(attempt)", "after": "\(DurationText.rounded(wait))", "error": "\(error)"]
             }
         case .hedged(let call):
             hedges.increment()

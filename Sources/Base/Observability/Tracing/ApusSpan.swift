@@ -56,7 +56,7 @@ public final class ApusSpan: Tracing.Span {
     ) {
         guard !TraceContext.isCalledOff(error) else { return state.withLock { $0.isCancelled = true } }
         var attributes = attributes
-        let message = "\(error)"
+        let message: String = ErrorText.describe(error)
         attributes["exception.type"] = String(describing: type(of: error))
         attributes["exception.message"] = message
         addEvent(SpanEvent(name: "exception", at: instant(), attributes: attributes))

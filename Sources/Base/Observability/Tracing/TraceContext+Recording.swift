@@ -92,7 +92,7 @@ extension TraceContext {
 
     @usableFromInline
     static func failure(of error: any Error) -> String? {
-        isCalledOff(error) ? nil : error is CancellationError ? "the deadline passed" : "\(error)"
+        isCalledOff(error) ? nil : error is CancellationError ? "the deadline passed" : ErrorText.describe(error)
     }
 
     @usableFromInline

@@ -130,7 +130,7 @@ public struct AdaptiveBreaker: Sendable {
             code: .throttled,
             message:
                 "\(counts.accepts) of the last \(counts.requests) requests were accepted, \(percent) % are rejected; "
-                + "the next is admitted in any case in \(wait)",
+                + "the next is admitted in any case in \(DurationText.rounded(wait))",
             policy: name, retryAfter: wait)
     }
 }

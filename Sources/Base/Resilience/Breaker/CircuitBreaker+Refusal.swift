@@ -11,13 +11,15 @@ extension CircuitBreaker {
             }
         let what =
             if let duration = verdict.slowerThan {
-                "\(counts.slow) of \(calls) took longer than \(duration)"
+                "\(counts.slow) of \(calls) took longer than \(DurationText.rounded(duration))"
             } else {
                 "\(counts.failures) of \(calls) failed"
             }
         let limit = verdict.threshold * 100
         return ResilienceError(
-            code: .circuitOpen, message: "open: \(what), the limit is \(limit) %; next probe in \(wait)", policy: name,
+            code: .circuitOpen,
+            message: "open: \(what), the limit is \(limit) %; next probe in \(DurationText.rounded(wait))",
+            policy: name,
             retryAfter: wait)
     }
 

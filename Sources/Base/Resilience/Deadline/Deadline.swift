@@ -41,7 +41,8 @@ public struct Deadline: Sendable {
     /// What whoever finds this deadline passed throws, with what it was doing as `cause`.
     public func error(at now: MonotonicTime, cause: (any Error)? = nil) -> ResilienceError {
         ResilienceError(
-            code: .deadlineExceeded, message: "the deadline passed \(now - expires) ago", policy: "deadline",
+            code: .deadlineExceeded, message: "the deadline passed \(DurationText.rounded(now - expires)) ago",
+            policy: "deadline",
             cause: cause)
     }
 }

@@ -43,7 +43,8 @@ public struct Fallback: Hashable, Sendable {
     /// What is thrown when the fallback failed too: why the call did is the `cause`.
     func error(_ second: any Error, after first: any Error) -> ResilienceError {
         ResilienceError(
-            code: .fallbackFailed, message: "the call failed, and so did its fallback: \(second)", policy: name,
+            code: .fallbackFailed, message: "the call failed, and so did its fallback: \(ErrorText.describe(second))",
+            policy: name,
             retryAfter: (first as? ResilienceError)?.retryAfter, cause: first)
     }
 }

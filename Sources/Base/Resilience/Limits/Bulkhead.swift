@@ -138,7 +138,8 @@ public final class Bulkhead: Sendable {
                         guard waiter.begin() else { return }
                         let why =
                             patience < maxWait
-                            ? "no free slot before the deadline" : "no free slot within \(patience)"
+                            ? "no free slot before the deadline"
+                            : "no free slot within \(DurationText.rounded(patience))"
                         waiter.answer(.failure(state.withLock { refusal($0, why) }))
                     }
                 }

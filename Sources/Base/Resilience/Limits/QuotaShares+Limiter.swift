@@ -20,7 +20,7 @@ extension QuotaShares {
         throw ResilienceError(
             code: .rateLimited,
             message:
-                "no share: \(why); the limit for all instances is \(configuration.permits) in \(configuration.per)",
+                "no share: \(why); the limit for all instances is \(configuration.permits) in \(DurationText.rounded(configuration.per))",
             policy: name, retryAfter: patience)
     }
 

@@ -91,11 +91,11 @@ extension ResilienceError {
     ) -> ResilienceError {
         let turn = Duration.nanoseconds(wait)
         let asked = permits == 1 ? "the next permit" : "\(permits) permits"
-        var text = "\(asked) in \(turn)"
+        var text = "\(asked) in \(DurationText.rounded(turn))"
         if patience < limit.maxWait.nanoseconds {
             text += ", after the deadline"
         } else if patience > 0 {
-            text += ", calls wait at most \(limit.maxWait)"
+            text += ", calls wait at most \(DurationText.rounded(limit.maxWait))"
         }
         return rateLimited(by: name, limit, text, retryAfter: .nanoseconds(wait - patience))
     }
@@ -103,7 +103,7 @@ extension ResilienceError {
     static func rateLimited(
         by name: String, _ limit: RateLimiter.Configuration, _ text: String, retryAfter: Duration?
     ) -> ResilienceError {
-        var rule = "\(limit.permits) in \(limit.per)"
+        var rule = "\(limit.permits) in \(DurationText.rounded(limit.per))"
         if let burst = limit.burst { rule += ", with a burst of \(burst)" }
         return ResilienceError(
             code: .rateLimited, message: "\(text); the limit is \(rule)", policy: name, retryAfter: retryAfter)

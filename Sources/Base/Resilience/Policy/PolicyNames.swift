@@ -49,7 +49,8 @@ struct PolicyNames: Sendable {
         case .attemptTooLate:
             return ResilienceError(
                 code: .attemptTimedOut,
-                message: "attempt \(call.attempts) had no response within \(call.attemptTimeout ?? .zero)",
+                message:
+                    "attempt \(call.attempts) had no response within \(DurationText.rounded(call.attemptTimeout ?? .zero))",
                 policy: attemptTimeout, cause: cause)
         }
     }

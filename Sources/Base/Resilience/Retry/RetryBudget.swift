@@ -48,7 +48,7 @@ public struct RetryBudget: Sendable {
             ResilienceError(
                 code: .retryBudgetExhausted,
                 message: "\(prefix)\(numbers.retries) of \(numbers.allowed) retries allowed in "
-                    + "\(configuration.window) are used (\(configuration.share * 100) % of \(numbers.calls) calls, "
+                    + "\(DurationText.rounded(configuration.window)) are used (\(configuration.share * 100) % of \(numbers.calls) calls, "
                     + "and \(configuration.floorPerSecond) a second)",
                 policy: policy ?? name, retryAfter: retryAfter, cause: cause)
         }

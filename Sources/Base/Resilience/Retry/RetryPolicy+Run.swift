@@ -84,13 +84,14 @@ extension RetryPolicy {
         case .deadline(let wait):
             return ResilienceError(
                 code: .deadlineExceeded,
-                message: "gave up after \(attempts): the next, in \(wait), would start after the deadline",
+                message:
+                    "gave up after \(attempts): the next, in \(DurationText.rounded(wait)), would start after the deadline",
                 policy: policy, cause: cause)
         case .retryAfterTooLong(let wait):
             return ResilienceError(
                 code: .retriesExhausted,
                 message:
-                    "gave up after \(attempts): asked to retry after \(wait), the policy waits at most \(maxDelay)",
+                    "gave up after \(attempts): asked to retry after \(DurationText.rounded(wait)), the policy waits at most \(DurationText.rounded(maxDelay))",
                 policy: policy, retryAfter: wait, cause: cause)
         case .budgetExhausted(let shortage):
             return shortage.error(after: "gave up after \(attempts): ", policy: policy, cause: cause)

@@ -21,10 +21,12 @@ extension HealthProbe {
     func run() async -> Outcome {
         do {
             return try await within(limit) { try await call() }
-                ?? Outcome(status: .critical, output: "No response within \(limit)", isSilence: true)
+                ?? Outcome(
+                    status: .critical, output: "No response within \(DurationText.rounded(limit))", isSilence: true)
         } catch {
             return Outcome(
-                status: .critical, output: HealthCheck.shortened("\(error)"), isSilence: Self.isSilence(error))
+                status: .critical, output: HealthCheck.shortened(ErrorText.describe(error)),
+                isSilence: Self.isSilence(error))
         }
     }
 

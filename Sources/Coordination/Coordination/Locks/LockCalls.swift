@@ -24,7 +24,8 @@ package struct LockCalls: Sendable {
                 try await Deadline.within(timeout, on: time, call)
             }
         } catch is ResilienceError {
-            throw CoordinationError(.timeout, "the store did not respond within \(timeout)", retry: .after(.zero))
+            throw CoordinationError(
+                .timeout, "the store did not respond within \(DurationText.rounded(timeout))", retry: .after(.zero))
         }
     }
 

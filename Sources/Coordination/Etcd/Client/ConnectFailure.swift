@@ -1,4 +1,5 @@
 import ApusGRPC
+import ApusPrimitives
 import Foundation
 import NIOCore
 import NIOPosix
@@ -12,7 +13,6 @@ extension GRPCError {
             return "the name \(connection.host) is not known"
         }
         switch first {
-        case let error as IOError: return String(cString: strerror(error.errnoCode))
         case ChannelError.connectTimeout:
             return "no response in time: the member is unreachable, or has not joined its cluster yet"
         case ChannelError.eof, ChannelError.ioOnClosedChannel, ChannelError.alreadyClosed:
@@ -29,6 +29,6 @@ extension GRPCError {
         if text.contains("EOF during handshake") {
             return "the connection was closed during the handshake: does the member speak TLS?"
         }
-        return text
+        return ErrorText.reason(first)
     }
 }

@@ -65,7 +65,8 @@ public final class SharedRateLimiter: Sendable {
         {
             guard wait > patience else { return wait }
             throw refusal(
-                "\(permits == 1 ? "the next permit" : "\(permits) permits") in \(wait)", after: wait - patience)
+                "\(permits == 1 ? "the next permit" : "\(permits) permits") in \(DurationText.rounded(wait))",
+                after: wait - patience)
         }
         try Task.checkCancellation()
         let (hash, now) = (key.hashValue, time.now())
@@ -87,7 +88,8 @@ public final class SharedRateLimiter: Sendable {
     }
 
     private func refusal(_ text: String, after wait: Duration? = nil) -> ResilienceError {
-        let rule = "\(configuration.permits) in \(configuration.per), with a burst of \(configuration.effectiveBurst)"
+        let rule =
+            "\(configuration.permits) in \(DurationText.rounded(configuration.per)), with a burst of \(configuration.effectiveBurst)"
         return ResilienceError(
             code: .rateLimited, message: "\(text); the limit for all instances is \(rule)", policy: name,
             retryAfter: wait)

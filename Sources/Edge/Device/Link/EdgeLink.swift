@@ -27,8 +27,7 @@ package final class EdgeLink: Sendable {
                 link = EdgeLink(channel, address)
                 try await channel.eventLoop.submit { try link.start(tls, shaper) }.get()
             } catch {
-                let cause = (error as? NIOConnectionError).flatMap { $0.connectionErrors.first?.error ?? $0.dnsAError }
-                throw EdgeError(.unavailable, "cannot connect to \(address): \(EdgeWire.reason(cause ?? error))")
+                throw EdgeError(.unavailable, "cannot connect to \(address): \(ErrorText.reason(error))")
             }
             do {
                 _ = try await link.call(.hello, timeout: EdgeLink.patience) {
@@ -79,9 +78,8 @@ package final class EdgeLink: Sendable {
     }
 
     private func explain(_ error: any Error) -> EdgeError {
-        let text = EdgeWire.reason(error)
-        guard PreSharedKeyTLS.isKeyRejected(text) else {
-            return EdgeError(.unavailable, "the connection to \(address) failed: \(text)")
+        guard PreSharedKeyTLS.isKeyRejected("\(error)") else {
+            return EdgeError(.unavailable, "the connection to \(address) failed: \(ErrorText.reason(error))")
         }
         return EdgeError(
             .denied, "\(address) does not accept this credential, which may belong to another fleet, group or tier")
@@ -109,7 +107,7 @@ package final class EdgeLink: Sendable {
             return state.lastID
         }
         let timer = channel.eventLoop.scheduleTask(in: TimeAmount(timeout)) { [address] in
-            answer.fail(EdgeError(.unavailable, "\(address) did not respond within \(timeout)"))
+            answer.fail(EdgeError(.unavailable, "\(address) did not respond within \(DurationText.rounded(timeout))"))
         }
         defer {
             timer.cancel()

@@ -91,7 +91,7 @@ package final class EdgeListener: Sendable {
                 }
                 .bind(host: address.host, port: address.port).get()
         } catch {
-            let failure = EdgeError(.unavailable, "cannot listen at \(address): \(EdgeWire.reason(error))")
+            let failure = EdgeError(.unavailable, "cannot listen at \(address): \(ErrorText.reason(error))")
             bound.fail(failure)
             throw failure
         }

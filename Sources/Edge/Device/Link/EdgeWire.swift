@@ -51,11 +51,6 @@ final class EdgeWire: ChannelInboundHandler {
         context.close(promise: nil)
     }
 
-    /// The system's words for an error of a socket, without the name of the call.
-    static func reason(_ error: any Error) -> String {
-        (error as? IOError).map { String(cString: strerror($0.errnoCode)) } ?? "\(error)"
-    }
-
     static func frame(_ id: UInt32, _ payload: [UInt8]) -> ByteBuffer {
         var buffer = ByteBufferAllocator().buffer(capacity: payload.count + 8)
         buffer.writeInteger(UInt32(payload.count))

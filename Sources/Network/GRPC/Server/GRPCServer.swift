@@ -133,13 +133,19 @@ public final class GRPCServer: Service {
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture { try ServerConnection.add(to: channel, core) }
             }
-        if let path = settings.unixSocketPath {
-            return try await bootstrap.bind(unixDomainSocketPath: path, cleanupExistingSocketFile: true).get()
+        do {
+            if let path = settings.unixSocketPath {
+                return try await bootstrap.bind(unixDomainSocketPath: path, cleanupExistingSocketFile: true).get()
+            }
+            return
+                try await bootstrap
+                .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
+                .bind(host: settings.host, port: settings.port).get()
+        } catch let error as IOError {
+            // The type stays, because callers compare the error number.
+            let place: String = settings.unixSocketPath ?? "\(HostPort(host: settings.host, port: settings.port))"
+            throw IOError(errnoCode: error.errnoCode, reason: "cannot listen on \(place)")
         }
-        return
-            try await bootstrap
-            .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
-            .bind(host: settings.host, port: settings.port).get()
     }
 }
 

@@ -68,7 +68,7 @@ struct ServerClock {
 
     mutating func tick(now: MonotonicTime, lastRead: MonotonicTime, hasCalls: Bool) -> Action {
         if !handshakeIsDone, now >= opened + settings.handshakeTimeout {
-            return .close("no SETTINGS within \(settings.handshakeTimeout)")
+            return .close("no SETTINGS within \(DurationText.rounded(settings.handshakeTimeout))")
         }
         if let shutDownAt {
             if now >= shutDownAt + settings.maxAgeGrace { return .close("the connection has reached its maximum age") }

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import ApusResilience
 public import SwiftProtobuf
 
@@ -97,7 +98,7 @@ extension GRPCError: CustomStringConvertible {
         case .unknown: text += " (may have been processed)"
         case .answered: break
         }
-        if let cause { text += "; cause: \(cause)" }
+        if let cause, !(cause is CancellationError) { text += "; cause: \(ErrorText.describe(cause))" }
         return text
     }
 }

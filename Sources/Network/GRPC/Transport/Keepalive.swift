@@ -29,7 +29,7 @@ struct Keepalive {
             if lastRead > sent {
                 pingSent = nil
             } else if now >= sent + timeout {
-                return .close("no response to a ping within \(timeout)")
+                return .close("no response to a ping within \(DurationText.rounded(timeout))")
             }
             return .nothing
         }

@@ -1,4 +1,5 @@
 import ApusNet
+import ApusPrimitives
 import ApusText
 package import AsyncHTTPClient
 import Foundation
@@ -85,10 +86,5 @@ extension HTTPClient {
     }
 }
 
-/// NIO's errors list every address that was tried, and the function that failed.
-package func describe(connectionError error: any Error) -> String {
-    if let first = (error as? NIOConnectionError)?.connectionErrors.first {
-        return describe(connectionError: first.error)
-    }
-    return (error as? IOError).map { String(cString: strerror($0.errnoCode)) } ?? "\(error)"
-}
+/// Returns the reason for a message that already names the address.
+package func describe(connectionError error: any Error) -> String { ErrorText.reason(error) }

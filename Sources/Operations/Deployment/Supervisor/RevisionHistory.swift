@@ -62,7 +62,7 @@ final class RevisionHistory: Sendable {
             if entry.restoredPath?.hasPrefix(own) != true { entry.restoredPath = try entry.version.restore(in: own) }
         } catch {
             throw error as? DeploymentError
-                ?? DeploymentError(.failed, "cannot restore the program in \(own): \(error.localizedDescription)")
+                ?? DeploymentError(.failed, "cannot restore the program in \(own): \(ErrorText.reason(error))")
         }
         append(entry, to: service)
     }

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import ApusStorage
 
 /// The folder of a store, locked. Its methods block.
@@ -33,8 +34,8 @@ struct TelemetryFiles {
             throw error
         } catch DiskFolder.Failure.inUse(let owner) {
             throw TelemetryStoreError(.cannotOpen, "\(path) is in use by another console (process \(owner))")
-        } catch DiskFolder.Failure.cannotBeMade {
-            throw TelemetryStoreError(.cannotOpen, "cannot create the directory \(path)")
+        } catch DiskFolder.Failure.cannotBeMade(let cause) {
+            throw TelemetryStoreError(.cannotOpen, "cannot create the directory \(path): \(ErrorText.reason(cause))")
         } catch {
             throw TelemetryStoreError(.cannotOpen, "cannot \(error)")
         }

@@ -1,4 +1,5 @@
 import ApusHTTP
+import ApusPrimitives
 import Foundation
 import HummingbirdCore
 import Logging
@@ -45,7 +46,8 @@ struct DrainingServer: Service {
                 logger.warning(
                     "closing the connections that did not end in time",
                     metadata: [
-                        "connections": .stringConvertible(connections.count), "after": "\(settings.drainTimeout)",
+                        "connections": .stringConvertible(connections.count),
+                        "after": "\(DurationText.rounded(settings.drainTimeout))",
                     ])
                 connections.closeAll()
             }
@@ -63,7 +65,7 @@ extension HostError {
             switch (error as? IOError)?.errnoCode {
             case EADDRINUSE: "\(address) is in use by another program: choose another port"
             case EACCES: "no permission to listen on \(address): choose a port above 1023"
-            default: "cannot listen on \(address): \(error)"
+            default: "cannot listen on \(address): \(ErrorText.reason(error))"
             }
     }
 }

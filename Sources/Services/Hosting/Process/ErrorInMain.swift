@@ -1,5 +1,6 @@
 #if os(Linux)
     import ApusObservability
+    import ApusPrimitives
     import Foundation
 
     /// Ends the process with one line and status 1 when an error leaves `main` or top-level code.
@@ -9,7 +10,7 @@
     /// so `@usableFromInline` keeps it from being removed.
     @usableFromInline @_silgen_name("__wrap_swift_errorInMain")
     func exitAfterErrorInMain(_ error: any Error) {
-        let text: String = "\(error)".split(whereSeparator: \.isNewline).joined(separator: " ")
+        let text: String = ErrorText.describe(error).split(whereSeparator: \.isNewline).joined(separator: " ")
         JSONLogHandler.standardError(Array("Error: \(text)\n".utf8))
         exit(1)
     }

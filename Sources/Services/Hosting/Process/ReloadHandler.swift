@@ -81,7 +81,7 @@ public final class ReloadHandler: Service {
             try await lock.withPermit { try await action() }
             logger.answering.notice("reloaded \(name)")
         } catch {
-            failure = "cannot reload \(name), keeping the previous state: \(error)"
+            failure = "cannot reload \(name), keeping the previous state: \(ErrorText.describe(error))"
             logger.answering.error("\(failure ?? "")")
         }
         let isSuccessful: Bool = failure == nil

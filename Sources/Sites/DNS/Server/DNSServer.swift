@@ -42,7 +42,7 @@ package final class DNSServer: Service {
         do {
             (stream, datagrams) = try await listen(attempts: port == 0 ? Self.attempts : 1)
         } catch {
-            let reason = (error as? IOError).map { String(cString: strerror($0.errnoCode)) } ?? "\(error)"
+            let reason: String = ErrorText.reason(error)
             let failure = CannotListen(description: "cannot serve DNS on port \(port) of \(host): \(reason)")
             boundPort.fail(failure)
             throw failure

@@ -133,7 +133,7 @@ extension MessagingError {
         case let error as InstallationError: self.init(.corrupt, error.description)
         case DiskFolder.Failure.inUse(let owner): self.init(.locked, "process \(owner) has the broker's directory open")
         case DiskFolder.Failure.cannotBeMade(let cause):
-            self.init(.failed, "cannot create the broker's directory: \(cause.localizedDescription)", cause: cause)
+            self.init(.failed, "cannot create the broker's directory: \(ErrorText.describe(cause))", cause: cause)
         default: self.init(.failed, "\(error)", cause: error)
         }
     }

@@ -77,7 +77,7 @@ struct AMQPDialer: Sendable {
         let handler: AMQPHandler = AMQPHandler(host, of: address, logger: logger)
         let limit: Duration = address.settings.connectionTimeout ?? Self.defaultLoginTimeout
         let timer: Scheduled<Void> = loop.scheduleTask(in: TimeAmount(limit)) {
-            handler.end("no response within \(limit)")
+            handler.end("no response within \(DurationText.rounded(limit))")
         }
         defer { timer.cancel() }
         // Without heartbeats, only TCP keepalive detects a dead peer.
@@ -90,7 +90,7 @@ struct AMQPDialer: Sendable {
                 return socket
             }
         socket.whenFailure { error in
-            handler.end("\((error as? NIOConnectionError)?.connectionErrors.first?.error ?? error)")
+            handler.end(ErrorText.reason(error))
         }
         do {
             try await handler.opened.value

@@ -61,7 +61,7 @@ final class AMQPHandler: ChannelInboundHandler, @unchecked Sendable {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        end((error as? MessagingError)?.message ?? "\(error)")
+        end((error as? MessagingError)?.message ?? ErrorText.reason(error))
     }
 
     func channelInactive(context: ChannelHandlerContext) { end("the connection was closed") }

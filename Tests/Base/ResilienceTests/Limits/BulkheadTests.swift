@@ -103,7 +103,7 @@ import Testing
         time.advance(by: .seconds(5))
         let error = try await #require(throws: ResilienceError.self) { try await tasks[0].value }
         #expect(error.code == .bulkheadFull)
-        #expect(error.message.hasPrefix("no free slot within 5.0 seconds: 1 calls are running"))
+        #expect(error.message.hasPrefix("no free slot within 5 s: 1 calls are running"))
         #expect(bulkhead.waiting == 0)
         bulkhead.release()
         #expect(bulkhead.running == 0)

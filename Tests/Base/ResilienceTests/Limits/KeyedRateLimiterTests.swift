@@ -56,7 +56,7 @@ import Testing
         #expect(error.code == .rateLimited)
         #expect(
             error.message
-                == "the next permit in 0.5 seconds; the limit is 2 in 1.0 seconds; "
+                == "the next permit in 500 ms; the limit is 2 in 1 s; "
                 + "shared with other new keys, since 2 keys are in use")
         #expect(error.retryAfter == .milliseconds(500))
         #expect(limiter.sharedCalls == 3)

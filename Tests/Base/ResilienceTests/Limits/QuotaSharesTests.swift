@@ -169,7 +169,7 @@ import Testing
         #expect(starting.code == .rateLimited && starting.policy == "mails" && starting.retryAfter == .seconds(1))
         #expect(
             starting.message
-                == "no share: the store has not responded yet; the limit for all instances is 100 in 1.0 seconds")
+                == "no share: the store has not responded yet; the limit for all instances is 100 in 1 s")
         shares.stop(at: start)
         let stopped = try #require(throws: ResilienceError.self) { try shares.acquire(at: start) }
         #expect(stopped.message.hasPrefix("no share: it is not running"))

@@ -91,7 +91,7 @@ import Testing
         let error = try #require(throws: ResilienceError.self) { try limiter.acquire(2, at: start) }
         #expect(error.code == .rateLimited)
         #expect(error.policy == "orders")
-        #expect(error.message == "2 permits in 1.0 seconds; the limit is 2 in 1.0 seconds")
+        #expect(error.message == "2 permits in 1 s; the limit is 2 in 1 s")
         #expect(error.retryAfter == .seconds(1))
         #expect(try limiter.acquire(2, at: start + .seconds(1)) == .zero)
     }
@@ -102,7 +102,7 @@ import Testing
         let error = try #require(throws: ResilienceError.self) { try limiter.acquire(at: start + .milliseconds(400)) }
         #expect(
             error.message
-                == "the next permit in 3.6 seconds, calls wait at most 3.0 seconds; the limit is 1 in 1.0 seconds")
+                == "the next permit in 3.6 s, calls wait at most 3 s; the limit is 1 in 1 s")
         #expect(error.retryAfter == .milliseconds(600))
         #expect(try limiter.acquire(at: start + .seconds(1)) == .seconds(3))
     }
@@ -112,7 +112,7 @@ import Testing
         let error = try #require(throws: ResilienceError.self) { try limiter.acquire(4, at: start) }
         #expect(error.code == .rateLimited)
         #expect(error.retryAfter == nil)
-        #expect(error.message.hasPrefix("4 permits requested in one call; the limit is 3 in 1.0 seconds"))
+        #expect(error.message.hasPrefix("4 permits requested in one call; the limit is 3 in 1 s"))
         #expect(try limiter.acquire(2, at: start) == .zero, "nothing was taken")
     }
 
@@ -125,7 +125,7 @@ import Testing
         let error = try #require(throws: ResilienceError.self) { try limiter.acquire(at: start, until: soon) }
         #expect(error.code == .rateLimited)
         #expect(
-            error.message == "the next permit in 1.0 seconds, after the deadline; the limit is 1 in 1.0 seconds")
+            error.message == "the next permit in 1 s, after the deadline; the limit is 1 in 1 s")
         let later = Deadline(after: .seconds(1) + .nanoseconds(1), from: start)
         #expect(try limiter.acquire(at: start, until: later) == .seconds(1), "nothing was taken before")
     }

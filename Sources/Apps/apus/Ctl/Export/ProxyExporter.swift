@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusPrimitives
 import ApusResilience
 import Foundation
 import Logging
@@ -57,7 +58,8 @@ struct ProxyExporter {
         let served = proxy.servedNames(in: try file?.read() ?? "")
         guard let missing = served.first(where: { !registered.contains($0) }) else { return }
         let grace = Duration.seconds(ServiceRegistry.defaultLeaseTTLSeconds)
-        logger.warning("the registry has no instance for \(missing): keeping the file for \(grace)")
+        logger.warning(
+            "the registry has no instance for \(missing): keeping the file for \(DurationText.rounded(grace))")
         try await Task.sleep(for: grace)
     }
 }

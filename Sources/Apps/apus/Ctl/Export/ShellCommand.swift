@@ -1,4 +1,5 @@
 import ApusDeployment
+import ApusPrimitives
 import ApusResilience
 import Foundation
 
@@ -21,7 +22,7 @@ enum ShellCommand {
         } catch let error as DeploymentError {
             throw CtlFailure(.error, "'\(line)': \(error)")
         } catch {
-            throw CtlFailure(.error, "'\(line)' did not end within \(timeout)")
+            throw CtlFailure(.error, "'\(line)' did not end within \(DurationText.rounded(timeout))")
         }
         guard end.exitStatus == 0 else { throw CtlFailure(.error, "'\(line)' \(end)") }
     }

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import Foundation
 
 /// The file that a proxy includes, and the commands that put it into effect.
@@ -45,7 +46,7 @@ struct UpstreamFile {
         do {
             try Data(text.utf8).write(to: url, options: .atomic)
         } catch {
-            throw CtlFailure(.error, "cannot write \(url.path): \(error.localizedDescription)")
+            throw CtlFailure(.error, "cannot write \(url.path): \(ErrorText.reason(error))")
         }
     }
 }

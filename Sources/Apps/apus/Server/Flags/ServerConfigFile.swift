@@ -1,3 +1,4 @@
+import ApusPrimitives
 import ApusText
 import Foundation
 import Yams
@@ -34,7 +35,7 @@ enum ServerConfigFile {
         do {
             bytes = try Data(contentsOf: URL(filePath: path))
         } catch {
-            throw ServerFlaw("--config-file: '\(path)' cannot be read: \(error.localizedDescription)")
+            throw ServerFlaw("--config-file: '\(path)' cannot be read: \(ErrorText.reason(error))")
         }
         guard bytes.count <= maximumBytes else {
             throw ServerFlaw("--config-file: '\(path)' has more than \(maximumBytes) bytes")
