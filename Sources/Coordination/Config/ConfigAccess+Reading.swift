@@ -63,6 +63,17 @@ extension ConfigAccess {
         }
     }
 
+    /// Returns the paths of an application's files in all environments, including deleted ones, in order. It ignores the
+    /// case of the application's name.
+    package func paths(ofAnyCase application: String, in namespace: String) throws -> [ConfigPath] {
+        try require([.read], in: namespace)
+        let folder: String = ConfigLayout.folder(of: ConfigScope(namespace: namespace, application: application))
+        let lowercased: String = folder.lowercased()
+        return try manager.contents.folders
+            .filter { $0.key.utf8.count == folder.utf8.count && $0.key.lowercased() == lowercased }
+            .values.flatMap(\.releases.values).map(\.path).filter { $0.scope.namespace == namespace }.sorted()
+    }
+
     /// Returns whether a namespace has any file or override.
     package func hasSettings(in namespace: String) throws -> Bool {
         try require([.read], in: namespace)

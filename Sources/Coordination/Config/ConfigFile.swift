@@ -31,6 +31,18 @@ public struct ConfigFile: Hashable, Sendable, CustomStringConvertible {
         guard text.lowercased().contains("profile") else { return items }
         return ConfigFormat.merge(try format.documents(in: text, isStored: true), profiles: profiles)
     }
+
+    /// Returns Spring's property sources for these profiles and this platform; the last has precedence.
+    ///
+    /// A file with a document for a platform is not merged. Spring's clients check the condition again, and one on another
+    /// platform would ignore the whole file.
+    package func sources(profiles: [String], platform: CloudPlatform) throws(ConfigRefusal) -> [[ConfigItem]] {
+        guard text.lowercased().contains("platform"),
+            case let documents = try format.documents(in: text, isStored: true),
+            documents.joined().contains(where: \.item.isPlatformCondition)
+        else { return [try items(profiles: profiles)] }
+        return ConfigFormat.active(documents, profiles: profiles, platform: platform)
+    }
 }
 
 /// A published file, without its content.

@@ -45,7 +45,7 @@ public struct ConfigSchema: Hashable, Codable, Sendable {
         let exact = Dictionary(rules.map { ($0.key, $0.rule) }) { $1 }
         let patterns = rules.filter { isPattern($0.key) }
         func rule(_ key: String) -> Rule? { exact[key] ?? patterns.first { Wildcard.matches($0.key, key) }?.rule }
-        for located in items where !located.item.isProfileCondition {
+        for located in items where !located.item.isCondition {
             let item = located.item
             let flaw = item.key.hasPrefix(HostKey.prefix) ? hostFlaw(of: item) : schema?.flaw(of: item, rule: rule)
             if let flaw { throw .invalid(flaw, line: located.lines.lowerBound, key: item.key) }

@@ -16,11 +16,40 @@ import Testing
     @Test(.tags(.system)) func `names, IDs and node lookups get the responses of a real agent`() async throws {
         let (agent, script) = (try await ConsulAgent(), PythonPeer(packages: "registry"))
         try await script.run("consul_names.py", "\(agent.port)", ConsulAgent.udpHost, "\(agent.dnsPort)")
+        try await checkAddressesWithoutHost(Peer(port: agent.port))
         try await agent.program.end(9)
         let settings = { (settings: inout DialectSettings) in settings.dnsPort = 0 }
         try await DialectBench.run(configure: settings) { bench in
             let dnsPort = try #require(try await bench.server.boundDNSPort)
             try await script.run("consul_names.py", "\(bench.port)", "127.0.0.1", "\(dnsPort)")
+        }
+    }
+
+    @Test func `a check without a host probes the machine of the agent`() async throws {
+        try await DialectBench.run { bench in
+            try await checkAddressesWithoutHost(bench)
+            let closed = try await freePorts(1)[0]
+            let body = #"{"Name": "closed", "GRPC": ":\#(closed)/a", "Interval": "1s"}"#
+            #expect(try await bench.send("PUT", "/v1/agent/check/register", body: body).status == 200)
+            let tcp = #"{"Name": "refused", "TCP": "127.0.0.1:\#(closed)", "Interval": "1s"}"#
+            try await bench.send("PUT", "/v1/agent/check/register", body: tcp)
+            try await eventually { try await bench.json("/v1/agent/checks")["refused"]["Output"] != "" }
+            #expect(
+                try await bench.json("/v1/agent/checks")["refused"]["Output"].stringValue
+                    == "cannot connect to 127.0.0.1:\(closed): Connection refused")
+        }
+    }
+
+    /// The checks probe the agent's own port.
+    private func checkAddressesWithoutHost(_ agent: some DialectClient) async throws {
+        let body = """
+            {"Name": "hostless", "Port": 80, "Checks": [{"TCP": ":\(agent.port)", "Interval": "1s"},
+            {"HTTP": "http://:\(agent.port)/v1/status/leader", "Interval": "1s"}]}
+            """
+        try #require(try await agent.send("PUT", "/v1/agent/service/register", body: body).status == 200)
+        try await eventually {
+            let checks = try await agent.json("/v1/agent/checks")
+            return (1...2).allSatisfy { checks["service:hostless:\($0)"]["Status"] == "passing" }
         }
     }
 

@@ -2,6 +2,8 @@ import ApusConfig
 import ApusCoordination
 
 /// What Apollo calls a namespace: a file of an application, looked up in several clusters.
+///
+/// Names match in any letter case, as they do in Apollo's MySQL database.
 struct ApolloNamespace: Sendable {
     /// Apollo delivers these whole, as the value of the key `content`.
     private static let wholeFileEndings = [".yaml", ".yml", ".json", ".xml", ".txt"]
@@ -15,12 +17,12 @@ struct ApolloNamespace: Sendable {
     private let dataCenter: String?
 
     init(_ name: String, in scope: ConfigScope, dataCenter: String?) {
-        self.name = name.hasSuffix(".properties") ? String(name.dropLast(".properties".count)) : name
+        self.name = name.lowercased().hasSuffix(".properties") ? String(name.dropLast(".properties".count)) : name
         self.scope = scope
         self.dataCenter = dataCenter
     }
 
-    var isWholeFile: Bool { Self.wholeFileEndings.contains(where: name.hasSuffix) }
+    var isWholeFile: Bool { Self.wholeFileEndings.contains(where: name.lowercased().hasSuffix) }
 
     /// Nil if no cluster has it.
     func items(for caller: ConfigCaller) throws -> [ConfigItem]? {
@@ -32,13 +34,13 @@ struct ApolloNamespace: Sendable {
 
     /// Grows whenever `items` may have changed; 0 if it never existed.
     func notificationID(for caller: ConfigCaller) throws -> Int64 {
-        let all = applications.flatMap { application in clusters.flatMap { paths(of: application, in: $0) } }
+        let all: [ConfigPath] = try applications.flatMap { try candidates(of: $0, for: caller).joined().joined() }
         return try all.map(caller.access.serial).max() ?? 0
     }
 
     /// An application overrides what is shared; `application` is always private in Apollo.
     private var applications: [String] {
-        name == "application" ? [scope.application] : [ConfigScope.sharedApplication, scope.application]
+        name.lowercased() == "application" ? [scope.application] : [ConfigScope.sharedApplication, scope.application]
     }
 
     private var clusters: [String] {
@@ -46,11 +48,27 @@ struct ApolloNamespace: Sendable {
     }
 
     private func nearestFiles(of application: String, for caller: ConfigCaller) throws -> [ConfigFile] {
-        for cluster in clusters {
-            let files = try paths(of: application, in: cluster).compactMap(caller.file)
+        for cluster in try candidates(of: application, for: caller) {
+            let files: [ConfigFile] = try cluster.compactMap { spellings in
+                for path in spellings { if let file = try caller.file(path) { return file } }
+                return nil
+            }
             if !files.isEmpty { return files }
         }
         return []
+    }
+
+    /// Returns the stored spellings of each file in each cluster. The closer one is to the client's, the earlier it comes.
+    private func candidates(of application: String, for caller: ConfigCaller) throws -> [[[ConfigPath]]] {
+        let stored: [ConfigPath] = try caller.access.paths(ofAnyCase: application, in: scope.namespace)
+        func names(_ path: ConfigPath) -> [String] { [path.scope.application, path.scope.environment, path.name] }
+        let byName: [[String]: [ConfigPath]] = Dictionary(grouping: stored) { names($0).map { $0.lowercased() } }
+        return clusters.map { cluster in
+            paths(of: application, in: cluster).map { wanted in
+                func distance(_ path: ConfigPath) -> Int { zip(names(path), names(wanted)).count { $0 != $1 } }
+                return byName[names(wanted).map { $0.lowercased() }, default: []].sorted { distance($0) < distance($1) }
+            }
+        }
     }
 
     private func paths(of application: String, in cluster: String) -> [ConfigPath] {

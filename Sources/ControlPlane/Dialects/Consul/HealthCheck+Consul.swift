@@ -68,14 +68,14 @@ extension HealthCheck {
     }
 
     private static func target(_ fields: LooseFields) throws -> HealthProbe.Target {
-        if let text = try fields.string("HTTP") { return try httpTarget(text, fields) }
+        if let text = try fields.string("HTTP") { return try httpTarget(withHost(text), fields) }
         if let text = try fields.string("TCP") {
-            guard case .host(let host, let port)? = GRPCEndpoint(text) else {
+            guard case .host(let host, let port)? = GRPCEndpoint(withHost(text)) else {
                 throw fields.invalid("TCP", "must be host:port")
             }
             return .tcp(host: host, port: port)
         }
-        let text = try fields.required("GRPC")
+        let text: String = withHost(try fields.required("GRPC"))
         let address = String(text.prefix { $0 != "/" })
         guard case .host? = GRPCEndpoint(address), !address.contains(",") else {
             throw fields.invalid("GRPC", "must be host:port or host:port/service")
@@ -83,6 +83,13 @@ extension HealthCheck {
         return .grpc(
             address: address, service: String(text.dropFirst(address.count + 1)),
             usesTLS: try fields.bool("GRPCUseTLS") == true)
+    }
+
+    /// Go, and so Consul, reads `:8080` and `http://:8080` as an address of the agent's own machine.
+    private static func withHost(_ text: String) -> String {
+        let scheme: String = ["http://", "https://"].first(where: text.lowercased().hasPrefix) ?? ""
+        let address: Substring = text.dropFirst(scheme.count)
+        return address.hasPrefix(":") && !address.hasPrefix("::") ? "\(scheme)localhost\(address)" : text
     }
 
     private static func httpTarget(_ text: String, _ fields: LooseFields) throws -> HealthProbe.Target {

@@ -1,6 +1,7 @@
 import ApusConfig
 import ApusCoordination
 import ApusJSON
+import Foundation
 
 /// The settings that Spring Cloud Config serves for applications, profiles and a label.
 struct SpringEnvironment {
@@ -9,6 +10,10 @@ struct SpringEnvironment {
     static let maxLabels: Int = 4
     /// Clients send the name of Git's default branch unless told otherwise.
     private static let defaultLabels: Set = ["main", "master"]
+    private static let detectedPlatform: CloudPlatform = CloudPlatform(environment: ProcessInfo.processInfo.environment)
+    private static let platformKeys: Set<String> = [
+        "spring.main.cloud-platform", "spring.main.cloudPlatform", "spring.main.cloud_platform",
+    ]
 
     private let name: String
     private let profiles: [String]
@@ -96,9 +101,18 @@ struct SpringEnvironment {
             let specific: [ConfigFile] = try active.reversed().flatMap { profile in
                 try applications.flatMap { try files(of: $0, profile: profile, in: directory) }
             }
+            // As in Spring, it is the server's platform that counts, unless a file without a profile names another.
+            let platform: CloudPlatform =
+                base.flatMap(\.items).first { Self.platformKeys.contains($0.key) }.map { CloudPlatform($0.value) }
+                ?? Self.detectedPlatform
             var seen: Set<ConfigPath> = []
             let named: [(name: String, items: [ConfigItem])] = try (specific + base)
-                .filter { seen.insert($0.path).inserted }.map { ("apus:\($0.path)", try $0.items(profiles: active)) }
+                .filter { seen.insert($0.path).inserted }.flatMap { file in
+                    try file.sources(profiles: active, platform: platform).enumerated().reversed().map {
+                        number, items in
+                        (name: "apus:\(file.path)\(number == 0 ? "" : " (document #\(number))")", items: items)
+                    }
+                }
             return try overrides(profiles: active, in: directory) + named
         }
         .filter { !$0.items.isEmpty }

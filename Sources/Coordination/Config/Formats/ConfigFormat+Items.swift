@@ -8,7 +8,8 @@ extension ConfigFormat {
 
     /// The values of a file, in its order.
     ///
-    /// - Parameter profiles: a document with `spring.config.activate.on-profile` counts only if it names one.
+    /// - Parameter profiles: a document with `spring.config.activate.on-profile` counts only if it names one. A document
+    ///   with `on-cloud-platform` counts only if that is `none`.
     /// - Throws: `.invalid`, with the line.
     public func items(in text: String, profiles: [String] = []) throws(ConfigRefusal) -> [ConfigItem] {
         Self.merge(try documents(in: text), profiles: profiles)
@@ -87,10 +88,16 @@ extension ConfigFormat {
     }
 
     static func merge(_ documents: [[LocatedItem]], profiles: [String]) -> [ConfigItem] {
-        documents.map(\.effectiveItems).reduce([]) { merged, items in
+        // The result is stored, so it must not depend on where the publisher runs.
+        active(documents, profiles: profiles, platform: .bare).reduce([]) { $0.overridden(by: $1) }
+    }
+
+    static func active(_ documents: [[LocatedItem]], profiles: [String], platform: CloudPlatform) -> [[ConfigItem]] {
+        documents.map(\.effectiveItems).filter { items in
             let conditions = items.filter(\.isProfileCondition)
-            let isActive = conditions.contains { ProfileExpression.evaluate($0.value, with: profiles) == true }
-            return conditions.isEmpty || isActive ? merged.overridden(by: items) : merged
+            let hasProfile: Bool = conditions.contains { ProfileExpression.evaluate($0.value, with: profiles) == true }
+            return (conditions.isEmpty || hasProfile)
+                && items.allSatisfy { !$0.isPlatformCondition || CloudPlatform($0.value) == platform }
         }
     }
 }

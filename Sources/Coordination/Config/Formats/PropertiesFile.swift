@@ -58,7 +58,7 @@ struct PropertiesFile {
         var lines = lines
         let new = value.map { [Self.line(key, $0)[...]] } ?? []
         let all = try documents()
-        let general = all.filter { !$0.items.contains(where: \.item.isProfileCondition) }
+        let general = all.filter { !$0.items.contains(where: \.item.isCondition) }
         let edited = general.isEmpty ? [all[0]] : general
         let matches: [LocatedItem] = edited.flatMap(\.items).filter { $0.item.key == key }
         if !matches.isEmpty {

@@ -43,6 +43,33 @@ struct ApolloDialectTests {
         }
     }
 
+    @Test func `names match in any letter case, and the exact spelling comes first`() async throws {
+        try await DialectBench.run { bench in
+            try await bench.publish("default/Order/default/application.properties", "limit=1")
+            try await bench.publish("default/Order/Prod/application.properties", "limit=2")
+            try await bench.publish("default/Order/prod/application.properties", "limit=3")
+            try await bench.publish("default/Order/default/routes.json", "{}")
+            try await bench.publish("default/application/default/FX.db.properties", "limit=4")
+            try await bench.publish("default/application/default/application.properties", "private=1")
+            let cases: [(String, JSONValue)] = [
+                ("order/DEFAULT/Application", ["limit": "1"]), ("Order/PROD/application.PROPERTIES", ["limit": "2"]),
+                ("ORDER/prod/application", ["limit": "3"]), ("Order/x/application?dataCenter=PROD", ["limit": "2"]),
+                ("Order/prod/fx.DB", ["limit": "4"]), ("Order/prod/Routes.JSON", ["content": "{}"]),
+            ]
+            for (target, expected) in cases {
+                #expect(try await bench.json("/configs/\(target)")["configurations"] == expected, "\(target)")
+            }
+
+            let file = "default/application/default/FX.db.properties"
+            let poll = """
+                /notifications/v2?appId=order&cluster=PROD&notifications=%5B%7B%22namespaceName%22:%22fx.DB%22,\
+                %22notificationId%22:\(try bench.admin.serial(of: bench.path(file)))%7D%5D
+                """
+            let changed = try await bench.held("GET", poll) { try await bench.publish(file, "limit=5") }
+            #expect(changed.bodyText.contains(#""namespaceName":"fx.DB""#))
+        }
+    }
+
     @Test func `the meta server names itself, and bad requests are explained`() async throws {
         try await DialectBench.run { bench in
             let services = try await bench.json("/apollo/team/services/config")

@@ -1,3 +1,4 @@
+import ApusConfig
 import ApusCoordination
 import ApusRPC
 import TestSupport
@@ -40,6 +41,42 @@ struct SpringDialectTests {
             let profiles = String(repeating: "p,", count: SpringEnvironment.maximumNames + 1)
             #expect(try await bench.send("GET", "/spring/my-app/\(profiles)").status == 400)
         }
+    }
+
+    @Test func `a document for a cloud platform is served only on that platform`() async throws {
+        try await DialectBench.run { bench in
+            let text = """
+                {a: 0, b: 0, c: 0}
+                ---
+                spring.config.activate.on-cloud-platform: kubernetes
+                a: 1
+                ---
+                spring.config.activate: {onCloudPlatform: KUBERNETES, on-profile: prod}
+                b: 1
+                ---
+                spring.config.activate.on-cloud-platform: cloud-foundry
+                c: 1
+                """
+            try await bench.publish("default/app/default/a.yml", text)
+            #expect(try bench.admin.settings(of: ConfigScope(application: "app")).map(\.value) == ["0", "0", "0"])
+            let cases: [(String, String, [JSONValue])] = [
+                ("none", "prod", [0, 0, 0]), ("CLOUD_FOUNDRY", "prod", [0, 0, 1]), ("kubernetes", "dev", [1, 0, 0]),
+                ("kubernetes", "prod", [1, 1, 0]),
+            ]
+            for (platform, profile, expected) in cases {
+                try await bench.publish("default/application/default/a.yml", "spring.main.cloud-platform: \(platform)")
+                let merged = try await bench.json("/spring/app-\(profile).json")
+                #expect(["a", "b", "c"].map { merged[$0] } == expected, "\(platform) \(profile)")
+            }
+            let sources = try await bench.json("/spring/app/dev")["propertySources"].elements
+            #expect(sources.map { $0["source"]["a"] } == [1, 0, .null])
+        }
+    }
+
+    @Test func `the platform is detected as by Spring Boot`() {
+        let pod = ["DB_SERVICE_HOST": "10.0.0.1", "DB_SERVICE_PORT": "1"]
+        let cases = [(pod, "kubernetes"), (["DB_SERVICE_HOST": "db"], "none"), (["NOMAD_ALLOC_ID": "1"], "nomad")]
+        for (environment, name) in cases { #expect(CloudPlatform(environment: environment) == CloudPlatform(name)) }
     }
 
     @Test(arguments: [
