@@ -35,7 +35,9 @@ struct ConsolePages {
                 QueuesSection(telemetry: telemetry),
             ]
             if let alerts = sources.alerts {
-                sections.insert(AlertsSection(alerts: alerts, telemetry: telemetry, timeline: timeline), at: 1)
+                sections.insert(
+                    AlertsSection(alerts: alerts, telemetry: telemetry, timeline: timeline, listsRuns: runs != nil),
+                    at: 1)
             }
         }
         if let store = sources.store, let directory {

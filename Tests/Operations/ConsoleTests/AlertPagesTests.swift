@@ -17,10 +17,11 @@ struct AlertPagesTests {
           - {alert: Later, expr: vector(1), for: 1d}
         """
 
-    private func withAlerts(_ settings: ConsoleSettings, _ body: (inout ConsoleBench) async throws -> Void) async throws
-    {
+    private func withAlerts(
+        _ settings: ConsoleSettings, rules: String = rules, _ body: (inout ConsoleBench) async throws -> Void
+    ) async throws {
         let folder = try TemporaryDirectory()
-        try Self.rules.write(toFile: folder.file("rules.yml"), atomically: false, encoding: .utf8)
+        try rules.write(toFile: folder.file("rules.yml"), atomically: false, encoding: .utf8)
         var alerts: AlertService?
         try await ConsoleBench.run(settings) { sources in
             sources.telemetry = try TelemetryStore(folder: folder.file("data"), logger: ConsoleBench.logger)
@@ -40,6 +41,7 @@ struct AlertPagesTests {
             #expect(try await bench.text("/alerts").contains(/Always firing &#60;xss&#62; is 1.*Later pending/))
             #expect(try await bench.text("/alerts/rules").contains("1 active 1d vector(1)"))
             let alert = try #require(try await bench.targets(on: "/overview", "/alerts/one").first)
+            #expect(try await bench.link("Runs", on: alert) == nil)
             let form = try #require(try await bench.targets(on: alert, "/alerts/silences?").first)
             for (fields, reason) in [
                 (["length": "soon"], "Enter a duration"),
@@ -72,6 +74,26 @@ struct AlertPagesTests {
             try await bench.signIn("bob", [.edit], in: "console")
             try await bench.post(to: "/alerts/silences", silence)
             #expect(try await bench.text("/alerts/silences").contains(/mutes 1 now .* bob End/))
+        }
+    }
+
+    @Test func `an alert about sagas or workflows links to their runs`() async throws {
+        let rules = """
+            groups:
+            - name: test
+              interval: 100ms
+              rules:
+              - {alert: Overdue, expr: apus_saga_overdue or vector(1)}
+              - {alert: Failing, expr: apus_workflow_total or vector(1), labels: {workflow: refund}}
+            """
+        try await withAlerts(ConsoleSettings(), rules: rules) { bench in
+            var links: Set<String> = []
+            for alert in try await bench.targets(on: "/alerts", "/alerts/one") {
+                let link = try #require(try await bench.link("Runs", on: alert))
+                #expect(try await bench.get(link).status == 200)
+                links.insert(link)
+            }
+            #expect(links == ["/sagas/runs?kind=saga&status=overdue", "/sagas/runs?kind=workflow&name=refund"])
         }
     }
 }

@@ -113,4 +113,33 @@ struct SearchPagesTests {
             #expect(try await bench.text(grouped).hasSuffix("{zone=&#34;eu&#34;} 7"))
         }
     }
+
+    @Test func `a tag is exact in the search within a trace`() async throws {
+        var spans = [Recorded.span("root"), Recorded.span("child", id: 2, parent: 1)]
+        (spans[0].attributes, spans[1].attributes) = ([.init("customer.id", 42)], [.init("customer.id", 421)])
+        try await ConsoleBench.run(with: TelemetryBatch(spans: spans)) { [spans] bench in
+            let text = try await bench.text("/traces/\(spans[0].traceID)?q=customer.id%3D42")
+            #expect(text.contains("1 of 2 spans match"))
+        }
+    }
+
+    @Test func `a trace ID may lack its leading zeros`() async throws {
+        var line = Recorded.line("card declined")
+        let span = Recorded.span("charge", trace: 0x0a3c_e929_d0e0_e473)
+        line.traceID = span.traceID
+        let batch = TelemetryBatch(
+            spans: [span, Recorded.span("order 1234567890123456", trace: 0x42), Recorded.span("answer 42", trace: 7)],
+            logs: [line])
+        try await ConsoleBench.run(with: batch) { bench in
+            for id in ["0a3ce929d0e0e473", "A3CE929D0E0E473", "00000a3ce929d0e0e473"] {
+                for page in ["/traces/", "/traces?q=", "/logs?q=", "/api/traces/", "/api/logs?trace="] {
+                    let body = try await bench.get(page + id).bodyText
+                    #expect(body.contains("card declined"), "\(page)\(id)")
+                }
+            }
+            // Other numbers are still searched as text.
+            #expect(try await bench.text("/traces?q=1234567890123456").contains("order 1234567890123456"))
+            #expect(try await bench.text("/traces?q=42").contains("answer 42"))
+        }
+    }
 }

@@ -184,7 +184,7 @@ struct TelemetryPagesTests {
                 ("/overview", 200, "OTEL_EXPORTER_OTLP_ENDPOINT"), ("/routes/one?service=a&route=b", 200, "No data"),
                 ("/overview?last=3y", 400, "last must be one of"), ("/logs?level=loud", 400, "level must be one of"),
                 ("/traces?slower=-1", 400, "slower must be"), ("/traces?until=x", 400, "“To” must be"),
-                ("/traces/abc", 400, "32 hexadecimal digits"), ("/traces/\(try Self.trace(1))", 404, "not sampled"),
+                ("/traces/xyz", 400, "32 hexadecimal digits"), ("/traces/\(try Self.trace(1))", 404, "not sampled"),
                 ("/query?query=rrate(up)", 422, "1:1: unknown function"), ("/query?query=up&until=0", 200, "No series"),
             ] {
                 #expect(try await bench.text(target, status: status).contains(text))

@@ -66,7 +66,7 @@ struct RecordQueryTests {
             (SpanQuery(), { _ in true }), (SpanQuery(service: "cart"), { $0.origin.service == "cart" }),
             (SpanQuery(name: "span 7"), { $0.spanID.value == 7 }), (SpanQuery(onlyFailed: true), { $0.error != nil }),
             (SpanQuery(slowerThan: .nanoseconds(1200)), { $0.durationNanoseconds > 1200 }),
-            (SpanQuery(text: "ORDER.ID=ord-17X"), { $0.spanID.value % 300 == 17 }),
+            (SpanQuery(text: "order.id=Ord-17x"), { $0.spanID.value % 300 == 17 }),
             (SpanQuery(text: "bank ord-100x"), { $0.spanID.value == 700 }),
             (SpanQuery(time: early), { early.contains($0.startUnixNanoseconds) }),
         ]
@@ -77,13 +77,51 @@ struct RecordQueryTests {
         }
     }
 
+    @Test func `a tag matches only the whole key and the whole value`() async throws {
+        let long = String(repeating: "x", count: 300)
+        let attributes: [TelemetryAttribute] = [
+            .init("customer.id", 42), .init("customer.id", 421), .init("old.customer.id", 42),
+            .init("name", #"Ada "A" L"#), .init("name", "Ada"), .init("name", "ada"), .init("url", "/pay?cart=7&b=c"),
+            .init("note", "It was cart=7."), .init("note", "cart=7.5 or cart=71 or my.cart=7"), .init("long", long),
+            .init("long", long + "y"),
+        ]
+        var (spans, lines) = ([SpanRecord](), [LogRecord]())
+        for (index, attribute) in attributes.enumerated() {
+            spans.append(bench.span(UInt64(index + 1)))
+            lines.append(bench.line("span \(index + 1)"))
+            (spans[index].attributes, lines[index].attributes) = ([attribute], [attribute])
+        }
+        spans[0].resource = [.init("service.version", "1.10")]
+        lines[0].resource = spans[0].resource
+        try await bench.store.ingest(TelemetryBatch(spans: spans, logs: lines))
+        let cases: [(String, [Int])] = [
+            ("customer.id=42", [1]), ("id=42", []), ("customer.id=", [1, 2]), ("421", [2]), ("name=Ada", [5]),
+            (#"name="Ada \"A\" L" span"#, [4]), ("url=/pay?cart=7&b=c", [7]), ("cart=7", [7, 8]),
+            ("service.version=1.1", []), ("service.version=1.10", [1]), ("long=\(long)", [10]),
+        ]
+        for (text, numbers) in cases {
+            let expected = Set(numbers.map { "span \($0)" })
+            #expect(try await Set(bench.store.spans(SpanQuery(text: text)).map(\.name)) == expected, "\(text)")
+            #expect(try await Set(bench.messages(LogQuery(text: text))) == expected, "\(text)")
+        }
+    }
+
+    @Test func `a span that is sent again is found once, and does not count against the limit`() async throws {
+        let spans = (1...3).map { bench.span($0, at: Int64($0)) }
+        try await bench.store.ingest(TelemetryBatch(spans: spans + spans))
+        try await bench.reopen()
+        try await bench.store.ingest(TelemetryBatch(spans: spans))
+        #expect(try await bench.store.spans(SpanQuery()).map(\.spanID.value) == [3, 2, 1])
+        #expect(try await bench.store.spans(SpanQuery(limit: 2)).map(\.spanID.value) == [3, 2])
+    }
+
     @Test func `lines are found by service, level, trace and words`() async throws {
         var traced = bench.line("charged", service: "payment", level: .warning)
         (traced.traceID, traced.attributes) = (.number(5), [.init("cents", 1250)])
         try await bench.store.ingest(TelemetryBatch(logs: [bench.line("one"), traced, bench.line("two")]))
         for query in [
             LogQuery(service: "payment"), LogQuery(level: .notice), LogQuery(traceID: .number(5)),
-            LogQuery(text: "cents=125 Charged"),
+            LogQuery(text: "cents=1250 Charged"),
         ] {
             #expect(try await bench.messages(query) == ["charged"])
         }

@@ -102,6 +102,59 @@ import Testing
         try await ForeignProgram([apus, "rules", "test", "--promql-version", "3", folder.file("test.yml")]).run()
     }
 
+    @Test func `a Prometheus that asks for a password is scraped`() async throws {
+        let ports = try await freePorts(2)
+        let files = [
+            "prometheus.yml": "{}", "password": "pä:ss word\n",
+            "web.yml": "basic_auth_users: {ada: $2b$04$iarkuZW0SNLDhaUBR3ouKeePb40b4QdbaQ27jgOpdXpnBYTxgWUwu}",
+        ]
+        for (name, text) in files { try text.write(toFile: folder.file(name), atomically: false, encoding: .utf8) }
+        let prometheus = try BackgroundProgram([
+            "prometheus", "--config.file=\(folder.file("prometheus.yml"))",
+            "--web.config.file=\(folder.file("web.yml"))",
+            "--storage.tsdb.path=\(folder.file("tsdb"))", "--web.listen-address=127.0.0.1:\(ports[1])",
+        ])
+        try await prometheus.wait(for: "Server is ready")
+        let console = try await start(
+            ports[0], "--no-grpc", "--scrape", "known=127.0.0.1:\(ports[1])", "--scrape", "other=127.0.0.1:\(ports[1])",
+            "--scrape-user", "known=ada", "--scrape-password-file", "known=\(folder.file("password"))")
+        try await console.wait(for: "the target responded with 401")
+        let request = "GET /api/v1/query?query=prometheus_build_info HTTP/1.1\r\nHost: localhost\r\n\r\n"
+        try await eventually {
+            try await RawConnection.exchange(request, port: ports[0], within: .seconds(120)).bodyText.contains("known")
+        }
+        try await console.end()
+        try await prometheus.end(9)
+    }
+
+    @Test func `errors of the system are plain, and name the address or file`() async throws {
+        let ports = try await freePorts(2)
+        let (busy, closed) = ("127.0.0.1:\(ports[0])", "127.0.0.1:\(ports[1])")
+        let console = try await start(ports[0], "--no-grpc", "--scrape", "a=\(closed)")
+        try await console.wait(for: "cannot scrape")
+        #expect(console.output.contains(#""error":"Connection refused""#))
+        try "".write(toFile: folder.file("file"), atomically: false, encoding: .utf8)
+        let below = folder.file("file/data")
+        let cases: [(words: [String], reason: String)] = [
+            (
+                ["console", "--data-dir", folder.file("other"), "--listen", "0", "--grpc-port", "\(ports[0])"],
+                "Error: cannot listen on \(busy): Address already in use\n"
+            ),
+            (["console", "--data-dir", below, "--listen", "0", "--no-grpc"], "\(below): Not a directory\n"),
+            (["broker", "--data-dir", below, "--listen", busy], "\(below): Not a directory\n"),
+            (
+                ["ctl", "snapshot", "save", below, "--endpoints", closed],
+                "no connection to \(closed) (Connection refused)\n"
+            ),
+            (["topic", "list", "--broker", "amqp://\(closed)"], "RabbitMQ at \(closed): Connection refused\n"),
+        ]
+        for (words, reason) in cases {
+            let output = try await ForeignProgram([apus] + words).outcome().output
+            #expect(output.contains(reason) && !output.contains("child channel"), "\(words): \(output)")
+        }
+        try await console.end()
+    }
+
     @Test func `mistakes are named`() async throws {
         let ports = try await freePorts(2)
         let console = try await start(ports[0])
@@ -109,9 +162,18 @@ import Testing
         let cases: [(words: [String], status: Int32, reason: String)] = [
             (["console", "--data-dir", folder.path, "--listen", "0"], 1, "in use by another console"),
             (elsewhere + ["\(ports[0])"], 1, "in use"), (elsewhere + ["0", "--retention", "1s"], 64, "--retention"),
-            (elsewhere + ["0", "--scrape", "etcd"], 64, "job=URL"), (["trace", "12"], 64, "32 hexadecimal digits"),
+            (elsewhere + ["0", "--scrape", "etcd"], 64, "job=URL"),
+            (["trace", "order-12"], 64, "32 hexadecimal digits"),
             (elsewhere + ["0", "--scrape-honor-labels", "a"], 64, "no --scrape has the job"),
             (elsewhere + ["0", "--scrape", "a=127.0.0.1:1", "--scrape-token-file", "a=none"], 1, "cannot read"),
+            (
+                elsewhere + ["0", "--scrape", "a=127.0.0.1:1", "--scrape-password-file", "a=none"], 64,
+                "needs --scrape-user"
+            ),
+            (
+                ["trace", "A3CE929D0E0E473", "--console", "\(ports[0])"], 1,
+                "Trace 00000000000000000a3ce929d0e0e473 was not"
+            ),
             (["logs", "--level", "loud"], 64, "not a log level"),
             (["logs", "--since", "2026-02-30"], 64, "a UTC time"),
             (["trace", "--since", "1h", "--until", "2h"], 64, "later than --until"),

@@ -1,4 +1,5 @@
 import ApusConsole
+import ApusObservability
 import ArgumentParser
 
 struct TraceCommand: AsyncParsableCommand {
@@ -12,11 +13,13 @@ struct TraceCommand: AsyncParsableCommand {
             Examples:
               apus trace --service order --slower-than 500ms
               apus trace --text ORDER-ID
+              apus trace --text customer.id=42
               apus trace --failed --since '2026-01-31 14:00' --until '2026-01-31 14:30'
               apus trace 4bf92f3577b34da6a3ce929d0e0e4736
             """)
 
-    @Argument(help: "A trace ID, a traceparent header, or the urn:trace:… of an error response.") var id: String?
+    @Argument(help: "A trace ID of up to 32 digits, a traceparent header, or the urn:trace:… of an error response.")
+    var id: String?
     @Flag(name: .shortAndLong, help: "Show span attributes and resource attributes.") var attributes = false
     @Option(help: ArgumentHelp("Only spans of this service.", valueName: "name")) var service: String?
     @Option(help: "Only spans with this name, such as 'POST /orders'.") var name: String?
@@ -56,10 +59,11 @@ struct TraceCommand: AsyncParsableCommand {
     }
 
     static func traceID(_ text: String) throws -> String {
+        if let id = TraceContext.TraceID(shortened: text) { return id.description }
         let words = text.split { !$0.isLetter && !$0.isNumber }
         guard let id = words.first(where: { $0.utf8.count == 32 && $0.allSatisfy(\.isHexDigit) }) else {
             throw ValidationError(
-                "'\(text)' is not a trace ID, which has 32 hexadecimal digits; see apus trace --text")
+                "'\(text)' is not a trace ID, which has up to 32 hexadecimal digits; see apus trace --text")
         }
         return String(id)
     }

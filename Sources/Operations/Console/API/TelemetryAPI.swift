@@ -22,8 +22,8 @@ struct TelemetryAPI: Sendable {
             }
         }
         get("traces/:id", on: router) { _, text in
-            guard let id = TraceContext.TraceID(text.lowercased()) else {
-                throw Problem.badRequest("A trace ID has 32 hexadecimal digits.")
+            guard let id = TraceContext.TraceID(shortened: text) else {
+                throw Problem.badRequest("A trace ID has up to 32 hexadecimal digits.")
             }
             guard let trace = try await store.trace(id) else {
                 throw Problem.notFound("Trace \(id) was not found: it was not sampled, or has expired.")
@@ -44,7 +44,9 @@ struct TelemetryAPI: Sendable {
                 service: fields["service"],
                 level: fields.value("level", as: "one of \(levels)") { Logger.Level(rawValue: $0.lowercased()) }
                     ?? .trace,
-                traceID: fields.value("trace", as: "32 hexadecimal digits") { TraceContext.TraceID($0.lowercased()) },
+                traceID: fields.value("trace", as: "up to 32 hexadecimal digits") {
+                    TraceContext.TraceID(shortened: $0)
+                },
                 text: fields["text"] ?? "", time: time(fields), limit: limit(fields))
             let cursor = try fields.value("after", as: "the cursor of an earlier response") { LogCursor($0) }
             let page = try await store.logs(query, after: cursor)

@@ -2,6 +2,7 @@ import ApusAlerting
 import ApusObservability
 import ApusPromQL
 import ApusTelemetryStore
+import ApusTransactions
 import Foundation
 
 /// One alert, with what may explain it: changes, traces and log lines of its service and time.
@@ -15,6 +16,8 @@ struct AlertPage: Sendable {
     let visit: Visit
     let telemetry: TelemetryStore
     let timeline: AuditTimeline
+    /// False in a console without a control plane.
+    let listsRuns: Bool
 
     func page() async throws -> ConsolePage {
         let period = Period(
@@ -31,6 +34,7 @@ struct AlertPage: Sendable {
         return ConsolePage(
             title: alert.name, subtitle: "\(alert.badges) \(alert.summary)",
             tools: """
+                \(runsLink.map { HTML.button("Runs", to: $0) })
                 \(HTML.button("Search traces", to: TracesSection.path.with(search)))
                 \(HTML.button("Logs", to: LogsSection.path.with(search)))\(if: visit.mayChange, .button("Silence", to: silence))
                 """,
@@ -38,6 +42,18 @@ struct AlertPage: Sendable {
                 \(changes.card(before: Date(unixMilliseconds: alert.activeAt)))\(try await traces(of: service, in: period))
                 <div class='beside'>\(HTML.card("Value of the expression", chart))\(HTML.card("Details", details))</div>
                 """)
+    }
+
+    /// The link to the runs that the rule counts; nil unless it reads a metric of sagas or workflows. It names no service,
+    /// because the alert's job can be a process with several components.
+    private var runsLink: String? {
+        guard let kind = RunKind.allCases.first(where: { alert.expression.contains("apus_\($0.rawValue)_") })?.rawValue
+        else { return nil }
+        guard listsRuns else { return SagasSection.path }
+        // The list of runs does not mark a workflow as overdue.
+        let statuses: [RunStatus] = kind == RunKind.saga.rawValue ? [.stuck, .overdue] : [.stuck]
+        let status: RunStatus? = statuses.first { alert.expression.contains("apus_\(kind)_\($0.rawValue)") }
+        return RunListPage.path.with(["kind": kind, "status": status?.rawValue ?? "", "name": alert.labels[kind]])
     }
 
     private func traces(of service: String?, in period: Period) async throws -> HTML {

@@ -14,6 +14,7 @@ struct AlertsSection: ConsoleSection {
     let alerts: AlertService
     let telemetry: TelemetryStore
     let timeline: AuditTimeline
+    let listsRuns: Bool
 
     func addRoutes(to routes: PageRoutes) {
         routes.get(tab.path) { _ in list() }
@@ -24,7 +25,9 @@ struct AlertsSection: ConsoleSection {
             guard let alert = all.first(where: { String($0.activeAt) == visit["since"] }) ?? all.first else {
                 throw Problem.notFound("The alert was not found. It may have cleared while it was pending.")
             }
-            return try await AlertPage(alert: alert, visit: visit, telemetry: telemetry, timeline: timeline).page()
+            return try await AlertPage(
+                alert: alert, visit: visit, telemetry: telemetry, timeline: timeline, listsRuns: listsRuns
+            ).page()
         }
         SilencePages(alerts: alerts).addRoutes(to: routes)
     }

@@ -71,8 +71,9 @@ struct RunPage: Sendable {
         let start: Int64 = nanoseconds(run.startedAt &- Self.slackMilliseconds)
         let last: Int64 = end.map { nanoseconds($0 &+ Self.slackMilliseconds) } ?? .max
         let key: String = "\(run.reference.kind.rawValue).id"
-        let query = SpanQuery(text: "\(key)=\(run.reference.id)", time: start...max(start, last), limit: Self.maxSpans)
-        // The search also finds longer IDs.
+        let query = SpanQuery(
+            text: SpanQuery.tag(key, run.reference.id), time: start...max(start, last), limit: Self.maxSpans)
+        // The search also finds spans that have the tag in an event or a text.
         return try await telemetry.spans(query).filter { $0.attributes[key: key]?.description == run.reference.id }
     }
 

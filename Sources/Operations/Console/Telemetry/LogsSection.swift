@@ -46,7 +46,7 @@ struct LogsSection: ConsoleSection {
             limit: min(pager.needed, TelemetryStore.maximumResults))
         var lines: [LogRecord] = try await telemetry.logs(query).lines.reversed()
         if lines.isEmpty, query.traceID != nil {
-            // Other IDs have 32 hexadecimal digits too.
+            // Other IDs are hexadecimal too.
             var byText: LogQuery = query
             byText.traceID = nil
             byText.text = visit.trimmed("q")

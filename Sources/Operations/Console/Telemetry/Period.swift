@@ -123,6 +123,11 @@ extension TelemetryStore {
 extension Visit {
     func optional(_ name: String) -> String? { self[name].isEmpty ? nil : self[name] }
 
+    /// A random ID of 64 bits is shorter only once in a million, so a shorter number is meant as text.
+    private static let minTraceIDDigits: Int = 12
+
     /// The text in the search box, if it has the form of a trace ID.
-    var searchedTrace: TraceContext.TraceID? { TraceContext.TraceID(trimmed("q").lowercased()) }
+    var searchedTrace: TraceContext.TraceID? {
+        trimmed("q").utf8.count < Self.minTraceIDDigits ? nil : TraceContext.TraceID(shortened: trimmed("q"))
+    }
 }

@@ -58,7 +58,11 @@ struct TracesSection: ConsoleSection {
 
     func addRoutes(to routes: PageRoutes) {
         routes.get(tab.path) { visit in
-            if let id = visit.searchedTrace { return try await trace(id, visit) }
+            if let id = visit.searchedTrace {
+                if let trace = try await telemetry.trace(id) { return try await page(of: trace, visit) }
+                // A shorter number may as well be that of an order.
+                if visit.trimmed("q").lowercased() == id.description { throw Self.notFound(id) }
+            }
             let orders: [(value: String, text: String)] = [
                 ("", "latest"), ("slowest", "slowest"), ("failed", "failed"),
             ]
@@ -75,10 +79,11 @@ struct TracesSection: ConsoleSection {
             }
         }
         routes.get(tab.path + "/:id") { visit in
-            guard let id = TraceContext.TraceID(visit["id"].lowercased()) else {
-                throw Problem.badRequest("A trace ID has 32 hexadecimal digits.")
+            guard let id = TraceContext.TraceID(shortened: visit["id"]) else {
+                throw Problem.badRequest("A trace ID has up to 32 hexadecimal digits.")
             }
-            return try await trace(id, visit)
+            guard let trace = try await telemetry.trace(id) else { throw Self.notFound(id) }
+            return try await page(of: trace, visit)
         }
     }
 
@@ -134,11 +139,11 @@ struct TracesSection: ConsoleSection {
         }
     }
 
-    private func trace(_ id: TraceContext.TraceID, _ visit: Visit) async throws -> ConsolePage {
-        guard let trace = try await telemetry.trace(id) else {
-            throw Problem.notFound(
-                "Trace \(id) was not found. It was not sampled, has expired, or has not arrived yet.")
-        }
+    private static func notFound(_ id: TraceContext.TraceID) -> Problem {
+        .notFound("Trace \(id) was not found. It was not sampled, has expired, or has not arrived yet.")
+    }
+
+    private func page(of trace: Trace, _ visit: Visit) async throws -> ConsolePage {
         let changes: HTML = await timeline.read(for: visit.visitor).card(
             before: Date(unixNanoseconds: trace.startUnixNanoseconds))
         return try await SerialWork.pages.perform { try TracePage(trace, visit).page(changes: changes) }

@@ -30,12 +30,7 @@ struct TracePage {
             matches = nil
             return
         }
-        matches = visit.filter(trace.rows.indices.filter { !onlyFailed || trace.rows[$0].span.error != nil }) {
-            let span: SpanRecord = trace.rows[$0].span
-            let attributes: [TelemetryAttribute] = span.attributes + span.events.flatMap(\.attributes) + span.resource
-            return [span.origin.service, span.name, span.error ?? "", span.spanID.description]
-                + attributes.map { "\($0.key)=\($0.value)" }
-        }
+        matches = trace.rowIndices(matching: visit["q"]).filter { !onlyFailed || trace.rows[$0].span.error != nil }
     }
 
     func page(changes: HTML) -> ConsolePage {

@@ -7,8 +7,8 @@ public struct LogQuery: Hashable, Sendable {
     /// This level and those above it.
     public var level: Logger.Level
     public var traceID: TraceContext.TraceID?
-    /// Words that are each part of the message or a `key=value` of the attributes. The case of ASCII letters does not
-    /// matter.
+    /// Words that are each part of the message or an attribute. The case of ASCII letters does not matter. A `key=value`
+    /// or `key="a value"` must match exactly, and `key=` matches any value.
     public var text: String
     /// In nanoseconds since 1970.
     public var time: ClosedRange<Int64>

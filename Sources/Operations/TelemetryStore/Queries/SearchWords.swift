@@ -1,19 +1,36 @@
 import ApusObservability
 
-/// The words of a search, compared as bytes without regard to the case of ASCII letters.
+/// The words of a search. A `key=value` is compared exactly, as a tag in Jaeger. Any other word may be part of a text,
+/// without regard to the case of ASCII letters.
 struct SearchWords: Sendable {
     private static let maximumWords = 16
     private static let maximumWordBytes = 256
 
     private let words: [[UInt8]]
+    private let tags: [SearchTag]
     /// The files keep a key and its value apart.
     private let pieces: [[UInt8]]
 
     init(_ text: String) {
-        words = text.split(whereSeparator: \.isWhitespace).prefix(Self.maximumWords).map {
-            $0.utf8.prefix(Self.maximumWordBytes).map { $0 &- 65 < 26 ? $0 | 32 : $0 }
+        func folded(_ word: some StringProtocol) -> [UInt8] {
+            word.utf8.prefix(Self.maximumWordBytes).map { $0 &- 65 < 26 ? $0 | 32 : $0 }
         }
-        pieces = words.flatMap { $0.split(separator: UInt8(ascii: "=")) }.map(Array.init)
+        var (words, tags): ([[UInt8]], [SearchTag]) = ([], [])
+        var rest: Substring = text.drop(while: \.isWhitespace)
+        while !rest.isEmpty, words.count + tags.count < Self.maximumWords {
+            if let tag = SearchTag(takenFrom: &rest) {
+                tags.append(tag)
+            } else {
+                let word: Substring = rest.prefix { !$0.isWhitespace }
+                words.append(folded(word))
+                rest = rest[word.endIndex...]
+            }
+            rest = rest.drop(while: \.isWhitespace)
+        }
+        self.words = words
+        self.tags = tags
+        let all: [[UInt8]] = words + tags.flatMap { [folded($0.key), folded($0.value ?? "")] }
+        pieces = all.flatMap { $0.split(separator: UInt8(ascii: "=")) }.map(Array.init)
     }
 
     /// False if the record need not be decoded.
@@ -24,18 +41,17 @@ struct SearchWords: Sendable {
         }
     }
 
-    /// - Parameter resource: matches only words with `=`, or a search for `python` would find every record of a service.
+    /// - Parameter resource: matches only tags, or a search for `python` would find every record of a service.
     func areAll(
         in texts: @autoclosure () -> [String], attributes: @autoclosure () -> [TelemetryAttribute],
         resource: [TelemetryAttribute]
     ) -> Bool {
-        guard !words.isEmpty else { return true }
-        var text = (texts() + attributes().map { "\($0.key)=\($0.value)" }).joined(separator: " ")
-        return words.allSatisfy { word in
-            if text.withUTF8({ Self.has($0, word) }) { return true }
-            guard word.contains(UInt8(ascii: "=")) else { return false }
-            var pairs: String = resource.map { "\($0.key)=\($0.value)" }.joined(separator: " ")
-            return pairs.withUTF8 { Self.has($0, word) }
+        guard !words.isEmpty || !tags.isEmpty else { return true }
+        let attributes: [TelemetryAttribute] = attributes()
+        var text: String = (texts() + attributes.flatMap { [$0.key, $0.value.description] }).joined(separator: " ")
+        return text.withUTF8 { text in
+            words.allSatisfy { Self.has(text, $0) }
+                && tags.allSatisfy { $0.isAmong(attributes) || $0.isAmong(resource) || $0.isWritten(in: text) }
         }
     }
 

@@ -7,8 +7,8 @@ public struct SpanQuery: Hashable, Sendable {
     public var name: String?
     public var onlyFailed: Bool
     public var slowerThan: Duration?
-    /// Words that are each part of the name, the error, an event or a `key=value` of the attributes, such as the ID of
-    /// an order. The case of ASCII letters does not matter.
+    /// Words that are each part of the name, the error, an event or an attribute, such as the ID of an order. The case of
+    /// ASCII letters does not matter. A `key=value` or `key="a value"` must match exactly, and `key=` matches any value.
     public var text: String
     /// When the span began, in nanoseconds since 1970.
     public var time: ClosedRange<Int64>
@@ -21,6 +21,12 @@ public struct SpanQuery: Hashable, Sendable {
     ) {
         (self.service, self.name, self.onlyFailed, self.slowerThan) = (service, name, onlyFailed, slowerThan)
         (self.text, self.time, self.limit) = (text, time, limit)
+    }
+
+    /// Returns the `text` that finds an attribute with this value.
+    package static func tag(_ key: String, _ value: String) -> String {
+        let escaped: String = value.replacing("\\", with: "\\\\").replacing("\"", with: "\\\"")
+        return "\(key)=\"\(escaped)\""
     }
 
     func matches(_ span: SpanRecord, words: SearchWords) -> Bool {

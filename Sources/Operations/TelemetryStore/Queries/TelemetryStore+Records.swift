@@ -9,8 +9,10 @@ extension TelemetryStore {
     public func trace(_ id: TraceContext.TraceID) async throws -> Trace? {
         let (key, most) = (KeyFilter.key(id), Self.maximumResults)
         var spans: [SpanRecord] = []
+        var seen: Set<SpanIdentity> = []
         for block in await blocks({ $0.spans }) where spans.count <= most && block.keys.mayContain(key) {
             spans += try await read(block) { (span: SpanRecord) in span.traceID == id }.map(\.record)
+                .filter { seen.insert(SpanIdentity($0)).inserted }
         }
         let lines = try await logs(LogQuery(traceID: id, limit: most)).lines
         guard !spans.isEmpty || !lines.isEmpty else { return nil }
@@ -19,7 +21,7 @@ extension TelemetryStore {
             isTruncated: spans.count > most || lines.count == most)
     }
 
-    /// The latest spans that match, newest first.
+    /// The latest spans that match, newest first. A span that was sent several times is returned once.
     ///
     /// - Throws: `CancellationError`.
     public func spans(_ query: SpanQuery) async throws -> [SpanRecord] {
@@ -28,7 +30,9 @@ extension TelemetryStore {
             block.mayHave(service: query.service, in: query.time) && (!query.onlyFailed || block.summary.severity > 0)
                 && query.slowerThan.map { .nanoseconds(block.summary.longestNanoseconds) > $0 } ?? true
         }
-        return try await latest(query.limit, in: candidates, words: words) { query.matches($0, words: words) }
+        return try await latest(query.limit, in: candidates, words: words, identity: SpanIdentity.init) {
+            query.matches($0, words: words)
+        }
     }
 
     /// The latest lines that match; with a cursor, the first that arrived after it, in the order of their arrival. To
@@ -66,17 +70,20 @@ extension TelemetryStore {
 
     /// Records arrive roughly in the order of their times, so after the last blocks most others need not be read.
     private func latest<Record: StoredRecord>(
-        _ limit: Int, in blocks: [RecordBlock], words: SearchWords, where matches: @escaping @Sendable (Record) -> Bool
+        _ limit: Int, in blocks: [RecordBlock], words: SearchWords, identity: (Record) -> SpanIdentity? = { _ in nil },
+        where matches: @escaping @Sendable (Record) -> Bool
     ) async throws -> [Record] {
         let limit = min(limit, Self.maximumResults)
         guard limit > 0 else { return [] }
         var found: [Record] = []
+        var listed: Set<SpanIdentity> = []
         for block in blocks.reversed()
         where found.count < limit || block.summary.latest > found[limit - 1].unixNanoseconds {
             let more = try await read(block, words: words, where: matches)
             guard !more.isEmpty else { continue }
-            found += more.reversed().map(\.record)
+            found += more.reversed().map(\.record).filter { identity($0).map { listed.insert($0).inserted } ?? true }
             found.sort { $0.unixNanoseconds > $1.unixNanoseconds }
+            listed.subtract(found.dropFirst(limit).compactMap(identity))
             found.removeLast(max(0, found.count - limit))
         }
         return found

@@ -40,6 +40,17 @@ public struct Trace: Sendable {
         durationNanoseconds = spans.map { $0.startUnixNanoseconds &- start &+ $0.durationNanoseconds }.max() ?? 0
     }
 
+    /// Returns the indices of the rows that match a `SpanQuery.text`. Its words also match services, span IDs and resources.
+    package func rowIndices(matching text: String) -> [Int] {
+        let words = SearchWords(text)
+        return rows.indices.filter { index in
+            let span: SpanRecord = rows[index].span
+            return words.areAll(
+                in: [span.origin.service, span.name, span.error ?? "", span.spanID.description],
+                attributes: span.attributes + span.events.flatMap(\.attributes) + span.resource, resource: [])
+        }
+    }
+
     private static func rows(
         _ spans: [SpanRecord], known: Set<TraceContext.SpanID>, logs: [TraceContext.SpanID?: [LogRecord]]
     ) -> [Row] {

@@ -1,6 +1,7 @@
 import ApusGRPC
 import ApusNet
 import ApusObservability
+import ApusPrimitives
 import ApusText
 import AsyncHTTPClient
 import Foundation
@@ -30,19 +31,29 @@ extension ScrapeTarget {
         }
     }
 
-    /// Reads `tokenFile`, and returns the value of the `Authorization` header.
+    /// Reads `passwordFile` or `tokenFile`, and returns the value of the `Authorization` header.
     ///
     /// - Throws: `ConsoleError`, without the content of the file.
     package func authorization() throws -> String? {
-        guard let tokenFile else { return nil }
-        guard let text = FileManager.default.contents(atPath: tokenFile).flatMap({ try? TextFile.decode($0) }) else {
-            throw ConsoleError("cannot read the token file \(tokenFile)")
+        if let user {
+            let password: String = try passwordFile.map { try Self.secret(in: $0, kind: "password") } ?? ""
+            return "Basic \(Data("\(user):\(password)".utf8).base64EncodedString())"
         }
-        let token: String = text.trimmingCharacters(in: .whitespacesAndNewlines)
+        guard let tokenFile else { return nil }
+        let token: String = try Self.secret(in: tokenFile, kind: "token")
         guard !token.isEmpty, token.utf8.allSatisfy({ (0x20...0x7E).contains($0) }) else {
             throw ConsoleError("the token file \(tokenFile) must have one line of ASCII")
         }
         return token.utf8.contains(0x20) ? token : "Bearer \(token)"
+    }
+
+    private static func secret(in path: String, kind: String) throws -> String {
+        do {
+            return try TextFile.decode(Data(contentsOf: URL(filePath: path))).trimmingCharacters(
+                in: .whitespacesAndNewlines)
+        } catch {
+            throw ConsoleError("cannot read the \(kind) file \(path): \(ErrorText.reason(error))")
+        }
     }
 
     /// Follows redirects. Only the target's own scheme, host and port get `authorization`.

@@ -13,6 +13,10 @@ public struct ScrapeTarget: Hashable, Sendable {
     /// The path of a file with a bearer token, or with a whole `Authorization` value such as `Basic …`. It is read for
     /// each scrape, and is not sent to another scheme, host or port after a redirect.
     public var tokenFile: String?
+    /// The user name for Basic authentication, without a colon. `tokenFile` is ignored if it is set.
+    public var user: String?
+    /// The path of a file with the password of `user`; nil for an empty password. It is read and sent like `tokenFile`.
+    public var passwordFile: String?
 
     /// `etcd=http://127.0.0.1:2379/metrics`; `http://` and `/metrics` may be left out. Nil for anything else.
     public init?(_ text: String) {

@@ -1,4 +1,5 @@
 import ApusObservability
+import ApusPrimitives
 import ApusPromQL
 import ApusResilience
 import ApusTelemetryStore
@@ -40,14 +41,15 @@ struct Scraper: Service {
         do {
             // The file is read for each scrape, because tokens rotate.
             let authorization: String? =
-                target.tokenFile == nil ? nil : try await Self.parsing.perform { try target.authorization() }
+                target.tokenFile == nil && target.user == nil
+                ? nil : try await Self.parsing.perform { try target.authorization() }
             let response = try await Deadline.within(.seconds(ScrapeTarget.timeoutSeconds)) {
                 try await target.fetch(authorization: authorization)
             }
             page = try await Self.parsing.perform { try response.parsed() }
         } catch {
             try Task.checkCancellation()
-            failure = "\(error)"
+            failure = ErrorText.reason(error)
         }
         let duration: Duration = ContinuousClock.now - start
         let (next, batch) = try await Self.parsing.perform { [state, page] () -> (ScrapeState, SampleBatch) in
