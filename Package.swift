@@ -590,7 +590,8 @@ house.tests("JSON", on: ["JSON", "Primitives"], support: ["TestSupport"])
 
 house.enter("Tests/Network")
 house.tests("Mail", on: ["Mail"], support: ["TestSupport", "TestTiers"])
-house.tests("Net", on: ["Net"], support: ["TestSupport"], using: [.nioSSL])
+house.tests(
+    "Net", on: ["Net", "Primitives"], support: ["TestSupport"], using: [.asyncHTTPClient, .nioCore, .nioPosix, .nioSSL])
 house.tests(
     "GRPC", on: ["greeter", "Primitives", "Resilience", "Placement", "Observability", "GRPC", "Text"],
     support: ["TestSupport", "TestTiers"],

@@ -47,7 +47,8 @@ extension CassandraClient {
             return try await deadline(from: start).run { try await body { call in begun.withLock { $0 = call } } }
         } catch {
             let late = CassandraError(
-                .timeout, "no response within \(TimeSource.continuous.now() - start)", retry: CassandraError.soon)
+                .timeout, "no response within \(DurationText.rounded(TimeSource.continuous.now() - start))",
+                retry: CassandraError.soon)
             guard let failure = error is ResilienceError ? late : error as? CassandraError else { throw error }
             throw failure.with(mayHaveHappened: begun.withLock { $0 }?.withLock { $0.mayHaveHappened } ?? false)
         }

@@ -119,7 +119,9 @@ extension RedisClient {
             }
         } catch let late as ResilienceError {
             throw late.cause as? RedisError
-                ?? RedisError(.timeout, "no connection to Redis within \(settings.timeout)", retry: .after(.zero))
+                ?? RedisError(
+                    .timeout, "no connection to Redis within \(DurationText.rounded(settings.timeout))",
+                    retry: .after(.zero))
         }
     }
 }

@@ -60,7 +60,7 @@ final class CQLFrameHandler: ChannelInboundHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        connection.fail(.unreachable("\(connection.endpoint): \(error)"))
+        connection.fail(.unreachable("\(connection.endpoint): \(ErrorText.reason(error))"))
     }
 
     private func receive(_ frame: CQLFrame, on stream: Int16) throws(CassandraError) {

@@ -50,7 +50,7 @@ final class CassandraDialer: Sendable {
                 try await Deadline.within(settings.timeout, body)
             }
         } catch is ResilienceError {
-            throw CassandraError.unreachable("a node did not respond within \(settings.timeout)")
+            throw CassandraError.unreachable("a node did not respond within \(DurationText.rounded(settings.timeout))")
         }
     }
 
@@ -90,9 +90,7 @@ final class CassandraDialer: Sendable {
         } catch {
             socket.whenSuccess { $0.close(promise: nil) }
             try Task.checkCancellation()
-            let reason =
-                (error as? NIOConnectionError).flatMap { $0.connectionErrors.first?.error ?? $0.dnsAError } ?? error
-            throw CassandraError.unreachable("cannot connect to \(endpoint): \(reason)")
+            throw CassandraError.unreachable("cannot connect to \(endpoint): \(ErrorText.reason(error))")
         }
     }
 

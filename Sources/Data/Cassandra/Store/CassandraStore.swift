@@ -66,7 +66,9 @@ public struct CassandraStore: ConsistentStore {
         let timestamp = try await mapping { try await client.timestamp(after: earlier, within: Self.maxLead) }
         guard timestamp > earlier else {
             throw ConsistencyError(
-                .tooStale, "the session's token is \(Duration.microseconds(earlier - timestamp)) ahead of the clock")
+                .tooStale,
+                "the session's token is \(DurationText.rounded(Duration.microseconds(earlier - timestamp))) ahead of the clock"
+            )
         }
         let write = CQLStatement(
             "UPDATE \(table) USING TTL ? SET value = ?, plain = true WHERE key = ?", values: values)

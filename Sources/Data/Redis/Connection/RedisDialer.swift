@@ -76,9 +76,7 @@ final class RedisDialer: Sendable {
         } catch {
             socket.whenSuccess { $0.close(promise: nil) }
             try Task.checkCancellation()
-            let reason =
-                (error as? NIOConnectionError).flatMap { $0.connectionErrors.first?.error ?? $0.dnsAError } ?? error
-            throw RedisError.unavailable("cannot connect to \(endpoint): \(reason)")
+            throw RedisError.unavailable("cannot connect to \(endpoint): \(ErrorText.reason(error))")
         }
     }
 

@@ -58,7 +58,7 @@ final class ReplyHandler: ChannelInboundHandler {
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         guard var error = error as? RedisError else {
-            return connection.fail(.unavailable("\(connection.endpoint): \(error)"))
+            return connection.fail(.unavailable("\(connection.endpoint): \(ErrorText.reason(error))"))
         }
         error.message = "\(connection.endpoint): \(error.message)"
         connection.fail(error)
